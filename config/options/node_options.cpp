@@ -260,7 +260,8 @@ lines process_lines() {
          "Program that builds Python environments. A plain name is looked up next to tuttid, and "
          "then in PATH."),
     bytes("environment-cache", &self::environment_cache_bytes, {0, 1024 * gb},
-          "Disk space for Python environments. The least recently used ones are removed first."),
+          "Disk space for Python environments, and as much again for the cache directories of "
+          "Python steps. The least recently used ones are removed first."),
     bytes("bundle-cache", &self::bundle_cache_bytes, {0, 1024 * gb},
           "Disk space for unpacked bundles. The least recently used ones are removed first."),
     text("papermill", &self::papermill, 4096,
@@ -571,8 +572,8 @@ status validate(const node_options& options) {
   if (options.is_executor())
     return validate_executor(options);
   for (auto ok : {validate_login(options), validate_mail(options), validate_backup(options),
-                  validate_blobs(options, is_s3_url(options.backup_to)),
-                  validate_cluster(options), validate_executor_port(options)})
+                  validate_blobs(options, is_s3_url(options.backup_to)), validate_cluster(options),
+                  validate_executor_port(options)})
     if (!ok)
       return ok;
   if (const auto weights = parse_owner_weights(options.owner_weights); !weights)

@@ -13,6 +13,7 @@
 #include <cerrno>
 #include <charconv>
 #include <chrono>
+#include <utility>
 
 namespace tutti::files {
 
@@ -26,12 +27,12 @@ void remove_cached(const std::string& path) {
     log::warning("cache-entry-not-removed", {{"why", removed.error().message}});
 }
 
-status mark_ready(const std::string& root, const cached_directory& directory) {
+status mark_ready(const std::string& root, const cached_directory& directory, std::int64_t bytes) {
   const auto folder = worker::run_folder::open(root);
   const auto name = directory.path.substr(root.size() + 1) + ready_suffix;
-  return folder ? folder->write(name.c_str(), std::to_string(directory.bytes),
-                                worker::run_folder::durable::no)
-                : folder.error();
+  return folder
+           ? folder->write(name.c_str(), std::to_string(bytes), worker::run_folder::durable::no)
+           : folder.error();
 }
 
 } // namespace
@@ -55,9 +56,10 @@ directory_cache::directory_cache(std::string root, std::int64_t max_bytes, std::
       remove_cached(path);
       continue;
     }
-    std::from_chars(marker->data(), marker->data() + marker->size(), directory.bytes);
+    std::int64_t bytes = 0;
+    std::from_chars(marker->data(), marker->data() + marker->size(), bytes);
     ready_[directory.key] = {std::make_shared<const cached_directory>(directory),
-                             fs::last_write_time(path + ready_suffix, unknown)};
+                             fs::last_write_time(path + ready_suffix, unknown), bytes};
   }
 }
 
@@ -102,17 +104,51 @@ void directory_cache::acquire(const std::string& key, const builder& build, wait
   build(path, [this, key, path](const status& built) { finish(key, path, built); });
 }
 
+void directory_cache::update_size(const std::string& key) {
+  using clock = std::chrono::steady_clock;
+  constexpr int pause_factor = 100;
+  const auto start = clock::now();
+  cache_pin pin;
+  {
+    const std::scoped_lock guard{mutex_};
+    const auto found = ready_.find(key);
+    if (found != ready_.end() && found->second.next_measurement <= start) {
+      pin = found->second.directory;
+      found->second.next_measurement = clock::time_point::max();
+    }
+  }
+  if (pin) {
+    const auto bytes = tree_bytes(pin->path);
+    const auto end = clock::now();
+    const std::scoped_lock guard{mutex_};
+    if (const auto found = ready_.find(key);
+        found != ready_.end() && found->second.directory == pin) {
+      found->second.next_measurement = end + (end - start) * pause_factor;
+      if (bytes > max_bytes_) {
+        ::unlink((pin->path + ready_suffix).c_str());
+        retired_.push_back(pin);
+        ready_.erase(found);
+      } else if (std::exchange(found->second.bytes, bytes) != bytes) {
+        // The size in the marker matters only after a restart, and until the next measurement.
+        (void)mark_ready(root_, *pin, bytes);
+      }
+    }
+    pin.reset();
+  }
+  evict();
+}
+
 void directory_cache::finish(const std::string& key, const std::string& path, const status& built) {
-  const auto pin = std::make_shared<const cached_directory>(
-    cached_directory{key, path, built ? tree_bytes(path) : 0});
-  const auto marked = built ? mark_ready(root_, *pin) : built;
+  const auto pin = std::make_shared<const cached_directory>(cached_directory{key, path});
+  const auto bytes = built ? tree_bytes(path) : 0;
+  const auto marked = built ? mark_ready(root_, *pin, bytes) : built;
   if (!marked)
     remove_cached(path);
   std::vector<waiter> waiters;
   {
     const std::scoped_lock guard{mutex_};
     if (marked)
-      ready_[key] = {pin, std::filesystem::file_time_type::clock::now()};
+      ready_[key] = {pin, std::filesystem::file_time_type::clock::now(), bytes};
     waiters = std::move(building_.extract(key).mapped());
   }
   evict();
@@ -124,10 +160,16 @@ void directory_cache::evict() {
   std::vector<std::string> victims;
   {
     const std::scoped_lock guard{mutex_};
+    std::erase_if(retired_, [&](const cache_pin& pin) {
+      if (pin.use_count() != 1)
+        return false;
+      victims.push_back(pin->path);
+      return true;
+    });
     std::int64_t bytes = 0;
     std::multimap<std::filesystem::file_time_type, std::string> unpinned;
     for (const auto& [key, item] : ready_) {
-      bytes += item.directory->bytes;
+      bytes += item.bytes;
       if (item.directory.use_count() == 1)
         unpinned.emplace(item.last_use, key);
     }
@@ -135,7 +177,7 @@ void directory_cache::evict() {
       if (bytes <= max_bytes_ && ready_.size() <= max_entries_)
         break;
       const auto removed = ready_.extract(candidate.second);
-      bytes -= removed.mapped().directory->bytes;
+      bytes -= removed.mapped().bytes;
       victims.push_back(removed.mapped().directory->path);
     }
   }

@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -16,7 +17,6 @@ namespace tutti::files {
 struct cached_directory {
   std::string key;
   std::string path;
-  std::int64_t bytes = 0;
 };
 
 /// The directory is not removed while a copy of this pointer exists.
@@ -44,10 +44,17 @@ public:
   /// @pre the key has no dot or slash
   void acquire(const std::string& key, const builder& build, waiter done);
 
+  /// For a directory that its users write to: measures it again, unless that would take more than
+  /// 1% of the time. One that exceeds the limit by itself is not handed out again, and is removed
+  /// when it is no longer pinned.
+  void update_size(const std::string& key);
+
 private:
   struct entry {
     cache_pin directory;
     std::filesystem::file_time_type last_use;
+    std::int64_t bytes = 0;
+    std::chrono::steady_clock::time_point next_measurement{};
   };
 
   cache_pin find_locked(const std::string& key);
@@ -59,6 +66,7 @@ private:
   std::size_t max_entries_;
   std::mutex mutex_;
   std::map<std::string, entry> ready_;
+  std::vector<cache_pin> retired_;
   std::map<std::string, std::vector<waiter>> building_;
 };
 

@@ -11,7 +11,8 @@ std::string encode_file_plan(const file_plan& plan) {
                                       {"outputs", json::value_from(plan.outputs)},
                                       {"required_outputs", json::value_from(plan.required_outputs)},
                                       {"bundle_key", plan.bundle_key},
-                                      {"environment_key", plan.environment_key}});
+                                      {"environment_key", plan.environment_key},
+                                      {"step_cache_key", plan.step_cache_key}});
 }
 
 std::optional<file_plan> decode_file_plan(std::string_view text) {
@@ -34,6 +35,7 @@ std::optional<file_plan> decode_file_plan(std::string_view text) {
   read("required_outputs", plan.required_outputs);
   read("bundle_key", plan.bundle_key);
   read("environment_key", plan.environment_key);
+  read("step_cache_key", plan.step_cache_key);
   return plan.scope.holds_bundles() ? std::nullopt : std::optional{std::move(plan)};
 }
 

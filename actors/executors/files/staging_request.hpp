@@ -30,6 +30,7 @@ struct file_plan {
   /// The cache entries that the job uses; may be empty.
   std::string bundle_key{};
   std::string environment_key{};
+  std::string step_cache_key{};
 };
 
 std::string encode_file_plan(const file_plan& plan);

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::size_t cached_bundles_max = 256;
 constexpr std::size_t cached_environments_max = 64;
+constexpr std::size_t step_caches_max = 256;
 
 } // namespace
 
@@ -21,6 +22,7 @@ staging_runner::staging_runner(staging_deps deps)
     bundles_(deps_.data_dir + "/bundles", deps_.bundle_cache_bytes, cached_bundles_max),
     environments_(deps_.data_dir + "/environments", deps_.environment_cache_bytes,
                   cached_environments_max),
+    step_caches_(deps_.data_dir + "/caches", deps_.environment_cache_bytes, step_caches_max),
     builder_(deps_.runner, deps_.tools) {
   // A failed removal is retried at the next start.
   (void)worker::remove_tree(staging_dir());
@@ -140,6 +142,7 @@ staging_runner::job_ptr staging_runner::recover_job(const std::string& uuid) {
   one->uuid = uuid;
   one->bundle = bundles_.find(plan->bundle_key);
   one->environment = environments_.find(plan->environment_key);
+  one->step_cache = step_caches_.find(plan->step_cache_key);
   one->plan = std::move(*plan);
   return one;
 }
@@ -199,8 +202,10 @@ void staging_runner::on_job_ended(const std::string& uuid, const worker::job_end
   });
 }
 
-void staging_runner::report_end(const job& one, const worker::job_ended& ended,
+void staging_runner::report_end(job& one, const worker::job_ended& ended,
                                 model::job_file_report report) {
+  if (std::exchange(one.step_cache, nullptr))
+    deps_.call_aside([this, key = one.plan.step_cache_key] { step_caches_.update_size(key); });
   const std::scoped_lock guard{mutex_};
   jobs_.erase(one.uuid);
   if (!stopping_)

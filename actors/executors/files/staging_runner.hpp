@@ -84,6 +84,7 @@ private:
     file_plan plan{};
     cache_pin bundle{};
     cache_pin environment{};
+    cache_pin step_cache{}; ///< `$XDG_CACHE_HOME`
     std::string work_dir{};
     phase state = phase::running;      ///< mutex
     bool canceled = false;             ///< mutex
@@ -99,12 +100,13 @@ private:
   job_ptr recover_job(const std::string& uuid);
   file_transfer transfer_for(const job_ptr& one);
   void on_job_ended(const std::string& uuid, const worker::job_ended& ended);
-  void report_end(const job& one, const worker::job_ended& ended, model::job_file_report report);
+  void report_end(job& one, const worker::job_ended& ended, model::job_file_report report);
 
   // staging_steps.cpp
   void stage_bundle(const job_ptr& one);
   void stage_environment(const job_ptr& one);
   void on_environment(const job_ptr& one, const result<cache_pin>& built);
+  void stage_step_cache(const job_ptr& one);
   status fill_work_dir(const job_ptr& one);
   void start(const job_ptr& one);
   status launch_staged(job& one);
@@ -117,6 +119,7 @@ private:
   std::string boot_id_;
   directory_cache bundles_;
   directory_cache environments_;
+  directory_cache step_caches_;
   environment_builder builder_;
   std::atomic<std::uint64_t> staged_count_{0};
   mutable std::mutex mutex_;

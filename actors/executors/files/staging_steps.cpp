@@ -8,21 +8,22 @@
 
 #include <fmt/core.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 
-/// How a job is staged: its bundle, then its environment, then its working directory.
+/// How a job is staged: its bundle, then its environment, then its cache and working directories.
 namespace tutti::files {
 
 namespace {
 
 /// Makes a cached directory visible to the job, and returns the path that the job sees.
 std::string expose(worker::job_spec& spec, const cached_directory& directory,
-                   const char* sandbox_path) {
+                   const char* sandbox_path, bool writable = false) {
   if (!spec.sandbox)
     return directory.path;
-  spec.sandbox->mounts.push_back({directory.path, sandbox_path, false});
+  spec.sandbox->mounts.push_back({directory.path, sandbox_path, writable});
   return sandbox_path;
 }
 
@@ -49,6 +50,15 @@ void add_drivers(worker::job_spec& spec, std::optional<environment_recipe>& reci
   recipe = environment_recipe{.from = environment_recipe::source::drivers,
                               .lock = lock_of(*drivers),
                               .requirements = drivers->requirements};
+}
+
+/// A step that has a home or a cache directory of its own may expect files there.
+bool needs_step_cache(const worker::job_spec& spec) {
+  const auto names_directory = [](const auto& variable) {
+    return variable.first == "HOME" || variable.first == "XDG_CACHE_HOME";
+  };
+  return spec.python && (!spec.sandbox || spec.sandbox->home.empty())
+         && std::ranges::none_of(spec.env, names_directory);
 }
 
 } // namespace
@@ -86,7 +96,7 @@ void staging_runner::stage_environment(const job_ptr& one) {
     return on_environment(one, found.error());
   add_drivers(one->spec, *found);
   if (!*found)
-    return start(one);
+    return stage_step_cache(one);
   auto& recipe = **found;
   recipe.owner = request->isolation.owner;
   recipe.sandbox = sandbox;
@@ -123,7 +133,33 @@ void staging_runner::on_environment(const job_ptr& one, const result<cache_pin>&
     return fail(one, {built.error().code,
                       "Cannot build the Python environment: " + built.error().message});
   one->environment = *built;
-  start(one);
+  stage_step_cache(one);
+}
+
+void staging_runner::stage_step_cache(const job_ptr& one) {
+  constexpr std::size_t key_chars = 24;
+  if (!one->bundle || !needs_step_cache(one->spec))
+    return start(one);
+  const auto& sandbox = one->spec.sandbox;
+  const auto uid = sandbox ? sandbox->uid : -1;
+  const auto gid = sandbox ? sandbox->gid : -1;
+  // What a sandboxed step has written never reaches a step outside a sandbox.
+  const auto key = blobs::sha256_hex(
+    fmt::format("{:?} {} {}", one->spec.staging->isolation.owner, sandbox.has_value(), uid));
+  step_caches_.acquire(
+    key.substr(0, key_chars),
+    [&](const std::string& directory, const directory_cache::completion& done) {
+      if (uid >= 0
+          && ::chown(directory.c_str(), static_cast<uid_t>(uid), static_cast<gid_t>(gid)) != 0)
+        return done(worker::io_error("Cannot give the cache directory to the step's user", errno));
+      done(unit{});
+    },
+    [this, one](const result<cache_pin>& made) {
+      if (!made)
+        return fail(one, made.error());
+      one->step_cache = *made;
+      start(one);
+    });
 }
 
 status staging_runner::fill_work_dir(const job_ptr& one) {
@@ -159,6 +195,10 @@ void staging_runner::start(const job_ptr& one) {
   if (one->environment) {
     activate_environment(spec, expose(spec, *one->environment, sandbox_environment_path));
     one->plan.environment_key = one->environment->key;
+  }
+  if (one->step_cache) {
+    spec.env.emplace_back("XDG_CACHE_HOME", expose(spec, *one->step_cache, "/step/cache", true));
+    one->plan.step_cache_key = one->step_cache->key;
   }
   spec.staged_work_dir = one->work_dir;
   spec.file_plan = encode_file_plan(one->plan);

@@ -5,6 +5,8 @@
 #include "actors/executors/process/tree_removal.hpp"
 #include "runtime/base/md5.hpp"
 
+#include <boost/json.hpp>
+
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -62,6 +64,32 @@ std::string interpreter_of_environment(const job_spec& spec, std::string interpr
   return interpreter;
 }
 
+/// `[VARIABLE, FORM, OFFSET, SIZE]`: where the job finds a masked value. A connection's file has
+/// its secrets as JSON strings.
+boost::json::array masked_value_location(const job_secrets& secrets, const std::string& value) {
+  const auto literal = boost::json::serialize(boost::json::string_view{value});
+  for (const auto& [name, content] : secrets.variables)
+    if (const auto offset = content.find(value); offset != std::string::npos)
+      return {name.c_str(), "variable", offset, value.size()};
+  for (const auto& [name, content] : secrets.files) {
+    if (const auto offset = content.find(value); offset != std::string::npos)
+      return {name.c_str(), "file", offset, value.size()};
+    if (const auto offset = content.find(literal); offset != std::string::npos)
+      return {name.c_str(), "json", offset, literal.size()};
+  }
+  return {};
+}
+
+/// A Python step uploads large values itself, so it must know which secrets are masked.
+void describe_masked_values(job_spec& spec) {
+  boost::json::array locations;
+  for (const auto& value : spec.secrets.masked)
+    if (auto location = masked_value_location(spec.secrets, value); !location.empty())
+      locations.emplace_back(std::move(location));
+  if (!locations.empty())
+    spec.env.emplace_back("TUTTI_MASKED", boost::json::serialize(locations));
+}
+
 void remove_unused_packages(const std::filesystem::path& root) {
   const auto oldest = std::filesystem::file_time_type::clock::now() - unused_package_age_max;
   std::error_code failure;
@@ -101,6 +129,7 @@ status python_launcher::apply(job_spec& spec) {
     return done;
   auto job = std::move(*spec.python);
   spec.python.reset();
+  describe_masked_values(spec);
   const auto has_image = spec.sandbox && !spec.sandbox->image.empty();
   const auto is_warm = job.allows_warm_start && options_.warm_max > 0 && !has_image;
   const auto root = spec.sandbox ? std::string{sandbox_folder} + "/python" : unpacked_;
