@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
-"""Loads a CSV file into PostgreSQL with the host of Copy steps and with psql's \\copy, in turn. Prints times and the host's peak memory.
+"""Copies rows to Parquet with the host of Copy steps and with DuckDB, in turn. Prints CPU times and the host's peak memory.
 
-build/data/bin/python tools/bench/copy_step.py [--rows N ...] [--rounds N]
+build/data/bin/python tools/bench/copy_step.py [--rows N] [--row-bytes N] [--sources NAME ...]
 
-The host is started cold, without a node, and its time includes the start. Needs what tools/dev/setup --tests installs."""
+The host is started cold, without a node, and its time includes the start. DuckDB's time is only that of its statement. For PostgreSQL it
+follows psql's \\copy to a file, and the server's time counts for neither. Needs what tools/dev/setup --tests installs."""
 
 import argparse
 import os
 import pathlib
-import statistics
+import resource
+import subprocess
 import sys
 import tempfile
 import time
@@ -20,72 +22,80 @@ sys.path[1:1] = [str(ROOT / "test/e2e"), str(ROOT / "test/data")]
 from host_harness import Host  # noqa: E402
 from postgres_harness import Postgres  # noqa: E402
 
-BLOCK_ROWS = 100_000
-TABLE = "create table orders (id bigint, customer text, zip text, total numeric, day date, paid boolean)"
-ROWS = ("select n as id, 'Customer ' || n % 9973 as customer, lpad((n % 99991)::text, 5, '0') as zip, (n % 100000 * 0.01) as total, "
-        "date '2026-01-01' + n % 365 as day, (n % 3 = 0)::text as paid from generate_series(1, {}) n")
+# Valid in DuckDB and in PostgreSQL.
+ROWS = """select n::bigint as id, {customer} as customer, lpad((n % 99991)::text, 5, '0') as zip, (n % 1000003 * 0.01)::numeric(12, 2) as total,
+                 timestamp '2020-01-01' + n * interval '17 seconds' as ordered, n % 3 = 0 as paid from generate_series(1, {rows}) t(n)"""
+GERMAN_ROWS = "select * replace (replace(total::text, '.', ',') as total, strftime(ordered, '%d.%m.%Y %H:%M:%S') as ordered) from ({})"
+GERMAN_FILE = "read_csv('orders.csv', delim = ';', decimal_separator = ',', timestampformat = '%d.%m.%Y %H:%M:%S')"
+CHECKSUM = "select count(*), sum(hash(id, customer, zip, total::decimal(12, 2), ordered, paid)) from '{}'"
+# In a process of its own, because a child inherits the peak memory of its parent.
+DUCKDB = """import duckdb, sys, time
+link, started = duckdb.connect(sys.argv[1]), time.process_time()
+rows = link.execute(sys.argv[2]).fetchall()
+print(time.process_time() - started, rows)"""
 
 
-def run_psql(postgres: Any, path: pathlib.Path) -> tuple[float, float]:
-    started = time.monotonic()
-    postgres.psql(f"\\copy orders from '{path}' csv header")
-    return time.monotonic() - started, 0
+def run_duckdb(statement: str, database: str = ":memory:") -> tuple[float, str]:
+    """CPU seconds, and the result."""
+    seconds, _, rows = subprocess.check_output([sys.executable, "-c", DUCKDB, database, statement], text=True).strip().splitlines()[-1].partition(" ")
+    return float(seconds), rows
 
 
-def run_host(postgres: Any, path: pathlib.Path) -> tuple[float, float]:
-    """Seconds, and the peak resident memory in MB."""
-    settings = {"from": {"path": str(path)}, "to": {"connection": "dwh", "table": "orders"}, "mode": "append"}
-    host = Host(path.parent, "tutti._data.copy.step:main", {"copy": settings}, {"TUTTI_CONNECTION_TO": postgres.connection()})
-    started = time.monotonic()
-    host.start()
+def run_host(source: dict[str, Any], connection: dict[str, Any] | None) -> tuple[float, float]:
+    """CPU seconds, and the peak resident memory in MB."""
+    settings = {"from": source, "to": {"path": "step.parquet"}}
+    host = Host(pathlib.Path.cwd(), "tutti._data.copy.step:main", {"copy": settings}, {"TUTTI_CONNECTION_FROM": connection}).start()
     while not (ended := os.wait4(host.process.pid, os.WNOHANG))[0]:
-        host.confirm()
-        time.sleep(0.01)
-    seconds = time.monotonic() - started
+        time.sleep(0.05)
     if ended[1]:
         sys.exit(host.wait().log)
-    return seconds, ended[2].ru_maxrss * 1024 / 1e6
+    return ended[2].ru_utime + ended[2].ru_stime, ended[2].ru_maxrss * 1024 / 1e6
 
 
-def write_file(postgres: Any, path: pathlib.Path, rows: int) -> None:
-    """Repeats one block of rows, because generating all of them would take longer than loading them."""
-    header, *lines = postgres.psql(f"\\copy ({ROWS.format(BLOCK_ROWS)}) to stdout csv header").splitlines()
-    with path.open("w") as file:
-        print(header, file=file)
-        for first in range(0, rows, BLOCK_ROWS):
-            print("\n".join(lines[:rows - first]), file=file)
+def from_csv(query: str) -> tuple[float, float, float]:
+    run_duckdb(f"copy ({GERMAN_ROWS.format(query)}) to 'orders.csv' (delimiter ';')")
+    return run_duckdb(f"copy (from {GERMAN_FILE}) to 'peer.parquet'")[0], *run_host({"path": "orders.csv"}, None)
 
 
-def measure(postgres: Any, path: pathlib.Path, rows: int, rounds: int, new_table: bool) -> None:
-    write_file(postgres, path, rows)
-    cases = {"psql": (run_psql, TABLE), "copy": (run_host, TABLE)} | ({"copy, new table": (run_host, "")} if new_table else {})
-    results: dict[str, list[tuple[float, float]]] = {name: [] for name in cases}
-    for _ in range(rounds):
-        for name, (run, create) in cases.items():
-            postgres.psql(f"drop table if exists orders; checkpoint; {create}")
-            results[name].append(run(postgres, path))
-            if postgres.psql("select count(*) from orders") != str(rows):
-                sys.exit(f"{name} did not load {rows} rows")
-    baseline = statistics.median(seconds for seconds, _ in results["psql"])
-    for name, samples in results.items():
-        seconds, memory = statistics.median(sample[0] for sample in samples), max(sample[1] for sample in samples)
-        print(f"{rows:>10,} rows, {path.stat().st_size / 1e6:.0f} MB  {name:16} {seconds:6.2f} s  {seconds / baseline:4.2f} x"
-              + (f"  {memory:.0f} MB" if memory else ""), flush=True)
+def from_duckdb(query: str) -> tuple[float, float, float]:
+    run_duckdb(f"create table orders as {query}", "shop.duckdb")
+    connection = {"name": "shop", "kind": "duckdb", "url": "duckdb:///./shop.duckdb", "options": {}}
+    return run_duckdb("copy orders to 'peer.parquet'", "shop.duckdb")[0], *run_host({"connection": "shop", "table": "orders"}, connection)
+
+
+def from_postgresql(query: str) -> tuple[float, float, float]:
+    postgres = Postgres()
+    try:
+        command = [postgres.programs / "psql", "-Xq", "-d", postgres.url, "-c"]
+        env = {"PGPASSWORD": postgres.password}
+        subprocess.run([*command, f"create unlogged table orders as {query}"], env=env, check=True)
+        before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+        subprocess.run([*command, "\\copy orders to 'orders.csv' csv header"], env=env, check=True)
+        export = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+        peer = export + run_duckdb("copy (from 'orders.csv') to 'peer.parquet'")[0]
+        return peer, *run_host({"connection": "dwh", "table": "orders"}, postgres.connection())
+    finally:
+        postgres.stop()
+
+
+SOURCES = {"csv": from_csv, "duckdb": from_duckdb, "postgresql": from_postgresql}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rows", type=int, nargs="+", default=[500_000, 5_000_000])
-    parser.add_argument("--rounds", type=int, default=1)
-    parser.add_argument("--new-table", action="store_true", help="also load into a table that the step creates, which infers the types")
+    parser.add_argument("--rows", type=int, default=1_000_000)
+    parser.add_argument("--row-bytes", type=int, default=0, help="widens a text column to this size")
+    parser.add_argument("--sources", nargs="+", choices=SOURCES, default=list(SOURCES))
     options = parser.parse_args()
-    postgres = Postgres()
-    try:
+    customer = f"repeat(md5(n::text), {options.row_bytes // 32})" if options.row_bytes else "'Kunde ' || n % 9973"
+    for name in options.sources:
         with tempfile.TemporaryDirectory() as directory:
-            for rows in options.rows:
-                measure(postgres, pathlib.Path(directory, "orders.csv"), rows, options.rounds, options.new_table)
-    finally:
-        postgres.stop()
+            os.chdir(directory)
+            peer, seconds, memory = SOURCES[name](ROWS.format(customer=customer, rows=options.rows))
+            if run_duckdb(CHECKSUM.format("step.parquet"))[1] != run_duckdb(CHECKSUM.format("peer.parquet"))[1]:
+                sys.exit(f"from {name}, the step and DuckDB wrote different rows")
+            print(f"{name:10}  DuckDB {peer:5.2f} s  step {seconds:5.2f} s  goal {1 + 3 * peer:5.2f} s  {memory:4.0f} MB", flush=True)
+            os.chdir(ROOT)
 
 
 if __name__ == "__main__":
