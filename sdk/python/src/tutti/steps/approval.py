@@ -73,7 +73,7 @@ def approval(prompt: str, *, inputs: type[Any] = Approval, **options: Unpack[App
         approvers: The users and groups that may respond, such as "group:finance". Default: everyone who can run the workflow.
         on_timeout: "reject" (the default) or "approve": what happens when the option `timeout` expires.
         notify: One or more messages, such as `tutti.mail(...)`, that are sent when the step starts to wait.
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
 
     Raises:
         TypeError: A field of `inputs` is not a str, an int, a float, a bool or a Literal.

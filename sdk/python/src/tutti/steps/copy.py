@@ -52,7 +52,7 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
         cursor: The column of an incremental load, or the entries of `cursor` in YAML.
         new_columns: "fail", "add" or "ignore", for a source column that the target lacks. Default: "fail".
         column_names: "keep", "lower" or "snake_case". Default: "keep".
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
     source = dict(source)
     if isinstance(source.get("query"), str):  # The server does not search a query for references, so its dollars must not be escaped.

@@ -64,7 +64,7 @@ def dbt(project: str | os.PathLike[str], **options: Unpack[DbtOptions]) -> Job[D
         target: The target in profiles.yml, or the name of the generated one.
         git_repo, git_branch, git_commit: A repository to clone the project from, and what to check out.
         program: The dbt executable. Default: "dbt".
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
     settings, step_options = split_options(options, DbtOptions)
     directory = project if "git_repo" in settings else location(project, calling_directory())

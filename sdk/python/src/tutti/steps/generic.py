@@ -27,7 +27,7 @@ def job(step_type: str, *, outputs: type[Any] | None = None, template: str | Non
         outputs: A dataclass, NamedTuple or TypedDict whose fields are the step's outputs. Default: the call returns None.
         template: The name of a job template of that type. Default: none.
         bundle: Ship the project with the step. Default: False.
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
     if step_type[:1].islower() and not template:
         return Job(type="Worker", name=step_type, params={}, outputs=outputs, options=options, fields={"sub_type": step_type})

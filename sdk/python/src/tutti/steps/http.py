@@ -29,7 +29,7 @@ def http(url: str, *, method: str = "GET", headers: Mapping[str, str] | None = N
         headers: Request headers. Pass credentials as the option `secrets`, whose entries also become headers.
         body: The request body. Default: none.
         state_expr: An expression of the server that decides the step's state from the response. Default: the status code decides.
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
     request = {"url": url, "method": method, "headers": headers, "body": body}
     params = {"http": {name: value for name, value in request.items() if value is not None}, "state_expr": state_expr}

@@ -41,7 +41,7 @@ def jar(path: str | os.PathLike[str], *, outputs: type[Any] | None = None, **opt
         jvm_args: Options for the JVM.
         memory: The maximum size of the heap, such as "2g". Default: the JVM's.
         java: The program that starts the JVM. Default: "java".
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
     settings, step_options = split_options(options, JarOptions)
     file = location(path, calling_directory())

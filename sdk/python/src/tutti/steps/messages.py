@@ -43,7 +43,7 @@ def mail(to: str | Sequence[str], *, subject: str = "${workflow_id}/${workflow_i
         message: The text. Default: "${run_message}".
         sender: The address in From. Default: the server's.
         smtp: The mail server, such as "smtp://mail.example.com". Default: the server's setting, or else sendmail.
-        options: The keys of `tutti.StepOptions`. Defaults: a `timeout` of one minute, and two `retries`.
+        options: Those of `tutti.step`. Defaults: a `timeout` of one minute, and two `retries`.
     """
     env = {"MAIL_TO": to if isinstance(to, str) else ", ".join(to), "MAIL_FROM": sender, "MAIL_SUBJECT": Reference(subject),
            "MAIL_TEXT": Reference(message), "MAIL_SMTP": smtp}
@@ -71,7 +71,7 @@ def chat(url: str | None = None, *, secret: str | None = None, message: str = "$
         secret: The name of a secret that holds the URL, in place of `url`.
         message: The text, which can refer to parameters as `${name}`. Default: "${run_message}".
         headers: Further request headers.
-        options: The keys of `tutti.StepOptions`. Defaults: a `timeout` of one minute, and two `retries`.
+        options: Those of `tutti.step`. Defaults: a `timeout` of one minute, and two `retries`.
 
     Raises:
         TypeError: Both or neither of `url` and `secret` are given.
@@ -88,7 +88,7 @@ def webhook(url: str | None = None, *, secret: str | None = None, message: str =
         secret: The name of a secret that holds the URL, in place of `url`.
         message: The text, which can refer to parameters as `${name}`. Default: "${run_message}".
         headers: Further request headers.
-        options: The keys of `tutti.StepOptions`. Defaults: a `timeout` of one minute, and two `retries`.
+        options: Those of `tutti.step`. Defaults: a `timeout` of one minute, and two `retries`.
 
     Raises:
         TypeError: Both or neither of `url` and `secret` are given.

@@ -25,7 +25,7 @@ def notebook(path: str | os.PathLike[str], *, outputs: type[Any] | None = None, 
     Args:
         path: A notebook of the project, relative to the calling file. The push fails if it does not exist.
         outputs: A dataclass, NamedTuple or TypedDict whose fields are the step's outputs. Default: the call returns None.
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
     directory = os.path.dirname(sys._getframe(1).f_globals.get("__file__", ""))
     file = ProjectFile(os.path.abspath(os.path.join(directory, path)))

@@ -59,7 +59,7 @@ def spark(query: str | None = None, *, app: str | os.PathLike[str] | None = None
         jars, py_files: Further files for the class path and for the Python path.
         result, max_rows: Whether a query's outputs are its "rows", its only "row" or "none", and how many rows it may return.
             Defaults: "rows" and 10,000.
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
 
     Raises:
         TypeError: Both or neither of `query` and `app` are given, or the query is known only when the workflow runs.

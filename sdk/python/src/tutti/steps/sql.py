@@ -56,7 +56,7 @@ def sql(query: Query, *, connection: str, row: type[Any] | None = None, columns:
         transaction: Run all statements in one transaction. Default: True.
         expect: A check of the last statement's rows: "no_rows", True, or bounds such as `{"min": 1}`.
         severity: Whether a failed check fails the step ("error", the default) or only warns ("warn").
-        options: The keys of `tutti.StepOptions`, such as `retries` and `timeout`.
+        options: Those of `tutti.step`, such as `retries` and `timeout`.
 
     Raises:
         DefinitionError: Both `row` and `columns` are given, the file cannot be read, or the query is known only when the workflow runs.
