@@ -21,7 +21,7 @@ class Configurable:
         self._after: tuple[Any, ...] = ()
 
     def named(self, step_id: str) -> Self:
-        """Sets the ID of the step. Characters that an ID cannot have become `_`, and an ID that is taken gets a number."""
+        """Makes `step_id` the ID of the step. Characters that an ID cannot have become `_`, and an ID that is taken gets a number."""
         changed = copy.copy(self)
         changed._name = step_id
         return changed

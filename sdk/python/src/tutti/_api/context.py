@@ -48,19 +48,19 @@ class Context:
         self._external_id = value
 
     def log(self, message: object) -> None:
-        """Writes to the step's log."""
+        """Writes `message` to the step's log."""
         print(message, flush=True)
 
     def progress(self, fraction: float, message: str = "") -> None:
-        """Reports progress from 0 to 1."""
+        """Reports progress as a `fraction` from 0 to 1, with an optional `message`."""
         print(f"{fraction:.0%} {message}".rstrip(), file=sys.stderr)
 
     def report(self, markdown: str, name: str = "report") -> None:
-        """Attaches a Markdown report for the web UI. It replaces an earlier report with the same name."""
+        """Attaches `markdown` for the web UI. It replaces an earlier report with the same `name`, which is "report" by default."""
         self._attach(_file_name(name.removesuffix(".md")) + ".md", markdown.encode())
 
     def link(self, url: str, title: str = "link") -> None:
-        """Attaches a link. Raises ValueError unless the URL starts with http:// or https://."""
+        """Attaches a link with a `title`, which is "link" by default. Raises ValueError unless `url` starts with http:// or https://."""
         if not url.startswith(("http://", "https://")):
             raise ValueError(f"a link must start with http:// or https://, found {url!r}")
         self._attach(_file_name(title) + ".url", url.encode())
