@@ -9,9 +9,16 @@ import pytest
 CHECK = pathlib.Path(__file__).resolve().parents[2] / "tools/dev/check_layers.py"
 
 
+def processor(method_count):
+    """A class with a constructor, an inline method, and overloads for the rest."""
+    overloads = "".join(f"  void on(const message_{i}& x,\n          options more = {{}}); // calls other();\n" for i in range(method_count - 2))
+    return ("class step_processor : public processor {\npublic:\n  step_processor(int x) : x_(x), y_(x) {}\n"
+            "  bool over() const { if (f()) { g(); } return h(); }\n" + overloads + "  int x_ = 0;\n};\nvoid outside();\n")
+
+
 def check(root, files):
     """Runs the check on a tree with these files of runtime/engine."""
-    for name, text in files.items():
+    for name, text in ({"step/processor.hpp": processor(2)} | files).items():
         path = root / "runtime/engine" / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
@@ -33,3 +40,16 @@ def test_messages_and_rows_may_include_no_other_module(tmp_path, name, module):
     done = check(tmp_path, {name: include(f"{module}/state.hpp")})
     assert done.returncode == 1
     assert f"runtime/engine/{name}: must not include runtime/engine/{module}/state.hpp" in done.stdout
+
+
+def test_an_executor_may_not_reach_the_processor(tmp_path):
+    done = check(tmp_path, {"step/executors/mine.cpp": include("step/other.hpp"), "step/other.hpp": include("step/processor.hpp")})
+    assert done.returncode == 1
+    assert "executors/mine.cpp: must not include runtime/engine/step/processor.hpp" in done.stdout
+
+
+def test_the_step_processor_has_a_limit_of_methods(tmp_path):
+    assert check(tmp_path, {"step/processor.hpp": processor(110)}).returncode == 0
+    done = check(tmp_path, {"step/processor.hpp": processor(111)})
+    assert done.returncode == 1
+    assert "step_processor has 111 methods" in done.stdout

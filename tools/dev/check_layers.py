@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Fails if a file includes a header of a folder it must not know, or if code that gets time and
-randomness as arguments asks the process for them, or if a folder has too many sources."""
+randomness as arguments asks the process for them, or if a folder has too many sources, or
+the step processor too many methods."""
 
 import collections
 import functools
@@ -80,6 +81,10 @@ SOURCES_PER_FOLDER_MAX = 60
 COMMANDS = pathlib.Path("tools/ctl/commands")
 # The bottom of the engine: every other module includes these, so they include no other.
 ENGINE_BASE = ("messages", "rows")
+STEP_PROCESSOR = "runtime/engine/step/processor.hpp"
+STEP_EXECUTORS = "runtime/engine/step/executors"
+# A new kind of step is a class in STEP_EXECUTORS, and adds no method to the processor.
+STEP_PROCESSOR_METHODS_MAX = 110
 ROOM = re.compile(r"runtime/engine/(\w+)/")
 OURS = re.compile(r'^#include "((?:\w+/)+\w+\.hpp)"', re.M)
 THEIRS = re.compile(r"^#\s*include <([\w+/-]+)[./]", re.M)
@@ -150,6 +155,26 @@ def room_problems(name: str) -> Iterator[str]:
                 way = "" if by == name else f" (through {by})"
                 yield f"{name}: must not include {header}{way}: {rule}"
 
+def executor_problems(name: str) -> Iterator[str]:
+    if name.startswith(STEP_EXECUTORS) and STEP_PROCESSOR in reachable(name):
+        yield f"{name}: must not include {STEP_PROCESSOR}: an executor uses step_attempt"
+
+def method_count(header: str, class_name: str) -> int:
+    """Counts the functions that a class declares, including constructors and each overload."""
+    body = re.search(rf"^class {class_name}\b[^;{{]*{{(.*?)^}};", COMMENT_OR_TEXT.sub("", header), re.M | re.S)
+    if not body:
+        raise SystemExit(f"cannot find the class {class_name}")
+    code, replaced = body[1], 1
+    while replaced:  # Inline bodies end a declaration, as a semicolon does.
+        code, replaced = re.subn(r"{[^{}]*}", ";", code)
+    return sum("(" in declaration for declaration in code.split(";"))
+
+def oversized_processor() -> Iterator[str]:
+    count = method_count(pathlib.Path(STEP_PROCESSOR).read_text(), "step_processor")
+    if count > STEP_PROCESSOR_METHODS_MAX:
+        yield (f"{STEP_PROCESSOR}: step_processor has {count} methods, more than {STEP_PROCESSOR_METHODS_MAX};"
+               f" put a new kind of step in {STEP_EXECUTORS}/")
+
 def crowded(files: list[pathlib.Path]) -> Iterator[str]:
     for folder, count in collections.Counter(path.parent for path in files).items():
         if count > SOURCES_PER_FOLDER_MAX and folder != COMMANDS:
@@ -160,7 +185,8 @@ def main():
     files = [p for top in tops for p in pathlib.Path(top).rglob("*.?pp")]
     found = [line for path in files for line in [*problems(path), *ambient(path)]]
     found += [line for path in files for line in room_problems(path.as_posix())]
-    found += crowded(files)
+    found += [line for path in files for line in executor_problems(path.as_posix())]
+    found += [*crowded(files), *oversized_processor()]
     print("\n".join(found) or f"{len(files)} files keep to their layers")
     return 1 if found else 0
 

@@ -62,9 +62,7 @@ void step_processor::on(const act_on_step& x) {
                                      error_reason::invalid_state));
   if (x.action == step_instance_action::skip && contains_approval(mem_.definition()))
     return refuse_client(x.client, approval_not_skippable(mem_.id.step_id));
-  // The stop of a pod on an unreachable machine does not finish by itself for minutes.
-  const auto escalates = (mem_.state.pod || is_cancelling())
-                         && kind_of(x.action) == stop_kind::kill;
+  const auto escalates = kind_of(x.action) == stop_kind::kill && executors().can_escalate_to_kill();
   if (mem_.state.ending && !is_own_timeout(*mem_.state.ending) && !escalates)
     return refuse_client(x.client, {ec::conflict, "There is an ongoing action for this step "
                                                     + to_string(mem_.id)

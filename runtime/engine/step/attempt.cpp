@@ -2,9 +2,7 @@
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/retry.hpp"
-#include "runtime/params/coerce.hpp"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -13,13 +11,6 @@ namespace tutti::engine {
 using model::step_status;
 
 // The way of an attempt from CREATED to what it does, and from one attempt to the next.
-namespace {
-
-constexpr std::int64_t default_sleep_s = 3;
-/// Longer than any run may last, and short enough for arithmetic with clocks.
-constexpr std::int64_t sleep_s_max = 100LL * 365 * 24 * 3600;
-
-} // namespace
 
 void step_processor::on(const start_step& x) {
   // A repeated order finds the attempt that the first one made.
@@ -122,28 +113,6 @@ void step_processor::run_attempt() {
     begin_work();
 }
 
-void step_processor::begin_sleep() {
-  move(step_status::running);
-  auto seconds = default_sleep_s;
-  if (auto* p = mem_.params ? mem_.params->find("sleep_seconds") : nullptr;
-      p && p->evaluated_result) {
-    auto* number = p->evaluated_result->as<std::int64_t>();
-    // What `${nap}` gives is a text.
-    auto* text = p->evaluated_result->as<std::string>();
-    auto read = number ? std::optional{*number} : text ? params::parse_long(*text) : std::nullopt;
-    if (!read) {
-      fail_at_once("sleep_seconds must be an integer, found "
-                   + (text ? "'" + *text + "'" : "a " + std::string{to_string(p->type)}));
-      return;
-    }
-    seconds = *read;
-  }
-  mem_.state.wake_due = ctx_.now + std::clamp<std::int64_t>(seconds, 0, sleep_s_max) * 1000;
-  set_timer(timer_kind::sleep, mem_.state.wake_due);
-  arm_timeout();
-  out_.at_rest = true;
-}
-
 // -- timers ---------------------------------------------------------------------------------------
 
 void step_processor::set_timer(timer_kind kind, time_ms due) {
@@ -165,13 +134,6 @@ void step_processor::arm_timeout() {
   set_timer(timer_kind::step_timeout, mem_.state.timeout_due);
 }
 
-/// What works outside has a timeout also where none was asked for.
-void step_processor::arm_long_timeout() {
-  auto timeout = mem_.state.timeout_ms > 0 ? mem_.state.timeout_ms : policy::default_timeout_ms;
-  mem_.state.timeout_due = ctx_.now + timeout;
-  set_timer(timer_kind::step_timeout, mem_.state.timeout_due);
-}
-
 void step_processor::clear_timer(timer_kind kind, std::int64_t& due) {
   if (due != 0)
     disarm(kind, due, mem_.state.attempt);
@@ -186,11 +148,11 @@ void step_processor::on(const timer_fired& x) {
     case timer_kind::sleep:
       if (mem_.state.wake_due == x.due && mem_.state.awaits_past)
         ask_past_instance();
-      else if (mem_.state.wake_due == x.due && !defer_late_lease())
+      else if (mem_.state.wake_due == x.due)
         on_wake();
       break;
     case timer_kind::step_timeout:
-      if (mem_.state.timeout_due == x.due && !over() && !defer_late_timeout()) {
+      if (mem_.state.timeout_due == x.due && !over() && !executors().defer_timeout()) {
         mem_.state.timeout_due = 0;
         on_timeout();
       }
@@ -213,10 +175,7 @@ void step_processor::start_next_attempt(step_status failure) {
 /// What an attempt takes over from the one before, which ended as `failure`.
 void step_processor::begin_next_attempt(step_status failure) {
   step_state next;
-  if (mem_.state.worker)
-    next.worker = worker_state_for_retry(failure);
-  if (const auto& work = mem_.state.external_id)
-    next.external_id = external_id_state{.id = work->id, .inputs_digest = work->inputs_digest};
+  executors().carry_over(next, failure);
   next.attempt = mem_.state.attempt + 1;
   next.step_instance_id = mem_.state.step_instance_id;
   next.satisfied = mem_.state.satisfied;

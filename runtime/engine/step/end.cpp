@@ -17,8 +17,8 @@ using model::step_status;
 /// it running, a weakness: spec 04b §6.)
 void step_processor::on_timeout() {
   changed_ = true;
-  if (is_cancelling())
-    return finish_cancel_job("the job timed out");
+  if (executors().is_cleaning_up())
+    return executors().on_cleanup_timeout();
   if (mem_.state.state.status == step_status::waiting_for_signals)
     return fail_for_wait_timeout();
   if (mem_.state.ending)
@@ -93,7 +93,7 @@ void step_processor::fail_at_once(const std::string& why, failure_info info) {
 
 /// FATALLY_FAILED obeys the failure mode, TIMED_OUT does not (spec 04b §8).
 void step_processor::fail_for_good(step_status kind) {
-  if (start_cancel_job(kind))
+  if (executors().start_cleanup(kind))
     return;
   auto mode = mem_.definition().failure_mode.value_or(model::failure_mode::fail_after_running);
   mem_.state.retry.retryable = false;
@@ -116,7 +116,7 @@ void step_processor::internal_failure(const error& why) {
 
 void step_processor::end(step_status as) {
   forget_signals();
-  note_abandoned_work();
+  executors().on_end();
   if (mem_.state.state.status != as)
     move(as);
   clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
@@ -215,7 +215,7 @@ void step_processor::tell_instance() {
 
 /// The status that an action leads to: an ancestor's action stops, whatever it is (04d §2.2).
 void step_processor::end_by(const terminate_run& how) {
-  if (start_cancel_job(step_status::stopped)) {
+  if (executors().start_cleanup(step_status::stopped)) {
     mem_.state.ending = how;
     return;
   }

@@ -23,7 +23,7 @@ event_result attempt_event_result(const model::step_runtime_state& state) {
 
 void step_processor::record_status_event() {
   const auto& attempt = mem_.state;
-  const auto before = attempt.attempt == attempt_before_ ? status_before_
+  const auto before = attempt.attempt == before_.attempt ? before_.status
                                                          : model::step_status::not_created;
   if (attempt.state.status != (entered_.empty() ? before : entered_.back()))
     entered_.push_back(attempt.state.status);
@@ -62,16 +62,6 @@ model::string_map step_processor::parent_ids() const {
     return {};
   return parent_variables(event_path_of(*mem_.run, mem_.id.step_id, mem_.state.attempt),
                           *ctx_.sinks, ctx_.options->cluster_name);
-}
-
-void step_processor::add_parent_ids(launch_job& job) const {
-  for (const auto& [name, value] : parent_ids()) {
-    if (job.env.contains(name))
-      continue;
-    job.env.set(name, value);
-    if (job.python)
-      job.python->job_variables.push_back(name);
-  }
 }
 
 } // namespace tutti::engine

@@ -1,165 +1,185 @@
-#include "runtime/engine/job/notebook.hpp"
-#include "runtime/engine/step/processor.hpp"
+#include "runtime/engine/step/executors.hpp"
+
+#include "runtime/base/invariant.hpp"
+#include "runtime/engine/step/executors/approval.hpp"
+#include "runtime/engine/step/executors/http.hpp"
+#include "runtime/engine/step/executors/pod.hpp"
+#include "runtime/engine/step/executors/process.hpp"
+#include "runtime/engine/step/executors/sleep.hpp"
+#include "runtime/engine/step/executors/worker.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 
-// The executors of attempts, behind one interface. The descriptor of a step type names its
-// executor; the rest of the processor does not know which one runs.
+#include <algorithm>
+#include <array>
+
 namespace tutti::engine {
 
 using model::step_types::executor_kind;
 
-/// An operation that does not apply is null.
-struct step_processor::executor {
-  void (step_processor::*start)() = nullptr;
-  /// The timer `sleep` has fired while the attempt is STARTING or RUNNING.
-  void (step_processor::*on_timer)() = nullptr;
-  /// The shard has a new leader, and the attempt has work outside.
-  void (step_processor::*resume)() = nullptr;
-  /// Stops the work. Returns true if the executor ends the attempt once the work has stopped.
-  bool (step_processor::*cancel)(const terminate_run& how) = nullptr;
-};
+namespace {
 
-step_processor::executor step_processor::executor_of(executor_kind kind) {
-  using self = step_processor;
-  switch (kind) {
-    case executor_kind::immediate:
-      return {.start = &self::run_nothing};
-    case executor_kind::timer:
-      return {.start = &self::begin_sleep, .on_timer = &self::succeed};
-    case executor_kind::process:
-      return {&self::start_process, &self::on_process_timer, &self::resume_process,
-              &self::cancel_process};
-    case executor_kind::pod:
-      return {.start = &self::begin_pod, .resume = &self::resume_pod, .cancel = &self::cancel_pod};
-    case executor_kind::http:
-      return {&self::begin_calls, &self::on_call_timer, &self::resume_call, &self::cancel_call};
-    case executor_kind::worker:
-      return {&self::begin_worker_job, &self::on_worker_timer, &self::resume_worker_job,
-              &self::cancel_worker_job};
-    case executor_kind::foreach_loop:
-      return {.start = &self::begin_foreach, .cancel = &self::cancel_children};
-    case executor_kind::while_loop:
-      return {.start = &self::begin_while, .cancel = &self::cancel_children};
-    case executor_kind::approval:
-      return {.start = &self::begin_approval,
-              .on_timer = &self::on_approval_timer,
-              .cancel = &self::cancel_approval};
-    case executor_kind::child_run:
-      return {.start = &self::begin_child, .cancel = &self::cancel_children};
-  }
-  return {};
+process_fields process_fields_of(step_state& state) {
+  return {.dispatched_at = state.dispatched_at,
+          .executor = state.executor,
+          .dispatch_count = state.dispatch_count,
+          .awaits_placement = state.awaits_placement,
+          .awaits_environment = state.awaits_environment,
+          .usage = state.process,
+          .logs = state.logs,
+          .files = state.files,
+          .traceback = state.traceback};
 }
 
-/// A process type may have started a pod or, for a mail hook, a request instead.
-executor_kind step_processor::active_executor() const {
-  if (mem_.state.pod)
-    return executor_kind::pod;
-  if (mem_.state.http)
-    return executor_kind::http;
-  const auto* type = model::step_types::find(mem_.definition().type);
+/// Calls `action` with an executor of this kind.
+template <class Action>
+auto with_executor(executor_kind kind, step_attempt attempt, step_state& state, Action action) {
+  const auto call = [&](auto executor) { return action(executor); };
+  switch (kind) {
+    case executor_kind::timer:
+      return call(sleep_executor{attempt});
+    case executor_kind::process:
+      return call(process_executor{attempt, process_fields_of(state), state.external_id});
+    case executor_kind::pod:
+      return call(pod_executor{attempt, state.pod, state.external_id});
+    case executor_kind::http:
+      return call(http_executor{attempt, state.http, state.external_id});
+    case executor_kind::worker:
+      return call(worker_executor{attempt, state.worker});
+    case executor_kind::approval:
+      return call(approval_executor{attempt});
+    case executor_kind::immediate:
+    // The processor starts and stops the runs of these itself: see children.cpp.
+    case executor_kind::foreach_loop:
+    case executor_kind::while_loop:
+    case executor_kind::child_run:
+      break;
+  }
+  return call(noop_executor{attempt});
+}
+
+executor_kind declared_executor(const step_memory& memory) {
+  const auto* type = model::step_types::find(memory.definition().type);
   return type ? type->executor : executor_kind::immediate;
 }
 
-/// Whether a process type runs in a pod. @pre the type has a descriptor
-bool step_processor::chooses_pod() const {
-  const auto& type = *model::step_types::find(mem_.definition().type);
-  return (type.prefers_pod && ctx_.options->kubernetes)
-         || (type.make_command != nullptr && mem_.params && mem_.params->contains("kubernetes"));
+/// A process type may start a pod or, for a mail hook, a request instead.
+executor_kind executor_to_start(const step_memory& memory, const surroundings& ctx) {
+  if (chooses_pod(memory, *ctx.options))
+    return executor_kind::pod;
+  const auto declared = declared_executor(memory);
+  return declared == executor_kind::process && chooses_mail_relay(memory, ctx) ? executor_kind::http
+                                                                               : declared;
 }
 
-void step_processor::begin_work() {
-  // Permits may arrive while an attempt that was stopped cancels its external work.
-  if (is_cancelling())
-    return;
-  move(model::step_status::starting);
-  const auto* type = model::step_types::find(mem_.definition().type);
-  if (!type)
-    return internal_failure({ec::internal, "step " + to_string(mem_.id) + " has the type "
-                                             + std::string{to_string(mem_.definition().type)}
-                                             + ", which this version cannot run"});
-  (this->*executor_of(chooses_pod() ? executor_kind::pod : type->executor).start)();
+template <class Action>
+auto with_active_executor(step_attempt attempt, step_state& state, Action action) {
+  const auto kind = state.pod    ? executor_kind::pod
+                    : state.http ? executor_kind::http
+                                 : declared_executor(attempt.memory());
+  return with_executor(kind, attempt, state, action);
 }
 
-void step_processor::on_wake() {
-  const auto current = mem_.state.state.status;
-  if (current != model::step_status::running && current != model::step_status::starting)
-    return;
-  mem_.state.wake_due = 0;
-  if (const auto on_timer = executor_of(active_executor()).on_timer)
-    (this->*on_timer)();
+bool has_at_most_one_executor(const step_state& state) {
+  const std::array is_set{state.process || state.executor, state.pod.has_value(),
+                          state.http.has_value(),          state.worker.has_value(),
+                          state.loop.has_value(),          state.repeat.has_value(),
+                          state.child.has_value()};
+  return std::ranges::count(is_set, true) <= 1;
 }
 
-/// Only work outside needs to be resumed: everything else waits for a row. The process executor
-/// also sends this when it has capacity for a job that it rejected.
-void step_processor::on(const resume_entity& /*request*/) {
-  if (!mem_.state.external || over())
-    return;
-  if (const auto resume = executor_of(active_executor()).resume)
-    (this->*resume)();
+} // namespace
+
+void step_executors::start() {
+  with_executor(executor_to_start(attempt_.memory(), attempt_.context()), attempt_, state_,
+                [](step_executor& chosen) { chosen.start(); });
 }
 
-bool step_processor::cancel_work(const terminate_run& how) {
-  const auto cancel = executor_of(active_executor()).cancel;
-  return cancel && (this->*cancel)(how);
+void step_executors::on_timer() {
+  with_active_executor(attempt_, state_, [](step_executor& active) { active.on_timer(); });
 }
 
-void step_processor::run_nothing() {
-  move(model::step_status::running);
-  succeed();
+void step_executors::resume() {
+  with_active_executor(attempt_, state_, [](step_executor& active) { active.resume(); });
 }
 
-void step_processor::start_process() {
-  if (model::step_types::find(mem_.definition().type)->prefers_pod)
-    if (const auto allowed = check_local_notebook(mem_, *ctx_.options); !allowed)
-      return fail_at_once(allowed.error().message);
-  inherit_external_id();
-  if (!broken_ && check_external_id())
-    begin_shell();
+bool step_executors::cancel(const terminate_run& how) {
+  return with_active_executor(attempt_, state_,
+                              [&](step_executor& active) { return active.cancel(how); });
 }
 
-void step_processor::on_process_timer() {
-  changed_ = true;
-  order_job_again();
+bool step_executors::can_escalate_to_kill() {
+  return with_active_executor(attempt_, state_,
+                              [](step_executor& active) { return active.can_escalate_to_kill(); });
 }
 
-bool step_processor::cancel_process(const terminate_run& how) {
-  if (!mem_.state.external)
-    return false;
-  mem_.state.ending = how;
-  if (!is_cancelling())
-    end_job();
-  else if (how.kind == stop_kind::kill)
-    finish_cancel_job("the step was killed");
-  return true;
+bool step_executors::defer_timer() {
+  return with_active_executor(attempt_, state_,
+                              [](step_executor& active) { return active.defer_timer(); });
 }
 
-bool step_processor::cancel_pod(const terminate_run& how) {
-  if (!mem_.state.external)
-    return false;
-  mem_.state.ending = how;
-  remove_pod();
-  return true;
+bool step_executors::defer_timeout() {
+  return with_active_executor(attempt_, state_,
+                              [](step_executor& active) { return active.defer_timeout(); });
 }
 
-bool step_processor::cancel_call(const terminate_run& /*how*/) {
-  drop_call();
-  return false;
+bool step_executors::start_cleanup(model::step_status failure) {
+  return with_active_executor(attempt_, state_,
+                              [&](step_executor& active) { return active.start_cleanup(failure); });
 }
 
-bool step_processor::cancel_worker_job(const terminate_run& how) {
-  if (!mem_.state.external)
-    return false;
-  mem_.state.ending = how;
-  stop_worker_job();
-  return true;
+bool step_executors::is_cleaning_up() {
+  return with_active_executor(attempt_, state_,
+                              [](step_executor& active) { return active.is_cleaning_up(); });
 }
 
-bool step_processor::cancel_children(const terminate_run& how) {
-  if (!has_children())
-    return false;
-  mem_.state.ending = how;
-  end_children(how);
-  return true;
+void step_executors::on_cleanup_timeout() {
+  with_active_executor(attempt_, state_,
+                       [](step_executor& active) { active.on_cleanup_timeout(); });
+}
+
+void step_executors::on_end() {
+  if (const auto& work = state_.external_id; work && !work->id.empty())
+    attempt_.note(model::log_level::warn,
+                  "The external work [" + work->id + "] may still be running");
+  with_active_executor(attempt_, state_, [](step_executor& active) { active.on_end(); });
+}
+
+void step_executors::check_invariants(const attempt_snapshot& before) {
+  invariant(has_at_most_one_executor(state_), "an attempt has the state of at most one executor");
+  invariant(!state_.worker || !state_.external_id, "a worker keeps its external id with its fence");
+  with_active_executor(attempt_, state_,
+                       [&](const step_executor& active) { active.check_invariants(before); });
+}
+
+void step_executors::carry_over(step_state& next, model::step_status result) {
+  if (state_.worker)
+    next.worker = worker_executor{attempt_, state_.worker}.state_for_retry(result);
+  if (const auto& work = state_.external_id)
+    next.external_id = external_id_state{.id = work->id, .inputs_digest = work->inputs_digest};
+}
+
+void step_executors::on(const job_update& update) {
+  process_executor{attempt_, process_fields_of(state_), state_.external_id}.on(update);
+}
+
+void step_executors::on(const pod_update& update) {
+  pod_executor{attempt_, state_.pod, state_.external_id}.on(update);
+}
+
+void step_executors::on(const output_data_told& uploads) {
+  pod_executor{attempt_, state_.pod, state_.external_id}.on(uploads);
+}
+
+void step_executors::on(const http_answered& response) {
+  http_executor{attempt_, state_.http, state_.external_id}.on(response);
+}
+
+void step_executors::on(const worker_report& report) {
+  worker_executor{attempt_, state_.worker}.on(report);
+}
+
+void step_executors::on(const answer_approval& response) {
+  approval_executor{attempt_}.on(response);
 }
 
 } // namespace tutti::engine

@@ -1,39 +1,9 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/step/processor.hpp"
-#include "runtime/model/json.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
-
-#include <boost/json/value.hpp>
 
 // What downstream steps can read of a step with IGNORE_FAILURE.
 namespace tutti::engine {
-
-/// Outputs that cannot be used are left out, because the job's own failure is the one to report.
-void step_processor::take_outputs_of_failure(const std::string& outputs_json,
-                                             const params::masked_outputs& masked) {
-  if (mem_.definition().failure_mode != model::failure_mode::ignore_failure || outputs_json.empty())
-    return;
-  auto outputs = model::parse_text(outputs_json);
-  if (!outputs || !outputs->is_object())
-    return;
-  // See `read_reported_failure`.
-  outputs->get_object().erase("failure");
-  // A failed attempt must not advance a while loop.
-  for (const auto& loop_value : mem_.run->spec.loop_values) {
-    outputs->get_object().erase(loop_value.first);
-    if (auto* typed = outputs->get_object().if_contains("params"); typed && typed->is_object())
-      typed->get_object().erase(loop_value.first);
-  }
-  auto merged = merge_outputs(mem_.params ? *mem_.params : model::param_map{},
-                              model::to_text(*outputs), scope());
-  if (!merged)
-    return note(model::log_level::warn,
-                "The outputs of the failed attempt are ignored: " + merged.error().message);
-  mark_masked_outputs(*merged, masked);
-  mem_.params = std::make_shared<const model::param_map>(std::move(*merged));
-  mem_.state.has_params = !mem_.params->empty();
-  params_changed_ = true;
-}
 
 /// As a shell reports it; -1 if the step failed without an exit of its process.
 void step_processor::add_exit_code(model::step_status result) {

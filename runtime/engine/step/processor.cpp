@@ -88,27 +88,25 @@ step_scope step_processor::scope() const {
   };
 }
 
-void step_processor::check_invariants() const {
+void step_processor::check_invariants() {
   const auto& x = mem_.state;
-  invariant(x.attempt == attempt_before_ || x.attempt == attempt_before_ + 1,
+  invariant(x.attempt == before_.attempt || x.attempt == before_.attempt + 1,
             "attempts are numbered without gaps");
   invariant(!over() || x.state.end_time.has_value(), "an attempt that has ended has an end time");
   invariant(!model::is_retryable(x.state.status) || x.wake_due != 0,
             "an attempt that waits for a retry has a timer");
-  invariant(!x.loop || !x.repeat, "a step is not both a foreach and a while");
-  if (x.worker)
-    check_worker_invariants();
+  executors().check_invariants(before_);
 }
 
 void step_processor::count_status() {
   const auto now = mem_.state.state.status;
   if (counted_before_)
-    out_.statuses.step_left = status_before_;
+    out_.statuses.step_left = before_.status;
   // An older leader would end the step without taking it off the count.
   mem_.state.counted = is_live(now) && (counted_before_ || all_speak(retention_protocol, ctx_));
   if (mem_.state.counted)
     out_.statuses.step_entered = now;
-  if (is_terminal(now) && (!is_terminal(status_before_) || mem_.state.attempt != attempt_before_))
+  if (is_terminal(now) && (!is_terminal(before_.status) || mem_.state.attempt != before_.attempt))
     out_.statuses.attempt_ended = now;
 }
 
@@ -125,7 +123,7 @@ status step_processor::finish() {
   write_row(rows::step(mem_.id, state.attempt), state);
   if (params_changed_ && mem_.params)
     write_row(rows::step_params(mem_.id, state.attempt), *mem_.params);
-  if (state.external && (!external_before_ || state.attempt != attempt_before_))
+  if (state.external && (!external_before_ || state.attempt != before_.attempt))
     write_row(rows::external(mem_.id), mem_.id);
   else if (!state.external && external_before_)
     erase_row(rows::external(mem_.id));

@@ -1,4 +1,4 @@
-#include "runtime/engine/step/processor.hpp"
+#include "runtime/engine/step/status.hpp"
 
 #include <algorithm>
 #include <cassert>

@@ -1,11 +1,12 @@
-#include "runtime/engine/job/http.hpp"
+#include "runtime/engine/step/executors/http.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/http.hpp"
 #include "runtime/engine/job/http_polling.hpp"
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/messages/protocol.hpp"
-#include "runtime/engine/step/processor.hpp"
+#include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 
 #include <algorithm>
@@ -14,7 +15,6 @@ namespace tutti::engine {
 
 using model::step_status;
 
-// HTTP steps: one call after the other, until an answer says that it is enough.
 namespace {
 
 /// Between two calls of a step that says CONTINUE, as the original looks at steps.
@@ -79,83 +79,80 @@ bool is_retried_by_hook(const model::step& definition, std::int64_t status_code)
 
 } // namespace
 
-void step_processor::begin_calls() {
+void http_executor::start() {
   if (polling_of(mem_)) {
     if (!all_speak(protocol_4, ctx_))
-      return fail_at_once("http.external_id requires that all nodes are upgraded");
-    inherit_external_id();
-    if (broken_ || !check_external_id())
+      return attempt_.fail_at_once("http.external_id requires that all nodes are upgraded");
+    if (!external_work_.inherit() || !external_work_.check_unmasked())
       return;
   }
-  move(step_status::running);
-  mem_.state.http.emplace();
-  arm_long_timeout();
+  attempt_.move(step_status::running);
+  http_.emplace();
+  attempt_.arm_long_timeout();
   next_call();
 }
 
-void step_processor::next_call() {
-  ++mem_.state.http->calls;
-  changed_ = true;
+void http_executor::next_call() {
+  ++http_->calls;
+  attempt_.mark_changed();
   order_call();
 }
 
 /// Orders the call that is to be made now. The same order may come again after a restart.
-void step_processor::order_call() {
+void http_executor::order_call() {
   auto request = model::is_mail_hook(mem_.definition()) ? make_mail_call(mem_, *ctx_.options)
                                                         : make_http_call(mem_);
   if (!request)
     return fail_call(request.error());
-  auto& http = *mem_.state.http;
+  auto& http = *http_;
   if (http.calls == 1 && !mem_.state.external) {
-    note(model::log_level::info, call_note(*request));
+    attempt_.note(model::log_level::info, call_note(*request));
     if (!request->mail)
       http.request = request->method + " " + without_login(request->url);
   }
   end_call_wait();
   http.timeout_left_ms = std::max<std::int64_t>(1, mem_.state.timeout_due - ctx_.now);
-  mem_.state.external = true;
+  attempt_.set_external(true);
   request->step_uuid = mem_.state.step_uuid;
   request->call = http.calls;
   request->credentials = credentials_of(mem_);
-  out_.effects.emplace_back(std::move(*request));
+  attempt_.emit(std::move(*request));
 }
 
 /// The time for another call has come, or a call was under way when the shard changed hands.
-void step_processor::on_call_timer() {
-  changed_ = true;
+void http_executor::on_timer() {
   if (mem_.state.external)
     order_call();
   else
     next_call();
 }
 
-void step_processor::resume_call() {
+void http_executor::resume() {
   call_after(takeover_pause_ms);
 }
 
 /// What would end the same way if it were tried again.
-void step_processor::fail_call(const error& why) {
-  detail(why, headline);
-  fail_for_good(step_status::fatally_failed);
+void http_executor::fail_call(const error& why) {
+  attempt_.detail(why, headline);
+  attempt_.fail_for_good(step_status::fatally_failed);
 }
 
-void step_processor::call_after(std::int64_t pause_ms) {
-  wake_after(pause_ms);
-  out_.at_rest = true;
+void http_executor::call_after(std::int64_t pause_ms) {
+  attempt_.wake_after(pause_ms);
+  attempt_.rest();
 }
 
-void step_processor::on(const http_answered& x) {
-  auto& http = mem_.state.http;
+void http_executor::on(const http_answered& x) {
   // A late word, or one that came twice.
-  if (over() || !http || !mem_.state.external || x.step_uuid != mem_.state.step_uuid
-      || (x.queued_call != 0 ? x.queued_call : x.call) != http->calls)
+  if (attempt_.over() || !http_ || !mem_.state.external || x.step_uuid != mem_.state.step_uuid
+      || (x.queued_call != 0 ? x.queued_call : x.call) != http_->calls)
     return;
   if (x.queued_call != 0)
     return on_call_queued(x);
   end_call_wait();
-  mem_.state.external = false;
-  changed_ = true;
-  clear_timer(timer_kind::sleep, mem_.state.wake_due);
+  attempt_.set_external(false);
+  attempt_.mark_changed();
+  attempt_.cancel_wake();
   if (model::is_mail_hook(mem_.definition()) && x.outcome != http_answered::outcome_type::busy)
     return on_mail_result(x);
   switch (x.outcome) {
@@ -164,12 +161,12 @@ void step_processor::on(const http_answered& x) {
         judge_answer(x);
       break;
     case http_answered::outcome_type::busy:
-      clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
+      attempt_.cancel_timeout();
       call_after(busy_pause_ms);
       break;
     case http_answered::outcome_type::unreachable:
-      detail({ec::unavailable, x.message, {}, "IOException"}, headline);
-      fail(step_status::platform_failed, {}, failure_reason::connection_failed);
+      attempt_.detail({ec::unavailable, x.message, {}, "IOException"}, headline);
+      attempt_.fail(step_status::platform_failed, {}, failure_reason::connection_failed);
       break;
     default:
       fail_call({ec::bad_request, x.message, {}, "MaestroValidationException"});
@@ -177,30 +174,29 @@ void step_processor::on(const http_answered& x) {
 }
 
 /// The timeout of the step stands still while its call waits for a slot.
-void step_processor::on_call_queued(const http_answered& x) {
-  changed_ = true;
+void http_executor::on_call_queued(const http_answered& x) {
+  attempt_.mark_changed();
   if (x.message.empty())
     return end_call_wait();
-  mem_.state.http->wait_reason = x.message;
-  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
-  out_.at_rest = true;
+  http_->wait_reason = x.message;
+  attempt_.cancel_timeout();
+  attempt_.rest();
 }
 
 /// Lets the timeout go on where it stood still.
-void step_processor::end_call_wait() {
-  auto& http = *mem_.state.http;
+void http_executor::end_call_wait() {
+  auto& http = *http_;
   http.wait_reason.clear();
   if (mem_.state.timeout_due != 0)
     return;
   // A node of an earlier release has written the row.
   if (http.timeout_left_ms == 0)
-    return arm_long_timeout();
-  mem_.state.timeout_due = ctx_.now + http.timeout_left_ms;
-  set_timer(timer_kind::step_timeout, mem_.state.timeout_due);
+    return attempt_.arm_long_timeout();
+  attempt_.time_out_after(http.timeout_left_ms);
 }
 
 /// Returns false unless the response accepts work that the step must now poll.
-bool step_processor::take_submitted_id(const http_answered& response) {
+bool http_executor::take_submitted_id(const http_answered& response) {
   const auto polling = polling_of(mem_);
   const auto& work = mem_.state.external_id;
   if (!polling || (work && !work->id.empty()) || !is_2xx(response.status_code))
@@ -210,22 +206,22 @@ bool step_processor::take_submitted_id(const http_answered& response) {
     fail_call(id.error());
     return true;
   }
-  record_external_id(*id);
-  if (check_external_id()) {
-    note(model::log_level::info, "The request started the external work [" + *id + "]");
+  external_work_.record(*id);
+  if (external_work_.check_unmasked()) {
+    attempt_.note(model::log_level::info, "The request started the external work [" + *id + "]");
     call_after(call_pause_ms);
   }
   return true;
 }
 
-void step_processor::judge_answer(const http_answered& x) {
-  auto& http = *mem_.state.http;
-  auto judged = judge_call(x, *mem_.params, scope());
+void http_executor::judge_answer(const http_answered& x) {
+  auto& http = *http_;
+  auto judged = judge_call(x, *mem_.params, attempt_.scope());
   // A step that asks again and again tells what is new; else its timeline would hold nothing else.
   auto is_news = http.calls == 1 || http.status_code != x.status_code;
   if (is_news)
-    note(model::log_level::info,
-         "The HTTP request completed with status code=[" + std::to_string(x.status_code) + "]");
+    attempt_.note(model::log_level::info, "The HTTP request completed with status code=["
+                                            + std::to_string(x.status_code) + "]");
   if (!judged)
     return fail_call(judged.error());
   if (is_retried_by_hook(mem_.definition(), x.status_code))
@@ -234,13 +230,13 @@ void step_processor::judge_answer(const http_answered& x) {
   http.body = x.body;
   http.succeeded = is_success(judged->verdict);
   if (is_news || judged->verdict != call_verdict::call_again)
-    note(model::log_level::info, "HTTP step finished with state ["
-                                   + std::string{to_string(judged->verdict)}
-                                   + "] based on the SEL evaluation of state_expr");
+    attempt_.note(model::log_level::info, "HTTP step finished with state ["
+                                            + std::string{to_string(judged->verdict)}
+                                            + "] based on the SEL evaluation of state_expr");
   // A status request that fails says nothing about the work, so a retry polls the same ID.
   if (mem_.state.external_id && judged->verdict != call_verdict::call_again
       && (is_2xx(x.status_code) || x.status_code == 404 || judged->verdict == call_verdict::done))
-    record_external_id({});
+    external_work_.record({});
   switch (judged->verdict) {
     case call_verdict::call_again:
       call_after(call_pause_ms);
@@ -248,37 +244,37 @@ void step_processor::judge_answer(const http_answered& x) {
     case call_verdict::done:
       if (x.masked_secret) {
         const params::masked_outputs masked{{.key = "response_body", .secret = *x.masked_secret}};
-        if (!check_masked_outputs(masked))
+        if (!check_masked_outputs(attempt_, masked))
           break;
-        mark_masked_outputs(judged->params, masked);
+        mark_masked_outputs(attempt_, judged->params, masked);
       }
-      mem_.params = std::make_shared<const model::param_map>(std::move(judged->params));
-      params_changed_ = true;
-      succeed();
+      attempt_.set_params(std::move(judged->params));
+      attempt_.succeed();
       break;
     case call_verdict::user_error:
-      fail(step_status::user_failed, {}, failure_reason::http_status);
+      attempt_.fail(step_status::user_failed, {}, failure_reason::http_status);
       break;
     case call_verdict::platform_error:
-      fail(step_status::platform_failed, {}, failure_reason::http_status);
+      attempt_.fail(step_status::platform_failed, {}, failure_reason::http_status);
       break;
     case call_verdict::fatal_error:
-      fail_for_good(step_status::fatally_failed);
+      attempt_.fail_for_good(step_status::fatally_failed);
       break;
     case call_verdict::stopped:
-      end(step_status::stopped);
+      attempt_.end(step_status::stopped);
       break;
     case call_verdict::timed_out:
-      fail_for_good(step_status::timed_out);
+      attempt_.fail_for_good(step_status::timed_out);
   }
 }
 
 /// Nobody waits any more for the answer to the call that is under way, if there is one.
-void step_processor::drop_call() {
-  if (!mem_.state.http || !mem_.state.external)
-    return;
-  mem_.state.external = false;
-  out_.effects.emplace_back(end_remote{mem_.state.step_uuid, {}, false});
+bool http_executor::cancel(const terminate_run& /*how*/) {
+  if (http_ && mem_.state.external) {
+    attempt_.set_external(false);
+    attempt_.emit(end_remote{mem_.state.step_uuid, {}, false});
+  }
+  return false;
 }
 
 } // namespace tutti::engine

@@ -1,8 +1,10 @@
+#include "runtime/base/invariant.hpp"
 #include "runtime/engine/job/worker.hpp"
 #include "runtime/engine/messages/protocol.hpp"
-#include "runtime/engine/step/processor.hpp"
+#include "runtime/engine/step/executors/worker.hpp"
 
 #include <algorithm>
+#include <utility>
 
 // The lease and the timeout of a worker's job. Neither counts time against a worker in which the
 // node could not receive its reports, and the timeout runs only while a worker holds the job.
@@ -28,85 +30,75 @@ std::int64_t grace_after(std::int64_t lateness_ms, std::int64_t after_outage_ms)
 
 } // namespace
 
-void step_processor::renew_lease(const worker_report& x) {
+void worker_executor::renew_lease(const worker_report& x) {
   using enum worker_order::kind_type;
-  auto& job = *mem_.state.worker;
+  auto& job = *job_;
   // The broker need not say any more who has taken the job.
   if (job.holder.empty() && x.status != report_status::taken)
     tell_broker(withdraw);
   const auto lease_changed = !job.holder.empty() && job.lease_ms != x.lease_ms;
   record_report(x);
   if (mem_.state.ending) {
-    out_.answer = worker_receipt{report_verdict::stop};
+    attempt_.reply(worker_receipt{report_verdict::stop});
     return;
   }
   if (lease_changed && all_speak(protocol_4, ctx_))
     tell_broker(new_lease, x.lease_ms);
   if (mem_.state.timeout_due == 0 && job.timeout_left_ms == 0)
-    arm_long_timeout();
+    attempt_.arm_long_timeout();
   else if (mem_.state.timeout_due == 0)
-    time_out_after(std::exchange(job.timeout_left_ms, 0));
+    attempt_.time_out_after(std::exchange(job.timeout_left_ms, 0));
   job.grace.lease_used = false;
-  wake_after(x.lease_ms + lease_slack_ms(x.lease_ms));
+  attempt_.wake_after(x.lease_ms + lease_slack_ms(x.lease_ms));
 }
 
 /// No report could arrive while the shard had no leader, so the lease restarts. The former leader
 /// may also have handed the job out unrecorded; its worker has the grace period to say so.
-void step_processor::resume_worker_job() {
-  auto& job = *mem_.state.worker;
-  out_.at_rest = true;
+void worker_executor::resume() {
+  auto& job = *job_;
+  attempt_.rest();
   if (job.holder.empty())
-    return wake_after(outage_grace_ms);
+    return attempt_.wake_after(outage_grace_ms);
   job.grace = {};
   extend_lease(outage_grace_ms + job.lease_ms);
   if (mem_.state.timeout_due != 0 && mem_.state.timeout_due < ctx_.now + outage_grace_ms)
-    time_out_after(outage_grace_ms);
+    attempt_.time_out_after(outage_grace_ms);
 }
 
 /// Gives a lease one grace period if its timer fires late. Returns false if the timer counts.
-bool step_processor::defer_late_lease() {
-  auto& job = mem_.state.worker;
-  if (!has_holder() || job->grace.lease_used)
+bool worker_executor::defer_timer() {
+  if (!has_holder() || job_->grace.lease_used)
     return false;
   const auto grace_ms = grace_after(ctx_.now - mem_.state.wake_due,
-                                    outage_grace_ms + job->lease_ms);
+                                    outage_grace_ms + job_->lease_ms);
   if (grace_ms == 0)
     return false;
-  job->grace.lease_used = true;
+  job_->grace.lease_used = true;
   extend_lease(grace_ms);
   return true;
 }
 
 /// The same for the timeout of the step.
-bool step_processor::defer_late_timeout() {
-  auto& job = mem_.state.worker;
-  if (!has_holder() || job->grace.timeout_used)
+bool worker_executor::defer_timeout() {
+  if (!has_holder() || job_->grace.timeout_used)
     return false;
   const auto grace_ms = grace_after(ctx_.now - mem_.state.timeout_due, outage_grace_ms);
   if (grace_ms == 0)
     return false;
-  job->grace.timeout_used = true;
-  time_out_after(grace_ms);
+  job_->grace.timeout_used = true;
+  attempt_.time_out_after(grace_ms);
   return true;
 }
 
 /// The broker may not know, or may have forgotten, that the job takes a slot at its worker.
-void step_processor::extend_lease(std::int64_t lease_ms) {
-  wake_after(lease_ms);
+void worker_executor::extend_lease(std::int64_t lease_ms) {
+  attempt_.wake_after(lease_ms);
   tell_broker(worker_order::kind_type::hold, lease_ms);
 }
 
-void step_processor::time_out_after(std::int64_t timeout_ms) {
-  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
-  mem_.state.timeout_due = ctx_.now + timeout_ms;
-  set_timer(timer_kind::step_timeout, mem_.state.timeout_due);
-  changed_ = true;
-}
-
 /// The job has no worker, so the step is STARTING and its timeout is paused.
-void step_processor::await_worker() {
-  auto& job = *mem_.state.worker;
-  auto& state = mem_.state.state;
+void worker_executor::await_worker() {
+  auto& job = *job_;
   job.holder.clear();
   job.message.clear();
   job.progress_permille.reset();
@@ -114,31 +106,27 @@ void step_processor::await_worker() {
   job.grace.lease_used = false;
   if (mem_.state.timeout_due != 0)
     job.timeout_left_ms = std::max<std::int64_t>(1, mem_.state.timeout_due - ctx_.now);
-  clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
-  // The only step back in an attempt. `move` would also overwrite the start time.
-  invariant(state.status == step_status::starting || state.status == step_status::running,
-            "only an attempt that has started and not finished waits for a worker");
-  state.status = step_status::starting;
-  state.modify_time = std::max(ctx_.now, state.modify_time.value_or(0));
-  changed_ = true;
+  attempt_.cancel_timeout();
+  attempt_.return_to_starting();
 }
 
-bool step_processor::has_holder() const {
-  const auto& job = mem_.state.worker;
-  return job && mem_.state.external && !job->holder.empty();
+bool worker_executor::has_holder() const {
+  return job_ && mem_.state.external && !job_->holder.empty();
 }
 
-void step_processor::check_worker_invariants() const {
+void worker_executor::check_invariants(const attempt_snapshot& before) const {
+  if (!job_)
+    return;
   const auto& state = mem_.state;
-  const auto& job = *state.worker;
+  const auto& job = *job_;
   const auto active = state.state.status == step_status::starting
                       || state.state.status == step_status::running;
-  invariant(job.fence == fence_before_ || job.fence == fence_before_ + 1,
+  invariant(job.fence == before.worker_fence || job.fence == before.worker_fence + 1,
             "a decision keeps the fence or issues the next one");
   invariant(job.settled_fence <= job.fence, "only a fence that was issued is settled");
   invariant(!state.external || job.settled_fence < job.fence, "a settled fence is void");
   invariant(!state.external || active, "only an active attempt has a valid fence");
-  invariant(job.fence == fence_before_ || !has_holder(), "a new fence has no holder");
+  invariant(job.fence == before.worker_fence || !has_holder(), "a new fence has no holder");
   invariant(!has_holder() || state.wake_due != 0, "a job that a worker holds has a lease");
   invariant(!active || state.external || state.wake_due != 0,
             "a job that is not on offer has a timer for its next offer");

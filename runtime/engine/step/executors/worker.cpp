@@ -1,10 +1,13 @@
-#include "runtime/engine/job/worker.hpp"
+#include "runtime/engine/step/executors/worker.hpp"
 
 #include "runtime/access/rules.hpp"
 #include "runtime/base/failure_reasons.hpp"
+#include "runtime/base/invariant.hpp"
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/worker.hpp"
+#include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/engine/step/failure.hpp"
-#include "runtime/engine/step/processor.hpp"
+#include "runtime/model/stored.hpp"
 
 #include <algorithm>
 
@@ -12,8 +15,6 @@ namespace tutti::engine {
 
 using model::step_status;
 
-// Jobs for workers. The step owns fence and lease; the timer `sleep` ends the lease, or the pause
-// before the next offer.
 namespace {
 
 /// A job that found no room is offered again after an eighth of the time that it has waited, within
@@ -81,74 +82,74 @@ status require_step_type_right(const step_memory& mem, const engine_options& opt
 
 } // namespace
 
-void step_processor::begin_worker_job() {
-  inherit_external_id();
+void worker_executor::start() {
+  if (!external_work_.inherit())
+    return;
   const auto allowed = require_step_type_right(mem_, *ctx_.options);
   if (!allowed && allowed.error().code != ec::forbidden)
-    broken_ = allowed.error();
-  if (broken_)
-    return;
+    return attempt_.discard(allowed.error());
   if (!allowed)
-    return fail_at_once(allowed.error().message);
+    return attempt_.fail_at_once(allowed.error().message);
   auto labels = worker_labels_of(mem_);
   if (!labels)
-    return fail_at_once(labels.error().message);
-  mem_.state.worker->labels = std::move(*labels);
+    return attempt_.fail_at_once(labels.error().message);
+  job_->labels = std::move(*labels);
   offer_job();
 }
 
-void step_processor::offer_job() {
-  auto& job = *mem_.state.worker;
+void worker_executor::offer_job() {
+  auto& job = *job_;
   ++job.fence;
   await_worker();
-  if (!check_external_id())
+  if (!external_work_.check_unmasked())
     return;
   auto made = make_worker_job(mem_);
   if (!made)
-    return fail_at_once(made.error().message);
-  mem_.state.external = true;
+    return attempt_.fail_at_once(made.error().message);
+  attempt_.set_external(true);
   const auto since = job.release_count > immediate_releases_max
                        ? ctx_.now
                        : mem_.state.state.start_time.value_or(ctx_.now);
-  out_.effects.emplace_back(worker_order{.type = mem_.definition().sub_type.value_or(""),
-                                         .job = std::move(*made),
-                                         .labels = job.labels,
-                                         .since = since,
-                                         .share = current_share()});
+  attempt_.emit(worker_order{.type = mem_.definition().sub_type.value_or(""),
+                             .job = std::move(*made),
+                             .labels = job.labels,
+                             .since = since,
+                             .share = attempt_.current_share()});
 }
 
-void step_processor::tell_broker(worker_order::kind_type kind, std::int64_t lease_ms) {
-  const auto& job = *mem_.state.worker;
-  out_.effects.emplace_back(worker_order{.kind = kind,
-                                         .type = mem_.definition().sub_type.value_or(""),
-                                         .job = {.step = mem_.id, .fence = job.fence},
-                                         .holder = job.holder,
-                                         .lease_ms = lease_ms});
+void worker_executor::tell_broker(worker_order::kind_type kind, std::int64_t lease_ms) {
+  const auto& job = *job_;
+  attempt_.emit(worker_order{.kind = kind,
+                             .type = mem_.definition().sub_type.value_or(""),
+                             .job = {.step = mem_.id, .fence = job.fence},
+                             .holder = job.holder,
+                             .lease_ms = lease_ms});
 }
 
-void step_processor::void_fence() {
+void worker_executor::void_fence() {
   using enum worker_order::kind_type;
-  tell_broker(mem_.state.worker->holder.empty() ? withdraw : revoke);
-  clear_timer(timer_kind::sleep, mem_.state.wake_due);
-  mem_.state.external = false;
-  changed_ = true;
+  tell_broker(job_->holder.empty() ? withdraw : revoke);
+  attempt_.cancel_wake();
+  attempt_.set_external(false);
+  attempt_.mark_changed();
 }
 
-void step_processor::on(const worker_report& x) {
+void worker_executor::on(const worker_report& x) {
   if (auto receipt = screen_report(mem_, x)) {
-    out_.answer = std::move(*receipt);
-    out_.at_rest = over();
+    attempt_.reply(std::move(*receipt));
+    if (attempt_.over())
+      attempt_.rest();
     return;
   }
-  invariant(mem_.state.external && x.fence == mem_.state.worker->fence,
+  invariant(mem_.state.external && x.fence == job_->fence,
             "only a report with the valid fence changes a job");
-  const auto unclaimed = mem_.state.worker->holder.empty();
-  out_.answer = worker_receipt{};
+  const auto unclaimed = job_->holder.empty();
+  attempt_.reply(worker_receipt{});
   if (x.status == report_status::deferred) {
     const auto waited = ctx_.now - mem_.state.state.start_time.value_or(ctx_.now);
     if (unclaimed)
-      wake_after(std::clamp(waited / 8, deferred_pause_min_ms, deferred_pause_max_ms));
-    out_.at_rest = true;
+      attempt_.wake_after(std::clamp(waited / 8, deferred_pause_min_ms, deferred_pause_max_ms));
+    attempt_.rest();
   } else if (x.status == report_status::running
              || (x.status == report_status::taken && unclaimed)) {
     renew_lease(x);
@@ -157,16 +158,16 @@ void step_processor::on(const worker_report& x) {
   }
 }
 
-void step_processor::record_report(const worker_report& x) {
-  auto& job = *mem_.state.worker;
-  auto& state = mem_.state.state;
-  changed_ = true;
+void worker_executor::record_report(const worker_report& x) {
+  auto& job = *job_;
+  const auto& state = mem_.state.state;
+  attempt_.mark_changed();
   job.holder = x.worker;
   job.lease_ms = x.lease_ms;
   if (state.status == step_status::starting && x.status != report_status::released) {
     const auto first_taken = state.execute_time.value_or(ctx_.now - x.held_ms);
-    move(step_status::running);
-    state.execute_time = std::max(first_taken, state.start_time.value_or(0));
+    attempt_.move(step_status::running);
+    attempt_.set_execute_time(std::max(first_taken, state.start_time.value_or(0)));
   }
   if (x.seq != 0 && x.seq <= job.seq)
     return;
@@ -176,7 +177,7 @@ void step_processor::record_report(const worker_report& x) {
   if (!x.message.empty())
     job.message = short_message(x);
   if (x.external_id)
-    record_external_id(*x.external_id);
+    external_work_.record(*x.external_id);
   if (x.log.empty() || job.log_bytes > worker_log_max_bytes)
     return;
   worker_log_piece piece{ctx_.now, x.log};
@@ -185,85 +186,113 @@ void step_processor::record_report(const worker_report& x) {
     piece.text += "\n[The log is full; further lines are dropped.]\n";
   }
   job.log_bytes += std::ssize(piece.text);
-  write_row(worker_log_key(mem_.id, mem_.state.attempt, job.log_bytes), piece);
+  attempt_.write_row(worker_log_key(mem_.id, mem_.state.attempt, job.log_bytes),
+                     model::encode(piece));
 }
 
-void step_processor::settle_job(const worker_report& x) {
+void worker_executor::settle_job(const worker_report& x) {
   void_fence();
   record_report(x);
   // After a platform failure the worker may merely have lost sight of the work.
-  mem_.state.worker->end_confirmed = x.status == report_status::released
-                                       ? mem_.state.ending.has_value()
-                                       : x.status != report_status::platform_failed;
+  job_->end_confirmed = x.status == report_status::released
+                          ? mem_.state.ending.has_value()
+                          : x.status != report_status::platform_failed;
   if (!x.artifacts_json.empty())
-    take_artifacts("{\"artifacts\":" + x.artifacts_json + "}");
+    take_artifacts(attempt_, "{\"artifacts\":" + x.artifacts_json + "}");
   const auto failure = [&] {
     return "The job failed on worker [" + x.worker + "]" + (x.message.empty() ? "" : ": ")
            + short_message(x);
   };
   if (mem_.state.ending) {
-    end_as_asked();
+    attempt_.end_as_asked();
     if (x.status == report_status::succeeded) {
-      out_.answer = worker_receipt{report_verdict::refused, "the step was told to stop before"};
+      attempt_.reply(worker_receipt{report_verdict::refused, "the step was told to stop before"});
       return;
     }
   } else if (x.status == report_status::succeeded) {
-    if (!take_outputs(x.outputs_json, x.masked_outputs)) {
-      out_.answer = worker_receipt{report_verdict::refused, failure_text(mem_.state)};
+    if (!take_outputs(attempt_, x.outputs_json, x.masked_outputs)) {
+      attempt_.reply(worker_receipt{report_verdict::refused, failure_text(mem_.state)});
       return;
     }
-    succeed();
+    attempt_.succeed();
   } else if (x.status == report_status::released) {
     release_job(x);
   } else if (x.status == report_status::user_failed) {
-    fail_by_job(failure(), {failure_reason::job_failed, 0, short_message(x)});
+    fail_by_job(attempt_, failure(), {failure_reason::job_failed, 0, short_message(x)});
   } else if (x.status == report_status::platform_failed) {
-    fail(step_status::platform_failed, failure(),
-         {failure_reason::platform_error, 0, short_message(x)});
+    attempt_.fail(step_status::platform_failed, failure(),
+                  {failure_reason::platform_error, 0, short_message(x)});
   } else {
-    fail_at_once(failure(), {failure_reason::job_failed, 0, short_message(x)});
+    attempt_.fail_at_once(failure(), {failure_reason::job_failed, 0, short_message(x)});
   }
-  mem_.state.worker->settled_fence = x.fence;
-  mem_.state.worker->settled_as = x.status;
+  job_->settled_fence = x.fence;
+  job_->settled_as = x.status;
 }
 
-void step_processor::release_job(const worker_report& x) {
-  const auto count = ++mem_.state.worker->release_count;
+void worker_executor::release_job(const worker_report& x) {
+  const auto count = ++job_->release_count;
   if (count <= immediate_releases_max)
     return offer_job();
   if (count == immediate_releases_max + 1)
-    note(model::log_level::warn, "The job was released again, by worker [" + x.worker
-                                   + "], so each further offer is delayed"
-                                   + (x.message.empty() ? "" : ": ") + short_message(x));
+    attempt_.note(model::log_level::warn, "The job was released again, by worker [" + x.worker
+                                            + "], so each further offer is delayed"
+                                            + (x.message.empty() ? "" : ": ") + short_message(x));
   await_worker();
-  wake_after(release_pause_ms(count));
-  out_.at_rest = true;
+  attempt_.wake_after(release_pause_ms(count));
+  attempt_.rest();
 }
 
-void step_processor::on_worker_timer() {
-  auto& job = *mem_.state.worker;
+void worker_executor::on_timer() {
+  auto& job = *job_;
   if (job.holder.empty())
     return offer_job();
   void_fence();
-  note(model::log_level::warn, "The lease of worker [" + job.holder + "] has expired (fence "
-                                 + std::to_string(job.fence) + ")");
+  attempt_.note(model::log_level::warn, "The lease of worker [" + job.holder
+                                          + "] has expired (fence " + std::to_string(job.fence)
+                                          + ")");
   if (mem_.state.ending)
-    end_as_asked();
+    attempt_.end_as_asked();
   else if (++job.expired_count < expired_leases_max)
     offer_job();
   else
-    fail(step_status::platform_failed,
-         "The lease of its worker expired " + std::to_string(job.expired_count) + " times",
-         failure_reason::job_lost);
+    attempt_.fail(step_status::platform_failed,
+                  "The lease of its worker expired " + std::to_string(job.expired_count) + " times",
+                  failure_reason::job_lost);
 }
 
 /// A known holder has the rest of its lease to confirm.
-void step_processor::stop_worker_job() {
+bool worker_executor::cancel(const terminate_run& how) {
+  if (!mem_.state.external)
+    return false;
+  attempt_.begin_ending(how);
   tell_broker(worker_order::kind_type::stop);
-  if (has_holder())
-    return;
-  mem_.state.external = false;
-  end_as_asked();
+  if (!has_holder()) {
+    attempt_.set_external(false);
+    attempt_.end_as_asked();
+  }
+  return true;
+}
+
+void worker_executor::on_end() {
+  // FINISHING follows a reported success, for which release 0.2.0 does not set `end_confirmed`.
+  if (job_ && !job_->external_id.empty() && !job_->end_confirmed
+      && attempt_.current_status() != step_status::finishing)
+    attempt_.note(model::log_level::warn, "No worker has confirmed the end of the job, so ["
+                                            + job_->external_id + "] may still be running");
+}
+
+worker_state worker_executor::state_for_retry(step_status result) {
+  const auto& job = *job_;
+  worker_state next{.fence = job.fence,
+                    .settled_fence = job.settled_fence,
+                    .settled_as = job.settled_as};
+  if (result == step_status::succeeded || job.external_id.empty())
+    return next;
+  next.external_id = job.external_id;
+  // Release 0.2.0 stores an id without a digest.
+  next.inputs_digest = job.inputs_digest.empty() ? external_work_.current_inputs_digest()
+                                                 : job.inputs_digest;
+  return next;
 }
 
 } // namespace tutti::engine

@@ -1,0 +1,80 @@
+#include "runtime/engine/step/executors/job_outputs.hpp"
+
+#include "runtime/base/failure_reasons.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/params/masked.hpp"
+
+#include <boost/json/value.hpp>
+
+namespace tutti::engine {
+
+bool take_outputs(step_attempt attempt, const std::string& outputs_json,
+                  const params::masked_outputs& masked) {
+  if (!check_masked_outputs(attempt, masked))
+    return false;
+  if (outputs_json.empty())
+    return true;
+  const auto& own = attempt.memory().params;
+  auto merged = merge_outputs(own ? *own : model::param_map{}, outputs_json, attempt.scope());
+  if (!merged) {
+    auto why = merged.error();
+    if (!masked.empty())
+      why.message += "; " + params::describe_masked(masked.front()) + ", which was replaced by ***";
+    attempt.move(model::step_status::finishing);
+    attempt.internal_failure(why, failure_info{failure_reason::invalid_outputs});
+    return false;
+  }
+  mark_masked_outputs(attempt, *merged, masked);
+  attempt.set_params(std::move(*merged));
+  return true;
+}
+
+void take_artifacts(step_attempt attempt, const std::string& outputs_json) {
+  if (outputs_json.find("\"artifacts\"") == std::string::npos)
+    return;
+  auto outputs = model::parse_text(outputs_json);
+  if (!outputs || !outputs->is_object())
+    return;
+  // See `read_reported_failure`.
+  outputs->get_object().erase("failure");
+  auto read = model::from_json<model::output_data>(*outputs);
+  if (read && read->artifacts && !read->artifacts->empty())
+    attempt.add_artifacts(*read->artifacts);
+}
+
+void fail_by_job(step_attempt attempt, const std::string& why, failure_info info) {
+  const auto& artifacts = attempt.memory().state.artifacts;
+  const auto* artifact = artifacts ? artifacts->find("maestro_retry") : nullptr;
+  const auto* retry = artifact ? std::get_if<model::retry_artifact>(&artifact->v) : nullptr;
+  if (!retry || retry->retryable)
+    return attempt.fail(model::step_status::user_failed, why, std::move(info));
+  attempt.fail_at_once(why + "; the job marked the failure as non-retryable", std::move(info));
+}
+
+void take_outputs_of_failure(step_attempt attempt, const std::string& outputs_json,
+                             const params::masked_outputs& masked) {
+  if (attempt.memory().definition().failure_mode != model::failure_mode::ignore_failure
+      || outputs_json.empty())
+    return;
+  auto outputs = model::parse_text(outputs_json);
+  if (!outputs || !outputs->is_object())
+    return;
+  // See `read_reported_failure`.
+  outputs->get_object().erase("failure");
+  // A failed attempt must not advance a while loop.
+  for (const auto& loop_value : attempt.memory().run->spec.loop_values) {
+    outputs->get_object().erase(loop_value.first);
+    if (auto* typed = outputs->get_object().if_contains("params"); typed && typed->is_object())
+      typed->get_object().erase(loop_value.first);
+  }
+  const auto& own = attempt.memory().params;
+  auto merged = merge_outputs(own ? *own : model::param_map{}, model::to_text(*outputs),
+                              attempt.scope());
+  if (!merged)
+    return attempt.note(model::log_level::warn,
+                        "The outputs of the failed attempt are ignored: " + merged.error().message);
+  mark_masked_outputs(attempt, *merged, masked);
+  attempt.set_params(std::move(*merged));
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,32 @@
+#include "runtime/engine/job/mail.hpp"
+
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/step/executors/http.hpp"
+#include "runtime/model/hooks/message_hook.hpp"
+
+// Mail hooks. Delivery to a relay is a call like that of an HTTP step; `sendmail` is a process.
+namespace tutti::engine {
+
+bool chooses_mail_relay(const step_memory& memory, const surroundings& ctx) {
+  // An older leader could not resume the call.
+  return model::is_mail_hook(memory.definition()) && make_mail_call(memory, *ctx.options)
+         && has_mail_relay(memory, *ctx.options) && all_speak(protocol_4, ctx);
+}
+
+/// The body of an answer lists the recipients that the relay rejected.
+void http_executor::on_mail_result(const http_answered& x) {
+  using outcome_type = http_answered::outcome_type;
+  if (x.outcome == outcome_type::unreachable)
+    return attempt_.fail(model::step_status::platform_failed,
+                         "The mail was not sent: " + x.message);
+  if (x.outcome != outcome_type::answered)
+    return attempt_.fail_at_once("The mail was not sent: " + x.message);
+  // A retry would repeat the mail for the others.
+  if (!x.body.empty())
+    return attempt_.fail_at_once("The mail was sent to only some recipients. The relay rejected "
+                                 + x.body);
+  attempt_.note(model::log_level::info, "The relay accepted the mail");
+  attempt_.succeed();
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,254 @@
+#include "runtime/engine/step/executors/pod.hpp"
+
+#include "runtime/base/failure_reasons.hpp"
+#include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/file_params.hpp"
+#include "runtime/engine/job/isolation.hpp"
+#include "runtime/engine/job/notebook.hpp"
+#include "runtime/engine/job/pod.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/output_data/address.hpp"
+#include "runtime/engine/step/executors/file_reasons.hpp"
+#include "runtime/engine/step/executors/job_outputs.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/params/coerce.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <utility>
+
+namespace tutti::engine {
+
+using model::step_status;
+
+namespace {
+
+constexpr auto no_kubernetes
+  = "Steps of this type require Kubernetes, which is not configured on this node: set the tuttid "
+    "option kubernetes-api, or run tuttid in a pod with a service account";
+
+/// Under which uploads of pods are kept.
+constexpr auto pod_job_type = "Kubernetes";
+
+} // namespace
+
+bool chooses_pod(const step_memory& memory, const engine_options& options) {
+  const auto* type = model::step_types::find(memory.definition().type);
+  return type
+         && ((type->prefers_pod && options.kubernetes)
+             || (type->make_command != nullptr && memory.params
+                 && memory.params->contains("kubernetes")));
+}
+
+void pod_executor::start() {
+  if (!ctx_.options->kubernetes)
+    return attempt_.fail_at_once(no_kubernetes);
+  if (!external_work_.inherit() || !external_work_.check_unmasked() || !check_pod_files())
+    return;
+  auto& pod = pod_.emplace();
+  if (mem_.definition().type == model::step_type::notebook) {
+    auto script = notebook_script(mem_);
+    if (!script)
+      return attempt_.internal_failure(script.error());
+    pod.script = std::move(*script);
+  }
+  attempt_.arm_long_timeout();
+  attempt_.set_external(true);
+  order_pod();
+}
+
+/// A push cannot always tell that a step will run in a pod.
+bool pod_executor::check_pod_files() {
+  if (!bundle_of(mem_.definition()).empty()) {
+    attempt_.fail_at_once(
+      "A step that runs in a pod cannot have a bundle; put the code in its image",
+      failure_reason::invalid_files);
+    return false;
+  }
+  if (mem_.params
+      && (!input_files_of(*mem_.params).empty() || !output_files_of(*mem_.params).empty()))
+    attempt_.note(model::log_level::warn,
+                  "The step runs in a pod, so input_files and output_files are ordinary params");
+  return true;
+}
+
+void pod_executor::order_pod() {
+  std::optional<account> user;
+  if (const auto& rules = ctx_.options->run_as; rules && !pod_->created) {
+    auto chosen = pod_account(mem_, *rules);
+    if (!chosen)
+      return attempt_.fail_at_once(model::isolation_refusal + chosen.error().message,
+                                   failure_reason::isolation_unavailable);
+    user = std::move(*chosen);
+  }
+  auto order = make_pod(mem_, user, ctx_.options->kubernetes_pod_rules.get(),
+                        attempt_.parent_ids());
+  if (!order)
+    return attempt_.internal_failure(order.error());
+  pod_->name = order->name;
+  order->credentials = credentials_of(mem_);
+  attempt_.mark_changed();
+  attempt_.emit(std::move(*order));
+  attempt_.rest();
+}
+
+void pod_executor::resume() {
+  if (mem_.state.ending)
+    remove_pod();
+  else
+    order_pod();
+}
+
+bool pod_executor::cancel(const terminate_run& how) {
+  if (!mem_.state.external)
+    return false;
+  attempt_.begin_ending(how);
+  remove_pod();
+  return true;
+}
+
+/// `deleted` comes back, also where there never was one.
+void pod_executor::remove_pod() {
+  const auto kill = mem_.state.ending && mem_.state.ending->kind == stop_kind::kill;
+  attempt_.emit(end_remote{mem_.state.step_uuid, pod_->name, true, kill});
+}
+
+void pod_executor::on(const pod_update& x) {
+  using phase = pod_update::phase_type;
+  // A late word, or one that came twice.
+  if (attempt_.over() || !pod_ || !mem_.state.external || x.step_uuid != mem_.state.step_uuid)
+    return;
+  attempt_.mark_changed();
+  switch (x.phase) {
+    case phase::created:
+    case phase::running:
+      pod_->created = true;
+      pod_->message.clear();
+      if (attempt_.current_status() == step_status::starting)
+        attempt_.move(step_status::running);
+      attempt_.rest();
+      break;
+    case phase::waiting:
+      pod_->message = x.message;
+      if (x.has_ended) {
+        // The job has kept its time, however long its log takes.
+        pod_->created = true;
+        attempt_.cancel_timeout();
+      }
+      attempt_.rest();
+      break;
+    case phase::succeeded:
+    case phase::failed:
+      on_pod_ended(x);
+      break;
+    default:
+      on_pod_lost(x);
+  }
+}
+
+/// The attempt waits for nothing outside any more; the pod stays as it is.
+void pod_executor::leave_pod() {
+  attempt_.set_external(false);
+  attempt_.emit(end_remote{mem_.state.step_uuid, pod_->name, false});
+}
+
+/// Its end counts when it is known what the job has uploaded.
+void pod_executor::on_pod_ended(const pod_update& x) {
+  auto& pod = *pod_;
+  pod.created = pod.ended = true;
+  pod.succeeded = x.phase == pod_update::phase_type::succeeded;
+  pod.last_lines = x.last_lines;
+  pod.message = x.message;
+  pod.outputs_json = x.outputs_json;
+  pod.masked_outputs = x.masked_outputs;
+  attempt_.cancel_timeout();
+  if (!x.warning.empty())
+    attempt_.note(model::log_level::warn, x.warning);
+  leave_pod();
+  if (attempt_.current_status() == step_status::starting)
+    attempt_.move(step_status::running);
+  ask_uploads(mem_.state.ending.has_value());
+  if (mem_.state.ending)
+    return attempt_.end_as_asked();
+  attempt_.rest();
+}
+
+/// Somebody has deleted it, or it never came to be.
+void pod_executor::on_pod_lost(const pod_update& x) {
+  leave_pod();
+  if (pod_->created)
+    ask_uploads(mem_.state.ending.has_value());
+  if (!x.warning.empty())
+    attempt_.note(model::log_level::warn, x.warning);
+  // A retry after a timeout could run beside a pod that never confirmed its end.
+  if (mem_.state.ending && x.no_retry && x.phase == pod_update::phase_type::deleted)
+    return attempt_.end_as_asked_for_good();
+  if (mem_.state.ending)
+    return attempt_.end_as_asked();
+  std::string_view reason = x.reason;
+  // Executors of older versions report a missing secret only as text.
+  if (reason.empty())
+    reason = x.message.starts_with(secret_refusal)        ? failure_reason::secret_unavailable
+             : x.phase == pod_update::phase_type::refused ? failure_reason::start_failed
+                                                          : failure_reason::job_lost;
+  if (x.no_retry || reason == failure_reason::secret_unavailable)
+    return attempt_.fail_at_once(x.message, reason);
+  attempt_.fail(step_status::platform_failed, x.message.empty() ? "The pod was deleted" : x.message,
+                reason);
+}
+
+/// With `forget` nobody wants to know.
+void pod_executor::ask_uploads(bool forget) {
+  const auto& job_id = pod_->name;
+  const auto workflow_id = ctx_.options->checks_rights() ? mem_.run->defining_workflow() : "";
+  attempt_.send(!workflow_id.empty() && all_speak(protocol_4, ctx_)
+                  ? workflow_upload_entity(pod_job_type, workflow_id, job_id)
+                  : output_data_entity(pod_job_type, job_id),
+                ask_output_data{mem_.id, mem_.state.step_uuid, forget, workflow_id});
+}
+
+/// What the pod has printed comes after what the job uploaded, and wins.
+void pod_executor::on(const output_data_told& x) {
+  // A pod that was lost may have uploaded an external id for the next attempt.
+  if (pod_ && !pod_->ended && x.step_uuid == mem_.state.step_uuid
+      && model::is_retryable(attempt_.current_status()))
+    return take_external_id_output(model::json_text(x.what));
+  if (attempt_.over() || !pod_ || !pod_->ended || x.step_uuid != mem_.state.step_uuid
+      || attempt_.current_status() != step_status::running)
+    return;
+  attempt_.mark_changed();
+  const auto printed = std::exchange(pod_->outputs_json, {});
+  const auto uploaded = x.what.params || x.what.artifacts ? model::json_text(x.what)
+                                                          : std::string{};
+  for (const auto* outputs : {&uploaded, &printed}) {
+    take_artifacts(attempt_, *outputs);
+    take_external_id_output(*outputs);
+  }
+  if (pod_->succeeded && mem_.state.external_id)
+    external_work_.record({});
+  if (!pod_->succeeded) {
+    attempt_.set_failure_log(pod_->last_lines);
+    take_outputs_of_failure(attempt_, uploaded, {});
+    take_outputs_of_failure(attempt_, printed, std::exchange(pod_->masked_outputs, {}));
+    return fail_by_job(attempt_, pod_->message.empty() ? "The pod failed" : pod_->message,
+                       {failure_reason::job_failed, 0, pod_->message});
+  }
+  if (x.what.params && !x.what.params->empty() && !take_outputs(attempt_, uploaded))
+    return;
+  if (take_outputs(attempt_, printed, std::exchange(pod_->masked_outputs, {})))
+    attempt_.succeed();
+}
+
+/// A pod has no supervisor, so it reports the id as an output.
+void pod_executor::take_external_id_output(const std::string& outputs_json) {
+  constexpr std::string_view name = "tutti_external_id";
+  if (outputs_json.find(name) == std::string::npos || !all_speak(protocol_4, ctx_))
+    return;
+  const auto outputs = merge_outputs({}, outputs_json, attempt_.scope());
+  if (const auto* output = outputs ? outputs->find(name) : nullptr;
+      output && output->evaluated_result)
+    external_work_.record(params::to_text(*output->evaluated_result));
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,91 @@
+#pragma once
+
+#include "runtime/engine/step/executors/executor.hpp"
+#include "runtime/engine/step/executors/external_work.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace tutti::engine {
+
+/// The state of a process, which is stored as separate fields of `step_state`.
+struct process_fields {
+  steady_time& dispatched_at;
+  std::optional<model::executor_ref>& executor;
+  std::int64_t& dispatch_count;
+  bool& awaits_placement;
+  bool& awaits_environment;
+  std::optional<model::process_usage>& usage;
+  std::optional<model::log_archive>& logs;
+  std::vector<model::step_file>& files;
+  std::string& traceback;
+};
+
+/// Runs a process on a node. Its timer orders a job again that was rejected for lack of capacity.
+/// Its cleanup is the job that cancels external work.
+class process_executor final : public step_executor {
+public:
+  process_executor(step_attempt attempt, const process_fields& state,
+                   std::optional<external_id_state>& external_id)
+    : step_executor(attempt),
+      process_(state),
+      external_id_(external_id),
+      external_work_(attempt, external_id) {}
+
+  void start() override;
+  void on_timer() override;
+  void resume() override;
+  bool cancel(const terminate_run& how) override;
+
+  bool can_escalate_to_kill() const override { return is_cleaning_up(); }
+
+  bool start_cleanup(model::step_status failure) override;
+  bool is_cleaning_up() const override;
+  void on_cleanup_timeout() override;
+
+  void on(const job_update& x);
+
+private:
+  // -- the job (process.cpp) ----------------------------------------------------------------------
+
+  /// Only the `first` order checks the variables of the job and records warnings.
+  void send_launch(bool again, bool first);
+  void add_parent_ids(launch_job& job) const;
+  void order_job_again();
+  void end_job();
+  void take_external_id(const job_update& update);
+  void on_job_started(const job_update& x);
+  void record_process(const job_update& x);
+  void on_job_refused();
+
+  // -- its end (process_end.cpp) ------------------------------------------------------------------
+
+  void on_job_ended(const job_update& x);
+  void fail_for_exit(const job_update& update);
+
+  // -- where it runs (placement.cpp) --------------------------------------------------------------
+
+  void reset_placement();
+  void dispatch(launch_job job);
+  void on_job_placed(const job_update& proposal);
+
+  // -- its files and environment (files.cpp) ------------------------------------------------------
+
+  void on_job_preparing(const job_update& update);
+  void record_files(const model::job_file_report& report);
+  void fail_for_files(const model::job_file_report& report);
+
+  // -- the job that cancels external work (cancel_job.cpp) ----------------------------------------
+
+  bool launch_cancel_job(bool again);
+  void on_cancel_job_update(const job_update& update);
+  void finish_cancel_job(const std::string& failure);
+
+  process_fields process_;
+  std::optional<external_id_state>& external_id_;
+  external_work_tracker external_work_;
+};
+
+} // namespace tutti::engine
