@@ -76,7 +76,7 @@ def disagreement(program, outcome, expected, run, journal):
 
 
 def shared_bundle(compiled):
-    """One bundle for all workflows, so that they share a warm parent process."""
+    """The programs are versions of one workflow with one bundle, so that they share a warm parent process."""
     codes = [entry.code for entry in compiled]
     code = CodeReferences(bundled_params=[params for code in codes for params in code.bundled_params],
                           python_settings=[settings for code in codes for settings in code.python_settings],
@@ -111,8 +111,12 @@ def compare(node, seeds, directory):
     for start in range(0, len(accepted), _PARALLEL_RUNS):
         runs = []
         for program, compiled in accepted[start:start + _PARALLEL_RUNS]:
-            node.push_definition(compiled.definition, bundle)
-            runs.append((program, node.submit(getattr(module, program.name), program.arguments, version=1)))
+            compiled.definition["workflow"]["id"] = name
+            version = node.push_definition(compiled.definition, None if counts["pushed"] else bundle)
+            counts["pushed"] += 1
+            workflow = copy.copy(getattr(module, program.name))
+            workflow.id = name
+            runs.append((program, node.submit(workflow, program.arguments, version=version)))
         for program, run in runs:
             outcome, expected = plain_call(module, program)
             counts["failed" if isinstance(outcome, Exception) else "returned"] += 1

@@ -241,7 +241,8 @@ def flow():
 
 
 def test_a_function_whose_file_has_changed_is_traced_as_it_was_loaded(tmp_path):
-    source = "@tutti.workflow\ndef flow(n: int):\n    total([add(x, 1) for x in tutti.each(numbers(n)) if x > 1])\n"
+    source = "@tutti.workflow\ndef flow(n: int):\n" \
+             "    echo([[add(x, y) for y in tutti.each([1])] for x in tutti.each(numbers(n)) if x > 1])\n"
     flow = load(tmp_path, source)["flow"]
     expected = flow.definition()
     load(tmp_path, source.replace("x > 1", "x < 1 "))

@@ -67,6 +67,11 @@ def capture(value: Any, group: Grouping = list) -> Expr:
     return pickled(value, schema if schema.fields else _PICKLE, lambda part: capture(part, group))
 
 
+def _is_repeated(items: list[Any], passes: int) -> bool:
+    exprs = list(map(capture, items))
+    return exprs == exprs[:len(exprs) // passes] * passes
+
+
 def group_passes(open_loops: frozenset[Any], passes: int, spread: Callable[[Any, list[Any]], Spread]) -> Grouping:
     """Code without source fills its lists unobserved. Entries that belong to a finished loop are that loop's results, once for each pass."""
 
@@ -78,7 +83,7 @@ def group_passes(open_loops: frozenset[Any], passes: int, spread: Callable[[Any,
         grouped: list[Any] = []
         for loop, entries in itertools.groupby(items, finished_loop):
             run = list(entries)
-            if loop and loop.kind == "foreach" and not loop.is_inline and len(run) % passes == 0:
+            if loop and loop.kind == "foreach" and not loop.is_inline and _is_repeated(run, passes):
                 body = capture(run[:len(run) // passes], group_passes(open_loops | {loop}, passes, spread))
                 grouped.append(spread(loop, Placeholder(body)))  # type: ignore[arg-type]
             else:

@@ -110,9 +110,11 @@ def _check_agreement(first: Tracer, second: Tracer) -> None:
 def _trace_round(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared) -> list[Tracer]:
     tracers: list[Tracer] = []
     pending: list[list[bool]] = [[]]
+    # Without source, only the repetition of its entries tells which list a loop has filled.
+    passes = 2 if shared.program.without_source else 1
     while pending:
         answers = pending.pop()
-        tracers.append(tracer := _trace_path(function, arguments, shared, answers, passes=1))
+        tracers.append(tracer := _trace_path(function, arguments, shared, answers, passes))
         taken = list(tracer.decisions.values())
         pending += [[*taken[:depth], False] for depth in range(len(answers), len(taken))]
         if len(tracers) + len(pending) > PATHS_MAX:
@@ -151,7 +153,7 @@ def _check_effects(tracers: list[Tracer]) -> None:
 
 
 def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr], separates_branches: bool = False) -> list[Path]:
-    """Each path is traced once more, with two passes through every loop. That reveals state that is hidden in libraries."""
+    """Each path is traced once more, with another pass through every loop. That reveals state that is hidden in libraries."""
     watch_effects()
     with _lock:
         shared = Shared(Program(intercept), separates_branches)
@@ -161,7 +163,7 @@ def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr], sep
             tracers = _trace_until_stable(function, arguments, shared)
             _check_effects(tracers)
             for tracer in tracers:
-                _check_agreement(tracer, _trace_path(function, arguments, shared, list(tracer.decisions.values()), passes=2))
+                _check_agreement(tracer, _trace_path(function, arguments, shared, list(tracer.decisions.values()), tracer.passes + 1))
         finally:
             shared.program.close()
     if unused := shared.created_jobs - shared.called_jobs:
