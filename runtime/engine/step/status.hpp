@@ -1,7 +1,7 @@
 #pragma once
 
+#include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/messages/termination.hpp"
-#include "runtime/engine/messages/timer.hpp"
 #include "runtime/model/instance.hpp"
 
 #include <string_view>
