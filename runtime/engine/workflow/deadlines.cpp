@@ -13,6 +13,12 @@ namespace {
 /// One check covers all runs that are created within this time.
 constexpr std::int64_t deadline_check_delay_ms = 500;
 constexpr std::int64_t deadline_check_timeout_ms = 15'000;
+constexpr std::int64_t deadline_check_pause_max_ms = 60'000;
+
+/// 0 stands for no check.
+time_ms earlier_check(time_ms first, time_ms second) {
+  return first == 0 || second == 0 ? std::max(first, second) : std::min(first, second);
+}
 
 } // namespace
 
@@ -65,6 +71,7 @@ void workflow_processor::set_deadline_timer(time_ms due) {
 }
 
 void workflow_processor::request_deadline_check() {
+  invariant(mem_.state.deadlines.enabled, "only a workflow with on_late has a deadline timer");
   mem_.state.deadlines.check_time = 0;
   set_deadline_timer(ctx_.now + deadline_check_timeout_ms);
   mem_.state.deadlines.in_flight = true;
@@ -72,10 +79,20 @@ void workflow_processor::request_deadline_check() {
 }
 
 status workflow_processor::on(const deadlines_checked& report) {
-  if (!mem_.state.deadlines.enabled)
+  const auto& state = mem_.state;
+  const auto& watch = state.deadlines;
+  if (!watch.enabled)
     return unit{};
-  if (mem_.state.deadlines.in_flight)
-    set_deadline_timer(report.next_check);
+  // The report may belong to an earlier check, which has not seen the newest runs. So it cannot end
+  // the checks while there are runs, and the report that follows it may bring the next one forward.
+  const auto has_runs = state.active_count + state.queued_count > 0;
+  const auto next = earlier_check(report.next_check,
+                                  has_runs ? ctx_.now + deadline_check_pause_max_ms : 0);
+  if (watch.in_flight)
+    set_deadline_timer(next);
+  else if (next != 0)
+    set_deadline_timer(
+      earlier_check(watch.check_time, std::max(next, ctx_.now + deadline_check_delay_ms)));
   for (const auto& late : report.late)
     if (auto ok = late.instance_id == 0 ? report_missing_run(late) : report_late_run(late); !ok)
       return ok;
@@ -92,6 +109,8 @@ status workflow_processor::report_late_run(const late_run& late) {
   if (!summary || summary->reported_late || is_terminal(summary->status)
       || (summary->queued && late.due_time <= watch.queued_due))
     return unit{};
+  invariant(summary->due_time != 0 && summary->backfill_id == 0,
+            "on_late starts only for a regular run with a deadline");
   const auto definition = definition_of(summary->version_id);
   if (!definition)
     return definition.error();
@@ -124,6 +143,7 @@ status workflow_processor::report_missing_run(const late_run& late) {
 /// Runs the hooks in instance 0, which has no summary, so that no list and no run strategy counts
 /// it. Returns false if the next check has to try again.
 result<bool> workflow_processor::start_alert_run(const start_event_hooks& alert) {
+  invariant(alert.event == model::run_result::late, "instance 0 runs only the on_late hooks");
   auto& state = mem_.state;
   const auto version = state.active_version != 0 ? state.active_version : state.latest_version;
   if (copies_are_going(version)) {

@@ -115,7 +115,8 @@ void world::check_run(const rows::run_key& key) const {
   if (listed) {
     auto& all = listed->as_array();
     const auto is_hook = [](const auto& x) {
-      return x.at("step_id").as_string().starts_with("on_");
+      const std::string_view id = x.at("step_id").as_string();
+      return id.starts_with("on_") || id.find("_on_") != std::string_view::npos;
     };
     all.erase(std::remove_if(all.begin(), all.end(), is_hook), all.end());
   }
@@ -155,6 +156,11 @@ void world::check_timers() const {
     if (x.what.kind == timer_kind::backfill) {
       auto workflow = load_workflow(x.entity.workflow_id, reader().of(x.entity));
       CHECK((workflow && workflow->state.backfills.due == x.what.due));
+      continue;
+    }
+    if (x.what.kind == timer_kind::deadline) {
+      auto workflow = load_workflow(x.entity.workflow_id, reader().of(x.entity));
+      CHECK((workflow && workflow->state.deadlines.check_time == x.what.due));
       continue;
     }
     if (x.entity.kind == entity_kind::output_data || x.what.kind == timer_kind::bundle_expiry)

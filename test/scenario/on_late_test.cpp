@@ -1,0 +1,136 @@
+#include "runtime/engine/views/survey/deadlines.hpp"
+#include "test/scenario/support/world.hpp"
+
+/// When `on_late` starts. The clock starts at 22:13:20, so the deadline is 100 seconds away.
+namespace tutti::scenario {
+
+using namespace engine;
+
+namespace {
+
+/// Also does the node's part: it answers `check_deadlines` with a forecast.
+class deadline_world : public world {
+public:
+  /// False: the forecasts wait in `reports`.
+  bool delivers = true;
+  std::vector<deadlines_checked> reports;
+
+  void deliver(const deadlines_checked& report) {
+    post_news(workflow_entity("wf"), make_message(report));
+    settle();
+  }
+
+  bool has_alert(const run_at& of = {}) const { return has_job("on_late", of); }
+
+protected:
+  void on_effect(const entity_id& by, const effect& what) override {
+    world::on_effect(by, what);
+    if (!std::holds_alternative<check_deadlines>(what))
+      return;
+    reports.push_back(views::survey::find_late_runs(reader(), by.workflow_id, now).value());
+    if (delivers)
+      post_news(by, make_message(reports.back()));
+  }
+};
+
+std::string due_soon(const std::string& keys = "schedule: '0 0 1 1 *'") {
+  return "\n    due: '22:15'\n    on_late: {job: {type: shell, command: page, said: $run_message}}"
+         "\n    "
+         + keys + "\n    " + one_job();
+}
+
+} // namespace
+
+TEST_CASE("on_late starts once for a run that passes its deadline, and leaves its result") {
+  deadline_world w;
+  w.push(due_soon());
+  w.start();
+  w.pass(99);
+  CHECK_FALSE(w.has_alert());
+  w.pass(2);
+  CHECK(w.step_param("on_late", "said").starts_with("\"wf/1 is late (due at 22:15)"));
+  w.user_error("on_late");
+  w.deliver(w.reports.back());
+  w.pass(600);
+  w.done("a");
+  CHECK(w.attempts("on_late") == "#1 FATALLY_FAILED");
+  CHECK(w.run() == "SUCCEEDED");
+}
+
+TEST_CASE("on_late starts early for a run that usually takes longer than the time left") {
+  deadline_world w;
+  w.push(due_soon());
+  w.start();
+  w.begins("a");
+  w.pass(60);
+  w.done("a");
+  w.start();
+  w.pass(1);
+  CHECK(w.run(1) == "SUCCEEDED");
+  CHECK(w.step_param("on_late", "said", 2).starts_with("\"wf/2 will be at least 2"));
+}
+
+TEST_CASE("a queued run that was reported as late is not reported again when it starts") {
+  deadline_world w;
+  w.push(due_soon());
+  w.starts(2);
+  w.pass(101);
+  CHECK(w.has_alert({0, 1}));
+  w.done("on_late");
+  w.done("a");
+  w.pass(120);
+  CHECK(w.has_job("a", 2));
+  CHECK_FALSE(w.has_alert(2));
+  CHECK_FALSE(w.has_alert({0, 2}));
+}
+
+TEST_CASE("a workflow without a schedule is reported once if no run has started by its deadline") {
+  deadline_world w;
+  w.push(due_soon(""));
+  w.pass(99);
+  CHECK_FALSE(w.has_alert({0, 1}));
+  w.pass(600);
+  CHECK(w.has_alert({0, 1}));
+  CHECK_FALSE(w.has_alert({0, 2}));
+}
+
+TEST_CASE("a forecast that is lost is requested again") {
+  deadline_world w;
+  w.push(due_soon());
+  w.start();
+  w.delivers = false;
+  w.pass(110);
+  w.delivers = true;
+  w.pass(15);
+  CHECK(w.has_alert());
+}
+
+TEST_CASE("a slow forecast from before a run was created does not end the checks") {
+  deadline_world w;
+  w.delivers = false;
+  w.push(due_soon());
+  w.pass(1);
+  w.start();
+  w.pass(1);
+  REQUIRE(w.reports.size() == 2);
+  w.delivers = true;
+  w.deliver(w.reports[0]);
+  w.pass(99);
+  CHECK(w.has_alert());
+}
+
+TEST_CASE("a forecast that arrives after an older one still brings the next check forward") {
+  deadline_world w;
+  w.delivers = false;
+  w.push(due_soon());
+  w.pass(90);
+  w.start();
+  w.pass(1);
+  w.delivers = true;
+  w.deliver(w.reports.front());
+  w.deliver(w.reports.back());
+  w.pass(10);
+  CHECK(w.has_alert());
+}
+
+} // namespace tutti::scenario
