@@ -14,6 +14,8 @@
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/schedule/entity.hpp"
 #include "runtime/engine/signal/entity.hpp"
+#include "runtime/engine/sink/log_writer.hpp"
+#include "runtime/engine/sink/state.hpp"
 #include "runtime/engine/step/entity.hpp"
 #include "runtime/engine/template/entity.hpp"
 #include "runtime/engine/trigger/entity.hpp"
@@ -147,6 +149,8 @@ result<engine::outcome> engine_world::judge(memory& mem, const letter_of& mail) 
                               &options_,   &rows,
                               mail.client, language_.get()};
   around.protocol = protocol ? &protocol : nullptr;
+  const auto sinks = engine::read_sink_list(rows).value();
+  around.sinks = sinks.sinks.empty() ? nullptr : &sinks;
   return std::visit(
     [&](auto& x) -> result<engine::outcome> {
       auto todo = engine::decide(x, *mail.letter.what, around);
@@ -182,7 +186,11 @@ void engine_world::deliver(letter_of mail) {
 }
 
 void engine_world::apply(const engine::entity_id& by, engine::outcome out, std::uint64_t client) {
-  auto& rows = shards_[engine::shard_of(by, options_.shards)].items;
+  auto& shard = shards_[engine::shard_of(by, options_.shards)];
+  engine::event_log_writer event_log;
+  event_log.load(shard).value();
+  event_log.extend(by.kind, out);
+  auto& rows = shard.items;
   std::size_t bytes = 0;
   for (auto& x : out.rows)
     bytes += x.key.size() + (x.value ? x.value->size() : 0);

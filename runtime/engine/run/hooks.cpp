@@ -177,6 +177,12 @@ void run_processor::start_hooks_of_step(std::size_t at) {
 }
 
 void run_processor::start_hook(std::size_t at, run_status result, const result_cause& cause) {
+  const auto& hook = definition_at(at);
+  invariant(model::hook_runs_on(hook, hook_condition_of(result)),
+            "a hook starts only for its result");
+  invariant(hook.hook_for ? mem_.steps[mem_.run->workflow->position(*hook.hook_for)].ended
+                          : !has_running_steps(),
+            "a hook starts after its job, or after all steps of its run");
   const auto name = mem_.id.workflow_id + "/" + std::to_string(mem_.id.instance_id);
   start_step request;
   request.hook_params = {{"run_status", quotable_param(to_string(result))},

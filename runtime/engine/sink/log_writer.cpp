@@ -56,6 +56,8 @@ bool event_log_writer::extend(entity_kind by, outcome& decided) {
     return list.has_value();
   while (erased_ < needed_after)
     decided.rows.push_back({rows::event_key(++erased_), std::nullopt});
+  invariant(erased_ <= last_ && last_ - erased_ <= event_log_entries_max,
+            "the event log is one bounded range without gaps");
   decided.rows.push_back({rows::event_log_bounds_key(),
                           model::encode(event_log_bounds{.erased = erased_, .last = last_})});
   return list.has_value();

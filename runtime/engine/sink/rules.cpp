@@ -1,5 +1,6 @@
 #include "runtime/engine/sink/rules.hpp"
 
+#include "runtime/base/invariant.hpp"
 #include "runtime/engine/sink/state.hpp"
 #include "runtime/model/stored.hpp"
 
@@ -55,6 +56,8 @@ status decide_sinks(const advance_sink& report, const surroundings& ctx, outcome
   const auto cursor = std::ranges::find(cursors->all, report.sink_id, &sink_cursor::sink_id);
   if (cursor == cursors->all.end() || cursor->seq != report.from || report.to < report.from)
     return unit{};
+  invariant(report.delivered <= report.to - report.from,
+            "a sink counts each entry of the log at most once");
   cursor->seq = report.to;
   cursor->delivered += report.delivered;
   cursor->missed += report.missed;

@@ -78,6 +78,7 @@ status workflow_processor::create_backfill_runs(backfill_record& backfill) {
 
 status workflow_processor::create_backfill_run(backfill_record& backfill, const start_run& common,
                                                backfill_time time) {
+  invariant(time.state == time_state::pending, "only a pending time gets a new instance");
   auto request = backfill_run_request(common, time);
   const auto known = request_of(request.uuid);
   if (!known)
@@ -202,6 +203,11 @@ status workflow_processor::save_backfills() {
   }
   for (auto& [id, entry] : backfills_.entries()) {
     auto& backfill = entry.current;
+    invariant(entry.stored.id == 0 || backfill.total() <= entry.stored.total(),
+              "a backfill never gains a time");
+    invariant(backfill.spec.concurrency == 0 || backfill.running <= entry.stored.running
+                || backfill.running <= backfill.spec.concurrency,
+              "a backfill starts no run beyond its concurrency");
     if (backfill.queued + backfill.running == 0)
       backfill.stopping = backfill.deferred = false;
     if (backfill.unfinished() > 0)
