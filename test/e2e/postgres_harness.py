@@ -12,7 +12,8 @@ import pytest
 from harness import PATIENCE, ROOT, eventually, free_address
 
 INSTALLATION = ROOT / "build/postgresql"
-PROGRAMS = "usr/lib/postgresql/15/bin"
+# The version is the one that the distribution offers.
+PROGRAMS = next((path.relative_to(INSTALLATION) for path in INSTALLATION.glob("usr/lib/postgresql/*/bin")), "bin")
 
 
 class Postgres:

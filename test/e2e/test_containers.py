@@ -9,7 +9,6 @@ import tarfile
 import tempfile
 
 import pytest
-import skips
 from harness import Node
 from isolation_harness import RULES, Step, definition, job, need_cgroup, need_namespaces
 
@@ -19,10 +18,8 @@ IMAGE = {"image": "localhost/tiny"}
 @pytest.fixture(scope="module")
 def podman():
     need_namespaces()
-    if not shutil.which("podman"):
-        skips.unsupported("podman is not installed")
-    if pathlib.Path("/sys/fs/cgroup/unified").exists() and not shutil.which("runc"):
-        skips.unsupported("crun does not support cgroups in hybrid mode, and runc is not installed")
+    if not all(map(shutil.which, ("podman", "runc"))):
+        pytest.skip("podman or runc is not installed; run tools/dev/setup --tests")
     # Podman wants a short path.
     with tempfile.TemporaryDirectory() as name, pytest.MonkeyPatch.context() as patch:
         folder = pathlib.Path(name)
