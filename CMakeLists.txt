@@ -13,7 +13,7 @@ list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 
 # Warnings are errors only with the compiler that CI uses, so that a newer one cannot break a user's build.
 set(tested_compiler OFF)
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\.")
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\.2\\.")
   set(tested_compiler ON)
 endif()
 option(TUTTI_WERROR "Treat warnings as errors" ${tested_compiler})

@@ -14,7 +14,17 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
+    <warnings.fatal>false</warnings.fatal>
   </properties>
+
+  <profiles>
+    <!-- Warnings are errors only with the JDK that CI uses, so that a newer one cannot break a user's build. -->
+    <profile>
+      <id>tested-jdk</id>
+      <activation><jdk>[17,18)</jdk></activation>
+      <properties><warnings.fatal>true</warnings.fatal></properties>
+    </profile>
+  </profiles>
 
   <dependencies>
     <!-- Copied into the jar under another package name, so users do not inherit it. -->
@@ -46,7 +56,8 @@
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.16.0</version>
         <configuration>
-          <compilerArgs><arg>-Xlint:all,-classfile,-try</arg><arg>-Werror</arg></compilerArgs>
+          <compilerArgs><arg>-Xlint:all,-classfile,-try</arg></compilerArgs>
+          <failOnWarning>${warnings.fatal}</failOnWarning>
         </configuration>
       </plugin>
       <plugin>
@@ -98,7 +109,7 @@
         <version>3.12.0</version>
         <configuration>
           <doclint>all,-missing</doclint>
-          <failOnWarnings>true</failOnWarnings>
+          <failOnWarnings>${warnings.fatal}</failOnWarnings>
           <quiet>true</quiet>
           <detectOfflineLinks>false</detectOfflineLinks>
           <additionalJOptions><option>-J-XX:TieredStopAtLevel=1</option></additionalJOptions>
