@@ -1,20 +1,23 @@
 # The library tutti_web_files: the built interface, or a page that says how to get it.
-set(node_min 20.19)
+option(TUTTI_WEB "Build the web interface into the server" ON)
+if(NOT TUTTI_WEB)
+  tutti_embed(web_files ${CMAKE_CURRENT_SOURCE_DIR}/absent)
+  # Each build says so, because the option may be left from an earlier configuration.
+  add_custom_target(tutti_web_warning
+    COMMAND ${CMAKE_COMMAND} -E echo
+      "warning: building without the web UI. To include it, run: cmake -DTUTTI_WEB=ON ${CMAKE_BINARY_DIR}"
+    VERBATIM)
+  add_dependencies(tutti_web_files tutti_web_warning)
+  return()
+endif()
+
+set(node_min 18)
 execute_process(COMMAND node -p process.versions.node
   OUTPUT_VARIABLE node_version OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
 find_program(NPM npm)
-set(has_node OFF)
-if(NPM AND node_version VERSION_GREATER_EQUAL node_min)
-  set(has_node ON)
-endif()
-option(TUTTI_WEB "Build the web interface into the server" ${has_node})
-
-if(NOT TUTTI_WEB)
-  message(STATUS "Building without the web interface, which needs Node.js ${node_min}")
-  tutti_embed(web_files ${CMAKE_CURRENT_SOURCE_DIR}/absent)
-  return()
-elseif(NOT has_node)
-  message(FATAL_ERROR "TUTTI_WEB needs npm and Node.js ${node_min} or newer; found '${node_version}'")
+if(NOT NPM OR NOT node_version VERSION_GREATER_EQUAL node_min)
+  message(FATAL_ERROR "The web UI needs npm and Node.js ${node_min} or newer; found Node.js '${node_version}' and npm '${NPM}'. "
+                      "Run tools/dev/setup to install them, or configure with -DTUTTI_WEB=OFF.")
 endif()
 
 set(packages ${CMAKE_CURRENT_SOURCE_DIR}/node_modules/.package-lock.json)

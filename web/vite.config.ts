@@ -1,13 +1,38 @@
 /// <reference types="vitest/config" />
-import { defineConfig } from 'vite';
+import license, { type Dependency } from 'rollup-plugin-license';
+import { defineConfig, type Plugin } from 'vite';
 
+function notice({ name, version, license, licenseText, noticeText }: Dependency): string {
+  return [`## ${name} - ${version} (${license})`, licenseText?.trim(), noticeText?.trim()]
+    .filter(Boolean)
+    .join('\n\n');
+}
+
+/** Writes `licenses.txt`, with the notices of the bundled libraries. */
+function licenses(): Plugin[] {
+  let notices: string[] = [];
+  const output = (libraries: Dependency[]) => void (notices = libraries.map(notice).sort());
+  return [
+    license({ sourcemap: false, thirdParty: { output } }),
+    {
+      name: 'licenses-file',
+      generateBundle() {
+        const source = ['# Licenses', ...notices].join('\n\n') + '\n';
+        this.emitFile({ type: 'asset', fileName: 'licenses.txt', source });
+      },
+    },
+  ];
+}
+
+// Vite 6 is the last version that runs on Node.js 18, which Debian 12 has.
 export default defineConfig({
+  plugins: licenses(),
   build: {
+    target: ['chrome111', 'edge111', 'firefox114', 'safari16.4'],
     cssCodeSplit: false,
-    license: { fileName: 'licenses.txt' },
     reportCompressedSize: false,
     chunkSizeWarningLimit: 700,
-    rolldownOptions: {
+    rollupOptions: {
       // The libraries' "use client" is for rendering on a server, which does not happen here.
       onwarn: (warning, warn) => warning.code === 'MODULE_LEVEL_DIRECTIVE' || warn(warning),
     },

@@ -32,6 +32,6 @@ def test_an_unchanged_file_is_not_sent_again(node):
 def test_files_are_compressed_only_for_clients_that_accept_it(node):
     plain = fetch(node, "/").body
     if b"built without its web interface" in plain:
-        skips.unsupported("the server was built without Node.js")
+        skips.unsupported("the server was built with -DTUTTI_WEB=OFF")
     assert gzip.decompress(fetch(node, "/", Accept_Encoding="br, GZIP;q=0.5").body) == plain
     assert fetch(node, "/", Accept_Encoding="gzip;q=0.0, br").body == plain
