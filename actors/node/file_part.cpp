@@ -18,8 +18,11 @@ namespace {
 std::optional<std::string> locate_uv(const std::string& name) {
   namespace fs = std::filesystem;
   std::error_code failure;
-  const auto beside_server = fs::read_symlink("/proc/self/exe", failure).parent_path() / name;
-  for (const auto& path : {beside_server, fs::path{program_path(name, real_surroundings())}})
+  const auto programs = fs::read_symlink("/proc/self/exe", failure).parent_path();
+  // The bundled uv has its own name, so that installing Tutti does not replace another uv.
+  const auto bundled = name == "uv" ? programs / "tutti-uv" : fs::path{};
+  for (const auto& path :
+       {programs / name, bundled, fs::path{program_path(name, real_surroundings())}})
     if (auto real = fs::canonical(path, failure);
         !failure && path.has_parent_path() && ::access(real.c_str(), X_OK) == 0)
       return real;

@@ -258,7 +258,7 @@ lines process_lines() {
              "Time that an idle Python process is kept for warm starts."),
     text("uv", &self::uv, 4096,
          "Program that builds Python environments. A plain name is looked up next to tuttid, and "
-         "then in PATH."),
+         "then in PATH. For the name uv, the bundled tutti-uv comes before PATH."),
     bytes("environment-cache", &self::environment_cache_bytes, {0, 1024 * gb},
           "Disk space for Python environments, and as much again for the cache directories of "
           "Python steps. The least recently used ones are removed first."),

@@ -11,7 +11,7 @@ RUN --mount=type=bind,target=/packages \
     && useradd --uid 10001 --gid tutti --home-dir /var/lib/tutti --no-create-home tutti \
     && apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
-        /packages/tutti-server_*.deb /packages/tutti-client_*.deb ca-certificates python3 python3-venv tini \
+        /packages/tutti-server_*.deb /packages/tutti-client_*.deb ca-certificates git python3 python3-venv tini \
     && rm -rf /var/lib/apt/lists/* \
     && install -d -m 0700 -o tutti -g tutti /var/lib/tutti /run/tutti
 

@@ -1,4 +1,4 @@
-"""Builds the tutti-server wheel: the three programs, the shared libraries that they load, and their license notices."""
+"""Builds the tutti-server wheel: the three programs, uv, the shared libraries that they load, and their license notices."""
 
 import argparse
 import os
@@ -59,6 +59,8 @@ def stage(programs: pathlib.Path, version: str, root: pathlib.Path) -> None:
         output_of("strip", "-o", package / "bin" / name, programs / name)
     info = root / f"tutti_server-{version}.dist-info"
     write_notices(linked_packages(programs), info / "licenses")
+    shutil.copy(programs / "tutti-uv", package / "bin")
+    shutil.copytree(programs.parent / "share/tutti/uv", info / "licenses/uv")
     (info / "METADATA").write_text(METADATA.format(version=version))
     (info / "WHEEL").write_text(f"Wheel-Version: 1.0\nRoot-Is-Purelib: false\nTag: py3-none-linux_{platform.machine()}\n")
     (info / "entry_points.txt").write_text("[console_scripts]\ntutti = tutti_server:tutti\ntuttid = tutti_server:tuttid\n")

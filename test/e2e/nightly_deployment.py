@@ -29,8 +29,9 @@ def run(*command, **keywords):
 @pytest.fixture(scope="module")
 def image(packages, tmp_path_factory):
     """The root directory and the environment of the image. Its base is bootstrapped from Debian's mirror."""
-    if os.geteuid() != 0 or not all(map(shutil.which, ("buildah", "mmdebstrap", "ip"))):
-        skips.unsupported("needs root, buildah, mmdebstrap and iproute2")
+    if os.geteuid() != 0:
+        skips.unsupported("building the image needs root")
+    run(ROOT / "tools/dev/setup", "--images")
     folder = tmp_path_factory.mktemp("image")
     buildah = ("buildah", "--root", folder / "store", "--runroot", folder / "run", "--storage-driver", "vfs")
     run("mmdebstrap", "--variant=apt", "bookworm", folder / "base.tar")
@@ -135,6 +136,21 @@ class Engine:
 def engine(image, tmp_path):
     with contextlib.ExitStack() as stack:
         yield Engine(image, tmp_path, stack)
+
+
+def test_the_image_has_the_web_ui_and_git_and_runs_data_and_locked_steps(image):
+    """On this machine's network and with its certificate authorities, because the node downloads drivers."""
+    root, environment = image
+    shutil.copy("/etc/resolv.conf", f"{root}/etc/resolv.conf")
+    shutil.copy(os.environ.get("SSL_CERT_FILE", "/etc/ssl/certs/ca-certificates.crt"), f"{root}/etc/ssl/host.crt")
+    shutil.copy(ROOT / "test/e2e/first_steps.py", f"{root}/opt")
+    proxies = {name: value for name, value in os.environ.items() if name.lower().endswith("_proxy")}
+    variables = {"PATH": "/usr/bin", "SSL_CERT_FILE": "/etc/ssl/host.crt"} | environment | proxies
+    script = f'mount --rbind /dev {root}/dev && mount -t proc proc {root}/proc && chroot --userspec={USER}:{USER} {root} "$@"'
+    output = run("unshare", "--mount", "--pid", "--kill-child", "sh", "-c", script, "sh", "env", "-i",
+                 *(f"{key}={value}" for key, value in variables.items()),
+                 "sh", "-c", "git --version && python3 /opt/first_steps.py /usr/bin")
+    assert output.endswith("steps work")
 
 
 def test_the_services_of_the_compose_file_form_a_cluster(engine):

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 import skips
+from first_steps import write_locked_workflow
 from harness import BIN, PATIENCE, ROOT, eventually
 from scratch_machine import ScratchMachine
 
@@ -115,6 +116,10 @@ def test_packages_are_installed_used_upgraded_and_removed(machine, example_servi
     worker = machine.start(f"{ana} python3 /usr/{EXAMPLES}/enrich_worker.py", "worker.log")
     machine.run(f"{ana} tutti run /usr/{EXAMPLES}/enrich.yaml")
     assert "found Ada" in machine.run(f"{ana} tutti logs enrich-customer latest report; kill {worker}")
+
+    write_locked_workflow(machine.root / "tmp")
+    assert "hello from the lock" in machine.run(f"{ana} tutti run locked.yaml; {ana} tutti logs locked latest greet")
+    assert "Astral" in machine.run("cat /usr/share/tutti/uv/LICENSE-MIT")
 
     shutil.copy(example_service, machine.root / "tmp/service")
     assert "SUCCEEDED" in machine.run(f"""

@@ -8,6 +8,7 @@ import sys
 
 import harness
 import pytest
+from first_steps import WHEEL, write_wheel
 from harness import PATIENCE, ROOT, Node
 from isolation_harness import Step, need_namespaces
 
@@ -37,6 +38,28 @@ def test_the_readme_example_runs_without_a_compiler(environment, tmp_path):
     assert "SUCCEEDED" in output
 
 
+def test_a_script_with_dependencies_runs_without_another_uv(environment, tmp_path):
+    write_wheel(tmp_path)
+    (tmp_path / "greet.py").write_text(f"""# /// script
+# dependencies = ["greeting"]
+# [tool.uv.sources]
+# greeting = {{path = "{WHEEL}"}}
+# ///
+import tutti
+
+@tutti.step
+def check() -> None:
+    import greeting
+
+@tutti.workflow
+def greet() -> None:
+    check()
+""")
+    output = run(environment / "bin/tutti", "run", "greet.py", "--data", tmp_path / "node/data", cwd=tmp_path,
+                 env={"PATH": str(tmp_path / "empty"), "HOME": str(tmp_path / "node"), "UV_OFFLINE": "1"})
+    assert "SUCCEEDED" in output
+
+
 def test_the_server_loads_only_the_c_library_from_the_system(environment):
     [program] = environment.glob("lib/*/site-packages/tutti_server/bin/tuttid")
     system = {os.path.basename(path).split(".")[0] for path in re.findall(r"=> (\S+)", run("ldd", program))
@@ -44,6 +67,7 @@ def test_the_server_loads_only_the_c_library_from_the_system(environment):
     assert system <= {"libc", "libm", "libpthread", "libresolv", "libz", "libgcc_s", "libstdc++"}
     [licenses] = environment.glob("lib/*/site-packages/tutti_server-*.dist-info/licenses")
     assert "gnutls28=" in (licenses / "SOURCES").read_text()
+    assert "Astral" in (licenses / "uv/LICENSE-MIT").read_text()
 
 
 def test_the_cli_finds_its_libraries_in_a_sandbox(environment, tmp_path, monkeypatch):

@@ -28,8 +28,21 @@ enum class interpreter_output : std::uint8_t {
   all
 };
 
+/// The SDK exports locks with the bundled uv if the user has no other.
+std::string bundled_uv_variable(const surroundings& around) {
+  return "TUTTI_BUNDLED_UV=" + around.program_folder + "/tutti-uv";
+}
+
+/// @param variable `NAME=value`, added to this program's environment
 /// @returns the exit code; 128 and the signal if it was killed
-result<int> run_interpreter(std::vector<std::string> words, interpreter_output shown) {
+result<int> run_interpreter(std::vector<std::string> words, interpreter_output shown,
+                            std::string variable = {}) {
+  std::vector<char*> variables;
+  for (auto* const* inherited = environ; *inherited != nullptr; ++inherited)
+    variables.push_back(*inherited);
+  if (!variable.empty())
+    variables.push_back(variable.data());
+  variables.push_back(nullptr);
   std::vector<char*> argv;
   argv.reserve(words.size() + 1);
   for (auto& word : words)
@@ -49,7 +62,8 @@ result<int> run_interpreter(std::vector<std::string> words, interpreter_output s
   ::posix_spawnattr_setsigmask(&attributes, &none);
   ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
   pid_t child = 0;
-  const auto failure = ::posix_spawnp(&child, argv[0], &files, &attributes, argv.data(), environ);
+  const auto failure = ::posix_spawnp(&child, argv[0], &files, &attributes, argv.data(),
+                                      variables.data());
   ::posix_spawnattr_destroy(&attributes);
   ::posix_spawn_file_actions_destroy(&files);
   if (failure != 0)
@@ -120,12 +134,13 @@ result<definition_file> exported_definition(const json_value& workflow,
   return file;
 }
 
-result<definition_set> export_into(const std::filesystem::path& directory,
+result<definition_set> export_into(const surroundings& around,
+                                   const std::filesystem::path& directory,
                                    const std::string& python, const std::string& argument) {
   const auto operand = argument.starts_with('-') ? "./" + argument : argument;
   const auto code
     = run_interpreter({python, "-m", "tutti", "export", operand, "--out", directory.string()},
-                      interpreter_output::errors);
+                      interpreter_output::errors, bundled_uv_variable(around));
   if (!code)
     return code.error();
   if (*code != 0)
@@ -193,7 +208,7 @@ result<int> run_sdk_module(const surroundings& around, const std::string& module
     return export_failure(python, module, 0);
   std::vector<std::string> words{python, "-m", module};
   words.insert(words.end(), arguments.begin(), arguments.end());
-  return run_interpreter(std::move(words), interpreter_output::all);
+  return run_interpreter(std::move(words), interpreter_output::all, bundled_uv_variable(around));
 }
 
 result<definition_set> export_python_workflows(const surroundings& around,
@@ -211,7 +226,7 @@ result<definition_set> export_python_workflows(const surroundings& around,
     std::filesystem::remove_all(directory, ignored);
   };
   around.interrupts.set(clean_up);
-  auto exported = export_into(directory, python_interpreter(around, file), argument);
+  auto exported = export_into(around, directory, python_interpreter(around, file), argument);
   around.interrupts.clear();
   clean_up();
   return exported;

@@ -1,13 +1,14 @@
 # shellcheck shell=bash
 # Python environments under build/, for scripts that run in the root of the checkout.
 
-# The uv of tools/dev/uv.txt, in build/uv.
+# install_uv DIRECTORY creates a Python environment with the uv of tools/dev/uv.txt.
 install_uv() {
-  cmp -s tools/dev/uv.txt build/uv/installed.txt && return
-  echo "== installing uv into build/uv"
-  python3 -m venv --clear build/uv
-  build/uv/bin/pip install --quiet --disable-pip-version-check -r tools/dev/uv.txt
-  cp tools/dev/uv.txt build/uv/installed.txt
+  local folder=$1
+  cmp -s tools/dev/uv.txt "$folder/installed.txt" && return
+  echo "== installing uv into $folder"
+  python3 -m venv --clear "$folder"
+  "$folder/bin/python" -m pip install --quiet --disable-pip-version-check --only-binary uv -r tools/dev/uv.txt
+  cp tools/dev/uv.txt "$folder/installed.txt"
 }
 
 # make_environment NAME [OPTION...] installs tools/dev/NAME.txt into build/NAME. The options go to `uv pip install`.
@@ -16,7 +17,7 @@ make_environment() {
   local folder=build/$1 list=tools/dev/$1.txt
   shift
   cmp -s "$list" "$folder/installed.txt" && return
-  install_uv
+  install_uv build/uv
   echo "== installing $list into $folder"
   rm -rf "$folder"
   python3 -m venv --without-pip "$folder"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib.util
 import os
 import re
 import shutil
@@ -35,8 +36,16 @@ def script_metadata(path: str) -> str | None:
     return found.group() + "\n" if found else None
 
 
+def _find_uv() -> str | None:
+    """The user's own uv comes first, because it has written the lock. The tutti command names the bundled one in a variable."""
+    candidates = ["uv", os.path.join(os.path.dirname(sys.executable), "uv"), os.environ.get("TUTTI_BUNDLED_UV", ""), "tutti-uv"]
+    if (server := importlib.util.find_spec("tutti_server")) and server.origin:
+        candidates.append(os.path.join(os.path.dirname(server.origin), "bin", "tutti-uv"))
+    return next(filter(None, map(shutil.which, candidates)), None)
+
+
 def _uv_export(root: str, *arguments: str) -> bytes:
-    uv = shutil.which("uv") or shutil.which("uv", path=os.path.dirname(sys.executable))
+    uv = _find_uv()
     if uv is None:
         raise TuttiError("the project's dependencies are exported with uv, which is not installed; see https://docs.astral.sh/uv/")
     excluded = [word for package in _OWN_PACKAGES for word in ("--no-emit-package", package)]
