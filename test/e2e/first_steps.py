@@ -34,7 +34,7 @@ workflow:
     - job:
         id: copy
         input_files: {sales.csv: receive/sales.csv}
-        copy: {from: {path: sales.csv}, to: {connection: shop, table: sales}}
+        copy: {from: {path: sales.csv}, to: {connection: shop, table: sales}, mode: replace}
     - job: {id: query, sql: {connection: duck, query: select 6 * 7 as answer}}
     - job: {id: show, type: shell, script: 'echo "the answer is ${answer@query}"'}
 """
@@ -107,7 +107,8 @@ def check_steps(programs, url, directory):
     tutti("run", directory / "data.yaml")
     with contextlib.closing(sqlite3.connect(directory / "shop.db")) as shop:
         assert shop.execute("select id, total from sales order by id").fetchall() == [(1, 20), (2, 22)]
-    assert "the answer is 42" in tutti("logs", "data", "latest", "show")
+    shown = tutti("logs", "data", "latest", "show")
+    assert "the answer is [42]" in shown, shown
     tutti("run", write_locked_workflow(directory))
     assert "hello from the lock" in tutti("logs", "locked", "latest", "greet")
 
