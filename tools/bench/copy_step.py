@@ -31,13 +31,13 @@ CHECKSUM = "select count(*), sum(hash(id, customer, zip, total::decimal(12, 2), 
 # In a process of its own, because a child inherits the peak memory of its parent.
 DUCKDB = """import duckdb, sys, time
 link, started = duckdb.connect(sys.argv[1]), time.process_time()
-rows = link.execute(sys.argv[2]).fetchall()
+rows = link.execute("set enable_progress_bar = false").execute(sys.argv[2]).fetchall()
 print(time.process_time() - started, rows)"""
 
 
 def run_duckdb(statement: str, database: str = ":memory:") -> tuple[float, str]:
     """CPU seconds, and the result."""
-    seconds, _, rows = subprocess.check_output([sys.executable, "-c", DUCKDB, database, statement], text=True).strip().splitlines()[-1].partition(" ")
+    seconds, _, rows = subprocess.check_output([sys.executable, "-c", DUCKDB, database, statement], text=True).partition(" ")
     return float(seconds), rows
 
 
