@@ -152,7 +152,7 @@ def check_that_nothing_is_inherited(server, call, is_sandboxed):
     assert len({one["random"][0] for one in shown}) == 5
     for index in (0, 2):
         left, found = shown[index], shown[index + 1]
-        assert run.log(index, "stderr") == "secrets: *** ***\n"
+        assert run.log(index, "stderr").startswith("secrets: *** ***\nwarning: the step leaves trace in its working directory")
         assert (len(left["files"]), left["has_file"]) == (4 if is_sandboxed else 1, True)
         assert [found[key] for key in ("files", "module", "has_file", "variables", "memory")] == [[], False, False, [], False]
         assert (found["params"], found["shared"], found["umask"] != 0o777) == (f"s{index + 1}", True, True)
