@@ -7,5 +7,6 @@ using namespace tutti;
 TEST_CASE("a loop starts over when a step that it reads was skipped and then runs again") {
   sim::world_options options;
   options.seed = 100'073;
+  options.features.emplace();
   CHECK(sim::simulate(options).violations.empty());
 }

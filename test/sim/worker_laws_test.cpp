@@ -13,6 +13,7 @@ bool is_caught(sim::worker_sabotage fault, std::string_view expected, int nodes 
   sim::world_options options;
   options.worker_fault = fault;
   options.nodes = nodes;
+  options.features.emplace();
   for (options.seed = 1; options.seed <= 20; ++options.seed) {
     const auto found = sim::simulate(options).violations;
     if (std::any_of(found.begin(), found.end(),
@@ -45,5 +46,6 @@ TEST_CASE("a lease timer that fires late within the batch that armed it leaves n
   sim::world_options options;
   options.seed = 19;
   options.nodes = 5;
+  options.features.emplace();
   CHECK(sim::simulate(options).violations.empty());
 }

@@ -17,6 +17,7 @@ std::uint64_t first_violation(std::uint64_t count, const actors::keeper_sabotage
     options.seed = seed;
     options.sabotage = sabotage;
     options.nodes = nodes;
+    options.features.emplace();
     if (!sim::simulate(options).violations.empty())
       return seed;
   }
@@ -31,7 +32,7 @@ void check_seeds(std::uint64_t count, sim::world_options options, const std::str
     const auto found = sim::simulate(options);
     broken += found.violations.empty() ? 0 : 1;
     for (const auto& violation : found.violations)
-      FAIL_CHECK(how << " --seeds " << options.seed << ".." << options.seed << ": " << violation);
+      FAIL_CHECK(how << " --features none --seeds " << options.seed << ".." << options.seed << ": " << violation);
   }
 }
 
@@ -39,6 +40,7 @@ sim::world_options three_nodes(sim::fault_mix faults) {
   sim::world_options options;
   options.nodes = 3;
   options.faults = faults;
+  options.features.emplace();
   return options;
 }
 
@@ -60,18 +62,13 @@ std::vector<std::uint64_t> short_seeds(sim::world_options options, std::size_t c
 
 } // namespace
 
-TEST_CASE("random work under crashes and lost leaderships keeps all laws") {
-  // Each seed runs real actors through crashes at random moments. `tutti-sim --seeds A..B` runs
-  // more of them and prints how to repeat one.
-  check_seeds(150, {}, "tutti-sim");
-}
-
 TEST_CASE("a crash in any write of the disk breaks no law") {
   // `tutti-sim --sweep --seeds A..B` does it with more work in each.
   std::uint64_t writes = 0;
   sim::world_options options;
   options.workflows = 1;
   options.starts = 1;
+  options.features.emplace();
   for (const auto seed : short_seeds(options, 4)) {
     options.seed = seed;
     const auto found = sim::sweep(options);
@@ -109,12 +106,14 @@ TEST_CASE("a forgotten inbox row is caught") {
 TEST_CASE("backups at random marks restore consistently") {
   sim::world_options options;
   options.restores_backups = true;
+  options.features.emplace();
   check_seeds(12, options, "tutti-sim");
 }
 
 TEST_CASE("a backup without marks is caught") {
   sim::world_options options;
   options.restores_backups = options.skips_marks = true;
+  options.features.emplace();
   while (options.seed < 20 && sim::simulate(options).violations.empty())
     ++options.seed;
   CHECK(options.seed < 20);
@@ -124,10 +123,6 @@ TEST_CASE("timers that are lost in a restart are caught") {
   actors::keeper_sabotage sabotage;
   sabotage.forget_timers = true;
   CHECK(first_violation(20, sabotage) != 0);
-}
-
-TEST_CASE("a cluster under cut links, dead and stopped nodes, full disks and jumping clocks") {
-  check_seeds(40, three_nodes(sim::fault_mix::all), "tutti-sim --nodes 3");
 }
 
 TEST_CASE("no attempt runs twice while nodes are drained under short jobs") {
@@ -167,6 +162,7 @@ TEST_CASE("a job that is started without asking who has it is caught") {
     options.seed = seed;
     options.nodes = 3;
     options.skip_fence = true;
+    options.features.emplace();
     auto found = sim::simulate(options);
     for (auto& violation : found.violations)
       caught = caught || violation.find("begins on node") != std::string::npos;
@@ -179,5 +175,15 @@ TEST_CASE("a node that is lost for ever is replaced: the others make its copies 
   options.nodes = 4;
   options.faults_max = 0;
   options.lose_node = true;
-  check_seeds(6, options, "four nodes, one of them lost,");
+  options.features.emplace();
+  auto kept_replicas = 0;
+  for (options.seed = 1; options.seed <= 6; ++options.seed) {
+    auto found = sim::simulate(options);
+    kept_replicas += found.cases["cluster: shard 0 keeps a lost replica"];
+    for (const auto& violation : found.violations)
+      FAIL_CHECK("four nodes, one of them lost, seed " << options.seed << ": " << violation);
+  }
+  // Some seeds add a fifth node.
+  CHECK(kept_replicas > 0);
+  CHECK(kept_replicas < 6);
 }

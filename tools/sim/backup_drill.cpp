@@ -185,7 +185,7 @@ private:
 
   void check_shard(const backup::manifest& written, shard_no shard, const drill_rows& restored) {
     const auto mark = written.marks[shard].index;
-    drill_rows expected{{std::string{engine::pause_key}, ""}};
+    drill_rows expected;
     time_ms time = 0;
     for (const auto& part : history_) {
       ++time;
@@ -197,6 +197,7 @@ private:
           fmt::format("backup {} lacks entry {} of shard {}", written.name, *part.applied, shard));
       apply_until(part, mark, expected);
     }
+    expected[std::string{engine::pause_key}] = "";
     if (restored != expected)
       violations_.push_back(
         fmt::format("shard {} of backup {} differs from its history", shard, written.name));

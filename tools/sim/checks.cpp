@@ -378,10 +378,13 @@ private:
   static bool hook_is_due(const model::step& hook, const engine::run_spec& run,
                           model::run_status result) {
     // A restart with no step to run has hooks only if it changes the result of the instance.
-    if (result == model::run_status::stopped
-        || (run.start_steps.empty() && run.baseline_status == result))
+    if (run.start_steps.empty() && run.baseline_status == result)
       return false;
-    return (result == model::run_status::succeeded) == (hook.runs_on == model::run_result::success);
+    return hook.runs_on == model::run_result::exit
+           || hook.runs_on
+                == (result == model::run_status::succeeded ? model::run_result::success
+                    : result == model::run_status::stopped ? model::run_result::stop
+                                                           : model::run_result::failure);
   }
 
   void check_run(std::string_view key, const engine::run_state& x) {
@@ -403,7 +406,8 @@ private:
     }
     auto& steps = (*run)->workflow->workflow.steps;
     for (std::size_t i = 0; i < steps.size() && i < x.steps.size(); ++i) {
-      if (steps[i].runs_on
+      // The features check the hooks of jobs and of events.
+      if (steps[i].runs_on && !steps[i].hook_for && steps[i].runs_on != model::run_result::late
           && (x.steps[i].attempt != 0) != hook_is_due(steps[i], (*run)->spec, x.status))
         say("run " + printable(key) + " is " + std::string{to_string(x.status)} + ", its hook "
             + steps[i].id + " is " + std::string{to_string(x.steps[i].status)});

@@ -12,12 +12,23 @@
 #include "tools/sim/result_inputs.hpp"
 #include "tools/sim/timed.hpp"
 #include "tools/sim/worker_steps.hpp"
+#include "tools/sim/world.hpp"
 
 #include <algorithm>
 #include <memory>
 #include <optional>
 
 namespace tutti::sim {
+
+namespace {
+
+/// Such a workflow is left to its feature, whose invariants depend on what happens to it.
+bool belongs_to_feature(const std::string& workflow_id) {
+  static const auto features = all_features();
+  return std::ranges::find(features, workflow_id, &feature_info::name) != features.end();
+}
+
+} // namespace
 
 clients::clients(const client_options& options, front& server, std::mt19937_64& random,
                  std::vector<std::string>& violations)
@@ -364,7 +375,7 @@ std::vector<engine::entity_id> clients::all_runs() {
   for (shard_no shard = 0; shard < options_.shards; ++shard) {
     auto [from, to] = engine::rows::table('i');
     auto ok = server_.rows().scan(shard, from, to, [&](std::string_view key, auto) {
-      if (auto id = engine::rows::parse_run_key(key))
+      if (auto id = engine::rows::parse_run_key(key); id && !belongs_to_feature(id->workflow_id))
         out.push_back(engine::instance_entity(id->workflow_id, id->instance_id, id->run_id));
       return true;
     });
@@ -381,7 +392,7 @@ std::vector<std::pair<engine::entity_id, engine::run_summary>> clients::latest_r
     auto ok = server_.rows().scan(shard, from, to, [&](auto key, std::string_view value) {
       auto id = engine::rows::parse_run_key(key);
       auto x = model::decode<engine::run_summary>(value);
-      if (!id || !x)
+      if (!id || !x || belongs_to_feature(id->workflow_id))
         return true;
       auto name = engine::instance_entity(id->workflow_id, id->instance_id, id->run_id);
       if (!out.empty() && out.back().first.workflow_id == name.workflow_id

@@ -24,7 +24,7 @@ bool cluster_world::calm() {
       return false;
   }
   // Seldom, since it reads the lists of what is under way.
-  return ++looks_ % 256 == 0 && rows_at_rest(rows_, options_.shards);
+  return ++looks_ % 256 == 0 && rows_at_rest(rows_, options_.shards) && features_.is_done();
 }
 
 /// Nothing was written for so long that nothing will be, whatever is left to do.
@@ -64,7 +64,17 @@ std::string cluster_world::pending_text() {
          + " s, " + std::to_string(clients_ ? clients_->unacknowledged() : 0)
          + " starts not acknowledged, " + std::to_string(asks_.size()) + " questions open, "
          + std::to_string(unhealed_) + " faults not over, " + std::to_string(joins_wanted_)
-         + " nodes to join" + (workers_.calm() ? "" : ", workers are busy");
+         + " nodes to join" + (workers_.calm() ? "" : ", workers are busy")
+         + features_.pending_text();
+}
+
+/// With five members, each has one of the five replicas of shard 0, so none can take over that of a
+/// lost node. The shard keeps it, as the node may return, and the other four still tolerate one
+/// failure. It goes when an operator removes the node, which `finish` checks.
+bool cluster_world::awaits_removal(shard_no shard, node_no node, std::size_t voters) {
+  constexpr std::size_t system_replicas = 5;
+  return shard == 0 && node == lost_node_ && voters == system_replicas
+         && cluster_members().nodes.size() == system_replicas;
 }
 
 /// Empty if all replicas of all shards have the same rows.
@@ -78,12 +88,14 @@ std::string cluster_world::compare() {
     auto members = raft::members_of(at->conf_state);
     if (!members)
       return members.error().message;
+    const auto voters = static_cast<std::size_t>(
+      std::count_if(members->begin(), members->end(), [](auto& x) { return x.voter; }));
     for (auto& member : *members) {
       auto found = nodes_.find(member.id);
-      // Shard 0 can have a replica on every node. Then no node is left to replace a lost one.
-      if (options_.lose_node && shard == 0 && members->size() == in_cluster.nodes.size()
-          && found != nodes_.end() && found->second->gone)
+      if (awaits_removal(shard, member.id, voters)) {
+        found_.cases["cluster: shard 0 keeps a lost replica"] = 1;
         continue;
+      }
       if (found == nodes_.end() || !found->second->now)
         return "shard " + std::to_string(shard) + " has a replica on node "
                + std::to_string(member.id) + ", which is not there";
@@ -139,10 +151,16 @@ void cluster_world::finish() {
   ending_ = true;
   if (!found_.violations.empty() || !converge())
     return;
+  if (lost_node_ != 0) {
+    remove_ghost(std::exchange(lost_node_, 0));
+    if (!converge())
+      return;
+  }
   check_always(rows_, options_.shards, found_.violations);
   check_rows(rows_, options_.shards, found_.violations);
   check_protocols();
   found_.runs = clients_->check();
+  features_.finish();
   workers_.laws().check_rows(rows_, options_.shards, clients_->deleted_any());
   for (auto& [number, n] : nodes_)
     if (n->now && n->now->failures() != 0)

@@ -37,6 +37,7 @@ void cluster_world::break_something() {
     case 5:
       return fill_disk(n);
     case 6:
+      has_clock_jumped_ = true;
       n.skew += static_cast<time_ms>(dice(1'200'000)) - 600'000;
       n.around.now = now_ + n.skew;
       later(n.number, n.life_no, static_cast<time_ms>(dice(1'000)), [&n] {
@@ -214,6 +215,7 @@ void cluster_world::lose_one() {
   auto& n = *any_up();
   log::debug("sim-lost", {{"node", std::to_string(n.number)}});
   n.gone = true;
+  lost_node_ = n.number;
   end_process(n);
   n.jobs->lose_all();
   --unhealed_;

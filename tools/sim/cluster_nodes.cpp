@@ -139,6 +139,7 @@ void cluster_world::begin_process(sim_node& n) {
   how.limits = keeper_limits_of(options_.seed);
   how.sabotage = options_.sabotage;
   how.worker_fault = options_.worker_fault;
+  how.read_sabotage = features_.read_sabotage();
   how.groups.node = n.number;
   how.groups.voters.clear();
   if (n.seat.founder)

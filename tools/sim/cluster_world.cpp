@@ -41,6 +41,18 @@ void cluster_world::ask(engine::entity_id to, engine::message_ptr what,
   later(0, 0, patience_ms, [answer] { answer(error{ec::timeout, "no answer"}); });
 }
 
+void cluster_world::tell(const engine::entity_id& to, engine::message_ptr what) {
+  if (auto* n = any_up())
+    n->now->tell(to, std::move(what));
+}
+
+bool cluster_world::inject_fault_soon() {
+  if (options_.faults != fault_mix::all || options_.faults_max == 0 || fault_in_ > 0)
+    return false;
+  fault_in_ = 1 + dice(100);
+  return true;
+}
+
 const storage::node_store* cluster_world::newest(storage::shard_id shard) const {
   const storage::node_store* best = nullptr;
   storage::log_index applied = 0;
@@ -58,6 +70,7 @@ const storage::node_store* cluster_world::newest(storage::shard_id shard) const 
 
 std::vector<sim_node*> cluster_world::nodes_up() {
   std::vector<sim_node*> out;
+  out.reserve(nodes_.size());
   for (auto& [number, n] : nodes_)
     if (n->now && !n->paused)
       out.push_back(n.get());
@@ -81,7 +94,9 @@ std::vector<node_broker*> cluster_world::brokers() {
 // -- steps ----------------------------------------------------------------------------------------
 
 void cluster_world::act() {
-  if (faults_left_ > 0 && clients_ && !ending_ && dice(800) == 0)
+  const auto is_planned = fault_in_ > 0 && --fault_in_ == 0 && !ending_;
+  faults_left_ += is_planned ? 1 : 0;
+  if (is_planned || (faults_left_ > 0 && clients_ && !ending_ && dice(800) == 0))
     break_something();
   if (joins_wanted_ > 0 && !joining_ && nodes_.begin()->second->now && dice(500) == 0)
     join();
@@ -90,10 +105,10 @@ void cluster_world::act() {
   if (clients_ && dice(150) == 0)
     read_one();
   workers_.act();
-  std::vector<sim_node*> busy;
-  for (auto* n : nodes_up())
-    if (n->now->busy())
-      busy.push_back(n);
+  if (clients_ && !ending_)
+    features_.act();
+  auto busy = nodes_up();
+  std::erase_if(busy, [](const sim_node* n) { return !n->now->busy(); });
   if (!busy.empty()) {
     auto& next = *busy[dice(busy.size())];
     next.now->step();
@@ -205,6 +220,7 @@ void cluster_world::read_one() {
 void cluster_world::on_work(const sim_node& n, const wire::work& x) {
   if (dying_)
     return;
+  features_.on_effect(x, n.around.now);
   std::visit(overload{
                [&](const engine::launch_job& o) {
                  steps_of_jobs_.emplace(o.step_uuid, x.step);

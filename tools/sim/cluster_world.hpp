@@ -3,6 +3,7 @@
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/uuid.hpp"
 #include "tools/sim/clients.hpp"
+#include "tools/sim/features/feature_set.hpp"
 #include "tools/sim/life.hpp"
 #include "tools/sim/machine.hpp"
 #include "tools/sim/network.hpp"
@@ -88,11 +89,17 @@ public:
   void ask(engine::entity_id to, engine::message_ptr what,
            std::function<void(result<engine::answer>)> done) override;
 
+  void tell(const engine::entity_id& to, engine::message_ptr what) override;
+
   const storage::read_view& rows() const override { return rows_; }
 
   time_ms now() const override { return now_; }
 
   std::string make_uuid() override { return uuids_(); }
+
+  bool clocks_agree() const override { return !has_clock_jumped_; }
+
+  bool inject_fault_soon() override;
 
   // -- for carriers -------------------------------------------------------------------------------
 
@@ -225,6 +232,7 @@ private:
   std::string pending_text();
   bool converge();
   std::string compare();
+  bool awaits_removal(shard_no shard, node_no node, std::size_t voters);
   void finish();
 
   world_options options_;
@@ -258,6 +266,9 @@ private:
   std::uint64_t next_speaks_ = 0; ///< the newest protocol of the nodes that come
   int last_port_ = 9000;
   int faults_left_ = 0;
+  std::uint64_t fault_in_ = 0; ///< steps until the fault that a feature has requested
+  bool has_clock_jumped_ = false;
+  node_no lost_node_ = 0; ///< until an operator removes it
   int removals_left_ = 0;
   int unhealed_ = 0;
   int long_jobs_left_ = 10;
@@ -266,6 +277,8 @@ private:
   storage::log_index written_ = 0; ///< entries of all shards
   time_ms written_at_ = 0;
   verdict found_;
+  feature_set features_{*this, options_, [this](std::string what) { say(std::move(what)); },
+                        found_.cases};
 };
 
 } // namespace tutti::sim

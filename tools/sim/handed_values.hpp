@@ -18,6 +18,11 @@ void add_handed_values(std::mt19937_64& random, std::vector<model::workflow_crea
 
 std::string outputs_of_job(const std::string& step_uuid);
 
+/// On a single node, the job of a step with this ID reports `dataset_outputs` instead.
+inline constexpr std::string_view dataset_step_id = "copy_table";
+inline constexpr std::string_view dataset_outputs
+  = R"({"artifacts": {"tutti_data": {"writes": [{"namespace": "db", "name": "orders"}]}}})";
+
 /// Those jobs without retries whose last attempt has failed, while their run goes on.
 std::vector<engine::entity_id> steps_to_repair(const storage::read_view& rows,
                                                engine::shard_no shards);

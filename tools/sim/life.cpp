@@ -157,6 +157,8 @@ void life::spawn() {
     deps.entity.slow = world_.slow;
     deps.entity.rows = std::make_shared<flaky_rows>(
       std::make_shared<actors::shard_rows>(store_, shard), [this] { return read_fails(); });
+    if (options_.read_sabotage)
+      deps.entity.rows = std::make_shared<sabotaged_rows>(deps.entity.rows, options_.read_sabotage);
     if (options_.cluster)
       deps.entity.limit
         = std::make_shared<actors::outcome_limit>(actors::outcome_limit{[] { return true; }});

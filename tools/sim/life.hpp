@@ -9,6 +9,7 @@
 #include "runtime/params/slow_lane.hpp"
 #include "storage/memory/memory_store.hpp"
 #include "tools/sim/node_broker.hpp"
+#include "tools/sim/sabotaged_rows.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -62,6 +63,7 @@ struct life_options {
   shard_no shards = 3;
   actors::keeper_sabotage sabotage{};
   worker_sabotage worker_fault = worker_sabotage::none;
+  row_sabotage read_sabotage{};
   actors::disk_mode mode = actors::disk_mode::inside;
   // -- of a node with others --
   actors::group_settings groups{};

@@ -3,8 +3,11 @@
 
 #include <cxxopts.hpp>
 
+#include <algorithm>
 #include <charconv>
 #include <iostream>
+#include <map>
+#include <sstream>
 #include <string>
 
 namespace {
@@ -13,13 +16,21 @@ using namespace tutti;
 
 constexpr auto usage_text
   = "tutti-sim --seeds A..B [--nodes N] [--break early-effects|no-inbox|no-timers|no-fence] [-v]\n"
-    "          [--trace] [--sweep] [--only drains|slow-disks]\n"
+    "          [--trace] [--sweep] [--only drains|slow-disks] [--features A,B|none]\n"
     "  Runs a simulated node, or a cluster of N, for each seed and checks the laws. A seed that\n"
     "  fails prints what is wrong and the command that repeats it; exit code 1.\n"
     "  --sweep runs a seed of a single node once for each write of its disk, with a crash there.\n"
     "  --only gives a cluster many faults of one kind, and no others.\n"
+    "  --features names the features to run. By default, each seed chooses some.\n"
     "  --break makes a fault on purpose: the laws must catch it. Faults for workers:\n"
     "    stale-fences, lost-heartbeats, double-reports, foreign-ids. For backups: no-marks.\n";
+
+void print_usage() {
+  std::cout << usage_text << "  Features, each with its --break mode:\n";
+  for (const auto& feature : sim::all_features())
+    std::cout << "    " << feature.name << (feature.break_mode.empty() ? "" : ": ")
+              << feature.break_mode << "\n";
+}
 
 /// Every delivery and change of leadership, for reading what a seed does.
 void print_line(log::level, std::string_view event, log::fields what) {
@@ -53,6 +64,11 @@ sim::worker_sabotage worker_fault_named(const std::string& name) {
 }
 
 bool set_break(const std::string& name, sim::world_options& options) {
+  for (const auto& feature : sim::all_features())
+    if (!name.empty() && name == feature.break_mode) {
+      options.broken_feature = feature.name;
+      return true;
+    }
   options.worker_fault = worker_fault_named(name);
   if (options.worker_fault != sim::worker_sabotage::none)
     return true;
@@ -73,6 +89,20 @@ bool set_faults(const std::string& name, sim::world_options& options) {
   return options.nodes >= 3 && (name == "drains" || name == "slow-disks");
 }
 
+bool set_features(const std::string& list, sim::world_options& options) {
+  if (list.empty())
+    return true;
+  options.features.emplace();
+  const auto known = sim::all_features();
+  std::istringstream names{list == "none" ? "" : list};
+  for (std::string name; std::getline(names, name, ',');) {
+    if (std::ranges::find(known, name, &sim::feature_info::name) == known.end())
+      return false;
+    options.features->insert(name);
+  }
+  return true;
+}
+
 int run(int argc, char** argv) {
   cxxopts::Options flags{"tutti-sim", "Deterministic simulation"};
   auto add = flags.add_options();
@@ -80,6 +110,7 @@ int run(int argc, char** argv) {
   add("nodes", "", cxxopts::value<int>()->default_value("1"));
   add("break", "", cxxopts::value<std::string>()->default_value(""));
   add("only", "", cxxopts::value<std::string>()->default_value(""));
+  add("features", "", cxxopts::value<std::string>()->default_value(""));
   add("v,verbose", "");
   add("trace", "");
   add("sweep", "");
@@ -92,13 +123,15 @@ int run(int argc, char** argv) {
   auto broken = given["break"].as<std::string>();
   const auto only = given["only"].as<std::string>();
   const auto only_flag = only.empty() ? "" : " --only " + only;
+  const auto features = given["features"].as<std::string>();
+  const auto features_flag = features.empty() ? "" : " --features " + features;
   constexpr auto nodes_max = 15;
   options.nodes = given["nodes"].as<int>();
   if (given.count("help") > 0 || options.nodes < 1 || options.nodes > nodes_max
       || (options.nodes > 1 && given.count("sweep") > 0)
       || !parse_seeds(given["seeds"].as<std::string>(), first, last) || !set_break(broken, options)
-      || !set_faults(only, options)) {
-    std::cout << usage_text;
+      || !set_faults(only, options) || !set_features(features, options)) {
+    print_usage();
     return given.count("help") > 0 ? 0 : 2;
   }
   if (given.count("trace") > 0)
@@ -110,6 +143,7 @@ int run(int argc, char** argv) {
   auto worker_jobs = 0;
   auto lives = 0;
   auto faults = 0;
+  std::map<std::string, int> cases;
   for (auto seed = first; seed <= last; ++seed) {
     options.seed = seed;
     auto found = sweeps ? sim::sweep(options) : sim::simulate(options);
@@ -118,6 +152,8 @@ int run(int argc, char** argv) {
     worker_jobs += found.worker_jobs;
     lives += found.lives;
     faults += found.faults;
+    for (const auto& [name, count] : found.cases)
+      cases[name] += count;
     if (given.count("verbose") > 0)
       std::cout << "seed " << seed << ": " << found.events << " events, " << found.lives
                 << " lives, " << found.runs << " runs, " << found.jobs << " jobs, "
@@ -131,8 +167,10 @@ int run(int argc, char** argv) {
     std::cout << "  repeat: tutti-sim --seeds " << seed << ".." << seed
               << (options.nodes == 1 ? "" : " --nodes " + std::to_string(options.nodes))
               << (sweeps ? " --sweep" : "") << (broken.empty() ? "" : " --break " + broken)
-              << only_flag << " -v\n";
+              << only_flag << features_flag << " -v\n";
   }
+  for (const auto& [name, count] : cases)
+    std::cout << name << ": " << count << "\n";
   std::cout << last - first + 1 << " seeds, " << events << " events, " << lives << " lives, "
             << faults << " faults, " << runs << " runs, " << worker_jobs << " worker jobs, "
             << failed << " failed\n";

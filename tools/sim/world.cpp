@@ -14,6 +14,7 @@
 #include "tools/sim/clients.hpp"
 #include "tools/sim/cluster_world.hpp"
 #include "tools/sim/expiry.hpp"
+#include "tools/sim/features/feature_set.hpp"
 #include "tools/sim/handed_values.hpp"
 #include "tools/sim/pods.hpp"
 #include "tools/sim/workers.hpp"
@@ -46,6 +47,34 @@ struct job {
 struct call {
   engine::entity_id step;
   engine::call_http what;
+};
+
+/// The rows of whichever life of the node is the current one.
+class current_rows final : public storage::read_view {
+public:
+  explicit current_rows(const std::optional<life>& node) : node_(node) {}
+
+  result<std::optional<std::string>> get(storage::shard_id shard,
+                                         std::string_view key) const override {
+    return node_->store().get(shard, key);
+  }
+
+  status scan(storage::shard_id shard, std::string_view from, std::string_view to,
+              const row_visitor& visit) const override {
+    return node_->store().scan(shard, from, to, visit);
+  }
+
+  status scan_back(storage::shard_id shard, std::string_view from, std::string_view to,
+                   const row_visitor& visit) const override {
+    return node_->store().scan_back(shard, from, to, visit);
+  }
+
+  result<storage::shard_position> position(storage::shard_id shard) const override {
+    return node_->store().position(shard);
+  }
+
+private:
+  const std::optional<life>& node_;
 };
 
 class world : public front {
@@ -108,11 +137,24 @@ public:
     });
   }
 
-  const storage::read_view& rows() const override { return life_->store(); }
+  void tell(const engine::entity_id& to, engine::message_ptr what) override {
+    life_->tell(to, std::move(what));
+  }
+
+  const storage::read_view& rows() const override { return rows_; }
 
   time_ms now() const override { return outside_.now; }
 
   std::string make_uuid() override { return (*uuids_)(); }
+
+  bool clocks_agree() const override { return true; }
+
+  bool inject_fault_soon() override {
+    if (options_.crashes_max == 0 || fault_in_ > 0)
+      return false;
+    fault_in_ = 1 + dice(40);
+    return true;
+  }
 
 private:
   std::uint64_t dice(std::uint64_t sides) { return outside_.random() % sides; }
@@ -129,6 +171,7 @@ private:
     how.shards = options_.shards;
     how.sabotage = options_.sabotage;
     how.worker_fault = options_.worker_fault;
+    how.read_sabotage = features_.read_sabotage();
     how.limits = keeper_limits_of(options_.seed);
     how.kubernetes = true;
     how.retention = retention_;
@@ -194,7 +237,9 @@ private:
 
   /// One thing happens: mostly a message, sometimes somebody outside acts.
   void act() {
-    if (crashes_left_ > 0 && dice(400) == 0) {
+    const auto is_planned = fault_in_ > 0 && --fault_in_ == 0;
+    crashes_left_ += is_planned ? 1 : 0;
+    if (is_planned || (crashes_left_ > 0 && dice(400) == 0)) {
       crash();
       return;
     }
@@ -212,6 +257,7 @@ private:
     if (dice(15) == 0)
       job_acts();
     workers_.act();
+    features_.act();
     if (life_->step()) {
       ++found_.events;
       crash_in_write();
@@ -225,6 +271,7 @@ private:
     if (outside_.disk_stalls)
       span = std::min(span, stall_end_ - outside_.now);
     span = std::min(span, std::max<time_ms>(0, workers_.next_due() - outside_.now));
+    span = std::min(span, features_.next_due() - outside_.now);
     outside_.now += span;
     life_->pass(std::chrono::milliseconds{span});
     ++rests_;
@@ -238,6 +285,7 @@ private:
   void on_work(const wire::work& x) {
     if (dying_)
       return;
+    features_.on_effect(x, outside_.now);
     std::visit(overload{
                  [&](const engine::launch_job& o) { on_launch(x.step, o); },
                  [&](const engine::terminate_job& o) {
@@ -317,7 +365,8 @@ private:
     j.result.phase = dice(20) == 0 ? engine::job_update::phase_type::lost
                                    : engine::job_update::phase_type::ended;
     j.result.exit_code = signal == 0 && dice(4) == 0 ? 1 : 0;
-    j.result.outputs_json = outputs_of_job(uuid);
+    j.result.outputs_json
+      = j.step.step_id == dataset_step_id ? std::string{dataset_outputs} : outputs_of_job(uuid);
     j.result.signal = signal;
     news_.push_back(uuid);
   }
@@ -382,7 +431,7 @@ private:
     if (!running_.empty())
       return false;
     // Seldom, since it reads the lists of what is under way.
-    return ++looks_ % 64 == 0 && rows_at_rest(life_->store(), options_.shards);
+    return ++looks_ % 64 == 0 && rows_at_rest(life_->store(), options_.shards) && features_.is_done();
   }
 
   /// Some seeds draw nested loops that run one step at a time, and need long without being stuck.
@@ -417,7 +466,7 @@ private:
            + (workers_.calm() ? "" : ", and workers") + "; " + std::to_string(found_.events)
            + " events, " + std::to_string(clients_->unacknowledged()) + " starts not acknowledged, "
            + std::to_string(asks_.size()) + " questions open"
-           + (clients_->content() ? "" : ", clients wait");
+           + (clients_->content() ? "" : ", clients wait") + features_.pending_text();
   }
 
   void finish() {
@@ -429,6 +478,7 @@ private:
     check_always(life_->store(), options_.shards, found_.violations);
     check_rows(life_->store(), options_.shards, found_.violations);
     found_.runs = clients_->check();
+    features_.finish();
     check_jobs();
     workers_.laws().check_rows(life_->store(), options_.shards, clients_->deleted_any());
     if (life_->failures() != 0)
@@ -470,7 +520,11 @@ private:
                     .shards = options_.shards,
                     .brokers = [this] { return std::vector{&life_->broker()}; },
                     .violation = [this](std::string what) { say(std::move(what)); }}};
+  verdict found_;
+  feature_set features_{*this, options_, [this](std::string what) { say(std::move(what)); },
+                        found_.cases};
   std::optional<life> life_;
+  current_rows rows_{life_};
   std::optional<clients> clients_;
   std::map<std::uint64_t, std::function<void(result<engine::answer>)>> asks_; ///< not answered
   std::uint64_t last_ask_ = 0;
@@ -482,6 +536,7 @@ private:
   bool dying_ = false;
   int crashes_left_ = 0;
   std::uint64_t crash_at_ = 0;
+  std::uint64_t fault_in_ = 0; ///< steps until the crash that a feature has requested
   int deposes_left_ = 4;
   int fulls_left_ = 2;
   int troubles_left_ = 6;
@@ -491,7 +546,6 @@ private:
   int budgets_ = 1;
   std::size_t runs_at_renewal_ = 0;
   std::uint64_t looks_ = 0;
-  verdict found_;
 };
 
 } // namespace

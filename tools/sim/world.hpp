@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace tutti::sim {
@@ -18,6 +20,14 @@ enum class fault_mix : std::uint8_t {
   /// One disk at a time stands still for up to three seconds; no shard may lose its leader.
   slow_disks,
 };
+
+/// A part of the engine with its own workload and invariants; see `features/feature.hpp`.
+struct feature_info {
+  std::string_view name;
+  std::string_view break_mode; ///< the deliberate bug that its invariants catch; may be empty
+};
+
+std::vector<feature_info> all_features();
 
 struct world_options {
   std::uint64_t seed = 1;
@@ -34,6 +44,10 @@ struct world_options {
   fault_mix faults = fault_mix::all;
   actors::keeper_sabotage sabotage;
   worker_sabotage worker_fault = worker_sabotage::none;
+  /// The names of the features to run. Unset: the seed chooses about a third of them.
+  std::optional<std::set<std::string>> features;
+  /// This feature runs in any case, and with its deliberate bug.
+  std::string broken_feature;
   /// A job is started again without asking who has it.
   bool skip_fence = false;
   /// On a single node: the history is backed up and restored afterwards (backup_drill.hpp).
@@ -60,6 +74,8 @@ struct verdict {
   int jobs = 0;
   int worker_jobs = 0;      ///< that were handed out
   std::uint64_t writes = 0; ///< of the disk, of a node alone
+  /// How often each case of a feature occurred, such as `approvals: expired`.
+  std::map<std::string, int> cases;
 };
 
 /// Runs one seed, of a cluster if there are several nodes. Each third seed of a cluster begins with
@@ -71,7 +87,7 @@ struct verdict {
 /// end, none is doubled, only a deletion takes a run away, no effect came before its cause was
 /// durable, each iteration counts once, steps get the values of the attempts that count, counters
 /// agree with rows, nothing is left over, and of a deleted workflow nothing but the numbers of its
-/// instances. Workers have laws of their own (`worker_laws`).
+/// instances. Workers have laws of their own (`worker_laws`), and so has each feature.
 verdict simulate(const world_options& options);
 
 /// Runs one seed of a node alone without a crash, and then once for each write of that run and each

@@ -1,0 +1,120 @@
+#include "runtime/base/log.hpp"
+#include "runtime/engine/messages/message.hpp"
+#include "tools/sim/world.hpp"
+
+#include <doctest/doctest.h>
+
+#include <map>
+#include <set>
+#include <type_traits>
+
+using namespace tutti;
+
+namespace {
+
+/// The messages that no seed sends, each with the reason.
+const std::map<std::string, std::string> unsent_messages{
+  {"hold_start", "needs a full queue, which would reject the starts of the other clients"},
+  {"continue_join", "needs a start_on join in which one event completes more than a page of keys"},
+  {"resume_held", "needs more than 200 attempts at one breakpoint"},
+  {"search_signal", "needs a signal with more events than one page of a search reads"},
+  {"tell_signal", "needs more listeners or new events of a signal than one decision handles"},
+  {"put_output_data", "leaves a timer for days if its pod is gone, so the world would not rest"},
+};
+
+/// Each of these must occur on a single node and in a cluster.
+constexpr const char* required_cases[] = {
+  "approvals: approved",
+  "approvals: rejected",
+  "approvals: expired",
+  "approvals: refused answers",
+  "approvals: restarts",
+  "approvals: faults",
+  "backfills: dates",
+  "backfills: starts at the limit",
+  "backfills: resumes",
+  "backfills: restarts",
+  "backfills: faults",
+  "deadlines: alerts in runs",
+  "deadlines: alerts for queued runs",
+  "deadlines: alerts for missing runs",
+  "deadlines: runs without an alert",
+  "deadlines: faults",
+  "job-hooks: on_success",
+  "job-hooks: on_failure",
+  "job-hooks: on_stop",
+  "job-hooks: on_exit",
+  "job-hooks: restarts",
+  "job-hooks: faults",
+  "operations: completed",
+  "sinks: events",
+  "sinks: repeated events",
+  "sinks: faults",
+};
+
+/// Collects the names of the messages that reach an entity while it exists.
+class delivered_messages {
+public:
+  delivered_messages() { log::set_sink(record, log::level::debug); }
+
+  delivered_messages(const delivered_messages&) = delete;
+  delivered_messages& operator=(const delivered_messages&) = delete;
+
+  ~delivered_messages() { log::set_sink(nullptr, log::level::error); }
+
+  static std::set<std::string>& names() {
+    static std::set<std::string> all;
+    return all;
+  }
+
+private:
+  static void record(log::level, std::string_view event, log::fields fields) {
+    for (const auto& [name, value] : fields)
+      if (event == "deliver" && name == "what")
+        names().insert(value);
+  }
+};
+
+template <class... Messages>
+std::set<std::string> names_of(std::type_identity<std::variant<Messages...>> /*variant*/) {
+  return {std::string{Messages::traits.name}...};
+}
+
+/// Only the first seeds run features, which add about half to their time. Stops after two seeds
+/// with violations, since each of those takes long.
+void run_seeds(std::uint64_t count, std::uint64_t count_with_features, int nodes) {
+  sim::world_options options;
+  options.nodes = nodes;
+  std::map<std::string, int> cases;
+  auto failed_seeds = 0;
+  for (options.seed = 1; options.seed <= count; ++options.seed) {
+    if (options.seed > count_with_features)
+      options.features.emplace();
+    const auto found = sim::simulate(options);
+    for (const auto& violation : found.violations)
+      FAIL_CHECK("tutti-sim --nodes "
+                 << nodes << " --seeds " << options.seed << ".." << options.seed
+                 << (options.features ? " --features none: " : ": ") << violation);
+    failed_seeds += found.violations.empty() ? 0 : 1;
+    REQUIRE(failed_seeds < 2);
+    for (const auto& [name, times] : found.cases)
+      cases[name] += times;
+  }
+  for (const std::string name : required_cases)
+    CHECK_MESSAGE(cases[name] > 0, "no seed with " << nodes << " nodes has the case " << name);
+}
+
+} // namespace
+
+TEST_CASE("random work under faults keeps all invariants, and covers each feature and message") {
+  const delivered_messages delivered;
+  run_seeds(150, 75, 1);
+  run_seeds(40, 30, 3);
+  const auto all = names_of(std::type_identity<engine::message>{});
+  for (const auto& name : all)
+    CHECK_MESSAGE((delivered_messages::names().contains(name) || unsent_messages.contains(name)),
+                  "no seed sends " << name << "; send it from a feature in tools/sim/features");
+  for (const auto& entry : unsent_messages)
+    CHECK_MESSAGE((all.contains(entry.first) && !delivered_messages::names().contains(entry.first)),
+                  entry.first << " is sent or does not exist; remove it from unsent_messages");
+}

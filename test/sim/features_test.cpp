@@ -1,0 +1,46 @@
+#include "tools/sim/world.hpp"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <map>
+
+using namespace tutti;
+
+namespace {
+
+/// What the invariants of each feature say about its `--break` mode.
+const std::map<std::string_view, std::string_view> expected_violations{
+  {"lost-answers", "is lost"},
+  {"no-backfill-limit", "its concurrency is"},
+  {"double-alerts", "on_late has started twice"},
+  {"double-hooks", "has started twice"},
+  {"lost-events", "has a gap"},
+};
+
+/// Whether one of the first seeds finds the bug. They run little other work.
+bool is_caught(const sim::feature_info& feature, int nodes) {
+  sim::world_options options;
+  options.nodes = nodes;
+  options.workflows = options.starts = 1;
+  options.features.emplace();
+  options.broken_feature = feature.name;
+  const auto is_expected = [&](const std::string& violation) {
+    return violation.starts_with(feature.name)
+           && violation.find(expected_violations.at(feature.break_mode)) != std::string::npos;
+  };
+  for (options.seed = 1; options.seed <= 40; ++options.seed)
+    if (std::ranges::any_of(sim::simulate(options).violations, is_expected))
+      return true;
+  return false;
+}
+
+} // namespace
+
+TEST_CASE("the invariants of each feature catch its deliberate bug") {
+  for (const auto& feature : sim::all_features())
+    for (const auto nodes : {1, 3})
+      if (!feature.break_mode.empty())
+        CHECK_MESSAGE(is_caught(feature, nodes),
+                      "--break " << std::string{feature.break_mode} << " --nodes " << nodes);
+}

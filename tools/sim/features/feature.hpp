@@ -1,0 +1,152 @@
+#pragma once
+
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/run/state.hpp"
+#include "runtime/engine/step/state.hpp"
+#include "runtime/engine/workflow/state.hpp"
+#include "tools/sim/all_rows.hpp"
+#include "tools/sim/front.hpp"
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <random>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tutti::sim {
+
+/// How often each case occurred, such as `approvals: expired`.
+using case_counts = std::map<std::string, int>;
+
+struct feature_context {
+  front& server;
+  shard_no shards = 3;
+  std::string name{};
+  std::uint64_t seed = 1;
+  bool is_broken = false; ///< its `--break` mode is on
+  std::function<void(std::string)> violation{};
+  case_counts& counts;
+};
+
+/// The workload and the invariants of one feature of the engine. It has its own workflows and
+/// random numbers, and shares nodes and faults with all other work. `feature_set.cpp` lists them.
+///
+/// The other clients leave the runs of the workflow that has the feature's name alone, but may act
+/// on its iterations.
+class feature {
+public:
+  explicit feature(feature_context context);
+  feature(const feature&) = delete;
+  feature& operator=(const feature&) = delete;
+  virtual ~feature() = default;
+
+  /// Sends the next queued request, or calls `act` if there is none.
+  void poll();
+
+  /// No request is open, and the workload is complete.
+  bool is_done() const { return queue_.empty() && open_count_ == 0 && is_complete(); }
+
+  /// An effect has left its shard, on a node whose wall clock shows the given time.
+  virtual void on_effect(const engine::entity_id& /*sender*/, const engine::effect& /*effect*/,
+                         time_ms /*node_time*/) {}
+
+  /// Only with `is_broken`: may change or hide a row that the engine reads.
+  virtual void sabotage_read(std::string_view /*key*/, std::optional<std::string>& /*row*/) {}
+
+  /// Checks the invariants after the whole simulation has come to rest.
+  virtual void check() {}
+
+protected:
+  using response = result<engine::answer>;
+  using response_handler = std::function<void(const response&)>;
+
+  struct run_row {
+    engine::entity_id id;
+    engine::run_summary summary;
+  };
+
+  /// Reads the rows, and may send requests. It is also called after the workload is complete.
+  virtual void act() = 0;
+
+  virtual bool is_complete() const = 0;
+
+  // -- requests. Some are followed by a fault -----------------------------------------------------
+
+  /// Sends a request once.
+  void send(engine::entity_id to, engine::message_ptr request, response_handler done = {});
+
+  /// Queued requests are sent in order, each until it has a definite response. Without `done`, a
+  /// rejection is a violation.
+  void enqueue(engine::entity_id to, engine::message_ptr request, response_handler done = {});
+
+  void enqueue_push(const std::string& yaml);
+  void enqueue_start(const std::string& workflow_id);
+
+  /// Restarts an instance, or one of its steps, if that is possible now.
+  void restart(const engine::entity_id& run, std::optional<std::string> step_id = {});
+
+  /// Whether the request has certainly had no effect.
+  static bool is_rejected(const response& received);
+
+  // -- rows. While a shard cannot be read, it appears empty ---------------------------------------
+
+  engine::shard_reader reader() const { return rows_.reader(); }
+
+  std::optional<engine::workflow_state> workflow(const std::string& id) const;
+
+  /// The workflow exists, and none of its runs is queued or running.
+  bool is_idle(const std::string& workflow_id) const;
+
+  std::vector<run_row> runs(const std::string& workflow_id) const;
+  std::optional<engine::run_state> state_of(const engine::entity_id& run) const;
+
+  /// The oldest first.
+  std::vector<engine::step_state> attempts(const engine::entity_id& step) const;
+
+  /// The evaluated value as JSON; empty if the attempt has no such param.
+  std::string param(const engine::entity_id& step, std::int64_t attempt,
+                    std::string_view name) const;
+
+  static engine::entity_id step_of(const engine::entity_id& run, std::string step_id);
+
+  // -- the simulation -----------------------------------------------------------------------------
+
+  front& server() const { return context_.server; }
+
+  shard_no shards() const { return context_.shards; }
+
+  bool is_broken() const { return context_.is_broken; }
+
+  std::int64_t dice(std::int64_t sides);
+
+  /// Sometimes makes the simulation inject a fault within the next few messages.
+  void risk_fault();
+
+  void violation(const std::string& text) const;
+
+  /// Records that a case has occurred, so that tests can require it.
+  void count(const std::string& what, int times = 1) const;
+
+private:
+  struct queued_request {
+    engine::entity_id to;
+    engine::message_ptr request;
+    response_handler done;
+  };
+
+  void on_queued_response(const response& received);
+
+  feature_context context_;
+  all_rows rows_;
+  std::mt19937_64 random_;
+  std::deque<queued_request> queue_;
+  time_ms retry_time_ = 0;
+  int open_count_ = 0;
+  int faults_left_ = 2;
+};
+
+} // namespace tutti::sim

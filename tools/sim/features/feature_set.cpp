@@ -1,0 +1,146 @@
+#include "tools/sim/features/feature_set.hpp"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <utility>
+
+namespace tutti::sim {
+
+std::unique_ptr<feature> make_approvals(feature_context context);
+std::unique_ptr<feature> make_backfills(feature_context context);
+std::unique_ptr<feature> make_deadlines(feature_context context);
+std::unique_ptr<feature> make_job_hooks(feature_context context);
+std::unique_ptr<feature> make_operations(feature_context context);
+std::unique_ptr<feature> make_sinks(feature_context context);
+
+namespace {
+
+struct feature_entry {
+  feature_info info;
+  std::unique_ptr<feature> (*make)(feature_context);
+};
+
+constexpr std::array feature_entries{
+  feature_entry{{"approvals", "lost-answers"}, make_approvals},
+  feature_entry{{"backfills", "no-backfill-limit"}, make_backfills},
+  feature_entry{{"deadlines", "double-alerts"}, make_deadlines},
+  feature_entry{{"job-hooks", "double-hooks"}, make_job_hooks},
+  feature_entry{{"operations", ""}, make_operations},
+  feature_entry{{"sinks", "lost-events"}, make_sinks},
+};
+
+constexpr time_ms feature_poll_ms = 250;
+constexpr time_ms protocol_probe_pause_ms = 2'000;
+
+} // namespace
+
+std::vector<feature_info> all_features() {
+  std::vector<feature_info> all;
+  all.reserve(feature_entries.size());
+  for (const auto& entry : feature_entries)
+    all.push_back(entry.info);
+  return all;
+}
+
+feature_set::feature_set(front& server, const world_options& options,
+                         std::function<void(std::string)> violation, case_counts& counts)
+  : server_(server),
+    options_(options),
+    violation_(std::move(violation)),
+    counts_(counts),
+    random_(options.seed ^ 0xfea7ULL) {
+  for (const auto& entry : feature_entries) {
+    const std::string name{entry.info.name};
+    const auto is_chosen = options.features ? options.features->contains(name) : random_() % 3 == 0;
+    if (is_chosen || name == options.broken_feature)
+      waiting_.push_back(name);
+  }
+}
+
+void feature_set::act() {
+  if (!waiting_.empty())
+    return probe_protocol();
+  // Time stands still while a single node is busy, so the clock alone would poll only idle nodes.
+  if (running_.empty() || (server_.now() < poll_time_ && random_() % 24 != 0))
+    return;
+  poll_time_ = server_.now() + feature_poll_ms;
+  for (const auto& [name, running] : running_)
+    running->poll();
+}
+
+/// `resume_shard` needs protocol 4, and does nothing to a shard that is not paused.
+void feature_set::probe_protocol() {
+  if (is_probing_ || server_.now() < poll_time_)
+    return;
+  is_probing_ = true;
+  server_.ask(engine::census_entity(0), engine::make_message(engine::resume_shard{}),
+              [this](const result<engine::answer>& response) {
+                is_probing_ = false;
+                if (response)
+                  return start();
+                poll_time_ = server_.now() + protocol_probe_pause_ms;
+                // A member that joined without learning of it keeps a cluster at the old protocol.
+                if (--probes_left_ == 0)
+                  waiting_.clear();
+              });
+}
+
+void feature_set::start() {
+  for (const auto& name : std::exchange(waiting_, {})) {
+    const auto* entry = std::ranges::find_if(feature_entries, [&](const feature_entry& known) {
+      return known.info.name == name;
+    });
+    const auto is_broken = name == options_.broken_feature;
+    running_.emplace_back(name, entry->make({.server = server_,
+                                             .shards = options_.shards,
+                                             .name = name,
+                                             .seed = random_(),
+                                             .is_broken = is_broken,
+                                             .violation = violation_,
+                                             .counts = counts_}));
+    ++counts_[name + ": seeds"];
+    if (is_broken)
+      broken_ = running_.back().second.get();
+  }
+}
+
+time_ms feature_set::next_due() const {
+  return is_done() ? std::numeric_limits<time_ms>::max() : server_.now() + feature_poll_ms;
+}
+
+bool feature_set::is_done() const {
+  return waiting_.empty()
+         && std::ranges::all_of(running_, [](const auto& one) { return one.second->is_done(); });
+}
+
+std::string feature_set::pending_text() const {
+  std::string text = waiting_.empty() ? "" : ", the features have not started";
+  for (const auto& [name, running] : running_)
+    if (!running->is_done())
+      text += ", " + name + " is not done";
+  return text;
+}
+
+void feature_set::on_effect(const wire::work& effect, time_ms node_time) {
+  for (const auto& [name, running] : running_)
+    running->on_effect(effect.step, *effect.what, node_time);
+}
+
+row_sabotage feature_set::read_sabotage() {
+  if (options_.broken_feature.empty())
+    return {};
+  return [this](std::string_view key, std::optional<std::string>& row) {
+    if (broken_)
+      broken_->sabotage_read(key, row);
+  };
+}
+
+void feature_set::finish() {
+  for (const auto& [name, running] : running_)
+    running->check();
+  broken_ = nullptr;
+  running_.clear();
+}
+
+} // namespace tutti::sim
