@@ -6,7 +6,8 @@ if [ ! -x build/mariadb/usr/sbin/mariadbd ]; then
   rm -rf build/mariadb
   mkdir -p build/mariadb
   cd build/mariadb || exit
-  apt-get -qq download mariadb-server-core mariadb-client-core libaio1 libnuma1 liburing2 libncurses6 2>download.log || {
+  aio=$(apt-cache search --names-only '^libaio1(t64)?$' | cut -d' ' -f1)
+  apt-get -qq download mariadb-server-core mariadb-client-core "$aio" libnuma1 liburing2 libncurses6 2>download.log || {
     cat download.log >&2
     echo "Downloading failed; run 'apt-get update' as root, and try again" >&2
     exit 1
