@@ -159,6 +159,22 @@ def test_a_null_is_a_result_without_an_output(step):
     assert step("select n, s from t order by n") == {"row_count": ("LONG", 3), "n": ("LONG_ARRAY", [1, 2, 3])}
 
 
+@pytest.mark.parametrize("kind", ["sqlite"])
+def test_a_loop_does_not_replace_a_null(step):
+    in_loop = {"loop_index": 1, "cursor": 3}
+    assert "enclosing loop" in str(step.failure("select max(n) as total from t where n > 9", in_loop, result="row"))
+    assert "enclosing loop" in str(step.failure("select s as cursor from t", in_loop))
+    assert step("select s from t", in_loop) == {"row_count": ("LONG", 3)}
+
+
+@ALL_KINDS
+def test_none_of_a_python_workflow_is_null(step):
+    assert step("insert into t values (:n, :s)", {"tutti_json_n": "[4]", "tutti_json_s": "[null]", "s": "null"}) == {"row_count": ("LONG", 1)}
+    params = {"tutti_json_last": "[null]", "tutti_nullable_columns": {"n": "other", "s": "other"}}
+    assert step("select n, s from t where :last is null or n > :last order by n", params) == {
+        "row_count": ("LONG", 4), "n": ("LONG_ARRAY", [1, 2, 3, 4]), "s": ("STRING", '["a", "b", null, null]')}
+
+
 @pytest.mark.parametrize("kind", ["postgresql", "mariadb", "duckdb", "sqlite"])
 def test_a_string_is_bound_where_any_type_would_do(step, kind):
     for transaction in (True, False):

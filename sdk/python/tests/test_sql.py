@@ -20,6 +20,13 @@ def test_rows_of_a_query_feed_a_loop(node, tmp_path):
         node.start(queries.checked, 3).result(PATIENCE)
 
 
+def test_none_and_null_are_the_same(node, tmp_path):
+    (tmp_path / "memory.yaml").write_text("connection: {name: memory, url: 'sqlite:///:memory:'}")
+    subprocess.run([BIN / "tutti", "push", tmp_path / "memory.yaml", "--server", node.url], check=True)
+    assert node.start(queries.nulls).result(PATIENCE) == (
+        queries.Cell(None, "null", "null text"), queries.Cell(5, None, "integer null"), [1.5, None], [None, 2], "empty")
+
+
 def test_rows_in_a_plain_call():
     assert list(tutti.each([1, 2], ["a", "b"], rows=True)) == [(1, "a"), (2, "b")]
     with pytest.raises(ValueError, match="shorter"):

@@ -41,3 +41,25 @@ def orders(day: dt.date = dt.date(2026, 1, 5)) -> tuple[list[str], int]:
 def checked(n: int) -> None:
     tutti.sql("select :n as n", connection="shop", expect={"min": 1, "max": 2.5})(n=n)
     tutti.sql("select 1 = 0 as ok", connection="shop", expect=True, severity="warn")()
+
+
+class Cell(NamedTuple):
+    n: int | None
+    s: str | None
+    types: str
+
+
+class Shares(NamedTuple):
+    share: list[float | None]
+
+
+echo = tutti.sql("select :n as n, :s as s, typeof(:n) || ' ' || typeof(:s) as types", connection="memory", row=Cell)
+
+
+@tutti.workflow
+def nulls(n: int | None = 5) -> tuple[Cell, Cell, list[float | None], list[int | None], str]:
+    first = echo(n=None, s="null")
+    second = echo(n=n, s=first.n)
+    shares = tutti.sql("select 1.5 as share union all select null", connection="memory", columns=Shares)()
+    cell = tutti.sql("select nullif(:n, 1) as n, null as s, '' as types", connection="memory", row=Cell)
+    return first, second, shares.share, [cell(n=item).n for item in tutti.each([1, 2])], "empty" if first.n is None else "full"

@@ -21,6 +21,10 @@ class Bindings:
         self._values = {**params, **(explicit or {})}
 
     def __getitem__(self, name: str) -> Any:
+        # An argument of a Python workflow that may be None is the only item of a JSON array.
+        if text := self._values.get(f"tutti_json_{name}"):
+            (value,) = json.loads(text)
+            return json.dumps(value, ensure_ascii=False, separators=(",", ":")) if isinstance(value, (list, dict)) else value
         if name in self._values:
             return self._values[name]
         date = str(self._values.get(name.removesuffix("_ISO"), ""))
@@ -91,6 +95,8 @@ class _Binder:
         return before, last, f"IN ({', '.join(items) or 'SELECT NULL WHERE 1 = 0'})"
 
     def _value(self, key: object, value: Any) -> str:
+        if value is None:
+            return "NULL"
         if self._quotes_values and (literal := self._syntax.literal(value)) is not None:
             return literal
         if key not in self._placeholders:

@@ -19,6 +19,7 @@ PREVIEW_ROWS = 20
 _PREVIEW_CELL_CHARACTERS_MAX = 1000
 _PREVIEW_CHARACTERS_MAX = 32_000
 _OUTPUT_NAME = re.compile(r"(?!maestro_|.*__)[A-Za-z][A-Za-z0-9_]{0,127}")
+_JSON_START = re.compile(r'\s*(null|["\[{])|tutti-blob:')
 _OUTPUT_TYPES = {"integer": "LONG", "float": "DOUBLE", "boolean": "BOOLEAN"}
 # The engine has these params for every step.
 _ENGINE_PARAMS = frozenset({"workflow_instance_id", "step_id", "step_attempt_id", "step_instance_uuid"})
@@ -129,23 +130,34 @@ def _outputs(columns: Sequence[Column], rows: Sequence[Row], mode: str, params: 
             print(f"The column {column.name} is the output {name}. Use AS to choose its name.")
         if name in outputs:
             raise DataError(f"the query returns two columns named {name}; rename one with AS")
-        if null_row := next((number for number, row in enumerate(rows, start=1) if row[index] is None), None):
-            _leave_out(name, null_row, params)
+        cells = [row[index] for row in rows]
+        nullable = params.get("tutti_nullable_columns", {}).get(name)
+        if None in cells and not nullable:
+            _leave_out(name, cells.index(None) + 1, mode, params)
             outputs[name] = None
             continue
-        param_type, values = _typed_values(column, [row[index] for row in rows])
-        outputs[name] = report.typed(param_type, values[0]) if mode == "row" else report.typed(f"{param_type}_ARRAY", values)
+        param_type, values = _typed_values(column, cells)
+        value = values[0] if mode == "row" else values
+        # A Python workflow reads a field that accepts None as JSON text, so a string that looks like JSON needs quotes.
+        if None in values or (nullable == "string" and isinstance(value, str) and _JSON_START.match(value)):
+            outputs[name] = report.typed("STRING", json.dumps(value, ensure_ascii=False))
+        else:
+            outputs[name] = report.typed(param_type if mode == "row" else f"{param_type}_ARRAY", value)
         conflicts = name in params.get("tutti_step_params", ()) and report.type_of(params.get(name)) != outputs[name]["type"]
         if conflicts or name in _ENGINE_PARAMS or (name == "row_count" and mode == "rows"):
             raise DataError(f"the column {name} cannot be an output, because the step has another param of that name; rename it with AS")
     return {name: output for name, output in outputs.items() if output is not None}
 
 
-def _leave_out(name: str, row_number: int, params: Mapping[str, Any]) -> None:
+def _leave_out(name: str, row_number: int, mode: str, params: Mapping[str, Any]) -> None:
     """Params have no NULL. As for the null output of any step, a param of the same name must not pass for the result."""
     if name in params.get("tutti_step_params", ()) or name in _ENGINE_PARAMS or name == "row_count":
         raise DataError(f"the column {name} is NULL in row {row_number}, so later steps would get the step's param of that name instead. "
                         "Use COALESCE, or rename the column with AS")
+    # A while loop would keep its old value, and getFromForeach fills a missing value with 0, false or an empty string.
+    if "loop_index" in params and (mode == "row" or name in params):
+        raise DataError(f"the column {name} is NULL in row {row_number}, which the enclosing loop would replace by another value. Use "
+                        "COALESCE, or set result: none. In Python, declare the field as optional")
     print(f"The column {name} is NULL in row {row_number}, so the step has no output {name}. Use COALESCE if a later step needs it.")
 
 
@@ -161,8 +173,8 @@ def _inferred_type(values: Sequence[Any]) -> str:
 def _typed_values(column: Column, values: list[Any]) -> tuple[str, list[Any]]:
     param_type = _OUTPUT_TYPES.get(column.type or _inferred_type(values), "STRING")
     if param_type == "STRING":
-        return param_type, [to_text(value) for value in values]
+        return param_type, [None if value is None else to_text(value) for value in values]
     for number, value in enumerate(values, start=1):
-        if not (math.isfinite(value) if param_type == "DOUBLE" else -2**63 <= value < 2**63):
+        if value is not None and not (math.isfinite(value) if param_type == "DOUBLE" else -2**63 <= value < 2**63):
             raise DataError(f"the column {column.name} is {value} in row {number}, which a {param_type} cannot hold; cast it to text")
-    return param_type, [float(value) for value in values] if param_type == "DOUBLE" else values
+    return param_type, [None if value is None else float(value) for value in values] if param_type == "DOUBLE" else values

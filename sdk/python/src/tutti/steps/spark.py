@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar, overload
 
 from tutti._api.job import Job, ProjectFile, Reference
 from tutti._api.options import StepOptions
+from tutti.steps._query import QueryJob
 from tutti.steps._settings import calling_directory, is_literal, location, split_options
 
 if TYPE_CHECKING:
@@ -71,5 +72,6 @@ def spark(query: str | None = None, *, app: str | os.PathLike[str] | None = None
     settings, step_options = split_options(options, SparkOptions)
     # The server does not search a query for references, so its `$` must not be doubled.
     settings |= {"app": location(app, calling_directory())} if query is None else {"query": Reference(query)}
-    return Job(type="Spark", name="spark", params={"spark": settings}, outputs=outputs, options=step_options,
-               bundle=isinstance(settings.get("app"), ProjectFile), ordered=True)
+    job_class: type[Job[Any]] = Job if query is None else QueryJob
+    return job_class(type="Spark", name="spark", params={"spark": settings}, outputs=outputs, options=step_options,
+                     bundle=isinstance(settings.get("app"), ProjectFile), ordered=True)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 import os
 import pathlib
 import sys
@@ -12,28 +11,19 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 from tutti._api.job import Job, Reference
 from tutti._api.options import StepOptions
 from tutti.errors import DefinitionError
+from tutti.steps._query import QueryJob
 from tutti.steps._settings import split_options
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 R = TypeVar("R")
-R_co = TypeVar("R_co", covariant=True)
 Query = str | Sequence[str] | os.PathLike[str]
 
 
 class SqlOptions(StepOptions, total=False):
     expect: Literal["no_rows", True] | Mapping[Literal["min", "max"], float]
     severity: Literal["error", "warn"]
-
-
-class _SqlJob(Job[R_co]):
-    def __call__(self, /, **inputs: Any) -> R_co:
-        """The arguments are not parameters of the step, so that they can have the names of columns."""
-        bound = copy.copy(self)
-        if inputs:
-            bound.params = {"sql": self.params["sql"] | {"params": inputs}}
-        return Job.__call__(bound)
 
 
 @overload
@@ -80,4 +70,4 @@ def sql(query: Query, *, connection: str, row: type[Any] | None = None, columns:
     # The server does not search a query for references, so its dollars must not be escaped. It does with `references`.
     settings |= {"query": Reference(query)} if isinstance(query, str) else {"query": list(query), "references": True}
     settings |= ({} if max_rows is None else {"max_rows": max_rows}) | ({} if transaction else {"transaction": False})
-    return _SqlJob(type="Sql", name=name, params={"sql": settings}, outputs=row or columns, options=step_options, ordered=True)
+    return QueryJob(type="Sql", name=name, params={"sql": settings}, outputs=row or columns, options=step_options, ordered=True)
