@@ -152,6 +152,13 @@ def test_without_a_transaction_earlier_statements_stay(step, kind):
     assert step.value("select count(*) as v from t") == 0
 
 
+@pytest.mark.parametrize("kind", ["postgresql", "mariadb", "duckdb", "sqlite"])
+def test_a_transaction_that_the_query_leaves_open_is_rejected(step):
+    assert "Add COMMIT" in str(step.failure("delete from t where n = 1; begin; delete from t; select 1 as v", transaction=False))
+    step("begin; delete from t where n = 1; commit; begin; delete from t; rollback; begin; select 1 as v", transaction=False)
+    assert step.value("select count(*) as v from t") == 2
+
+
 @ALL_KINDS
 def test_a_null_is_a_result_without_an_output(step):
     assert step("select max(n) as last_id, count(*) as c from t where n > 9", result="row") == {"row_count": ("LONG", 1), "c": ("LONG", 0)}

@@ -54,6 +54,8 @@ def test_blocks_and_quotes_of_each_dialect_stay_whole(backend, statements):
 
 @pytest.mark.parametrize(("backend", "text", "expected"), [
     ("mssql", "declare @a int; select @a\r\nGO\r\nselect 'x\ngo\n' as go", ["declare @a int; select @a", "select 'x\ngo\n' as go"]),
+    ("mssql", "create or alter proc p as set nocount on; delete from t;\nGO\nexec p; select 1",
+     ["create or alter proc p as set nocount on; delete from t;", "exec p", "select 1"]),
     ("oracle", "begin p(4 / 2); end;\n/\nselect 1 from dual;", ["begin p(4 / 2); end;", "select 1 from dual"]),
     ("mysql", "select 1;\nDELIMITER $$\ncreate procedure p() begin select '$$'; end$$\ndelimiter ;\nselect delimiter x\n; select 3",
      ["select 1", "create procedure p() begin select '$$'; end", "select delimiter x", "select 3"]),

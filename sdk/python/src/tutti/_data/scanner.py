@@ -27,6 +27,7 @@ class Dialect:
     procedural: bool = False  # A statement can be a block, such as BEGIN ... END.
     separator: str = ""  # a pattern for a line that ends a statement
     batch_start: str = ""  # a pattern for the first words of a statement that only a separator ends
+    routine_start: str = ""  # the same, but only in a script that has separators
     backend: str = ""  # for sqlglot, if it is installed
 
 
@@ -41,7 +42,8 @@ MYSQL = Dialect("mysql", backslash_escapes=True, hash_comments=True, backtick_na
 _BY_BACKEND = {"postgresql": POSTGRESQL, "duckdb": DUCKDB, "sqlite": SQLITE, "mysql": MYSQL, "mariadb": MYSQL}
 # In these databases, a variable lasts only for the text that is sent with its declaration.
 _BATCHES: dict[str, dict[str, Any]] = {
-    "mssql": {"separator": "go", "batch_start": "declare ", "bracket_names": True},
+    "mssql": {"separator": "go", "batch_start": "declare ", "bracket_names": True,
+              "routine_start": "(create|alter|create or alter) (proc|procedure|function|trigger) "},
     "oracle": {"separator": "/",
                "batch_start": r"declare |begin |create (or replace )?(\w*editionable )?(procedure|function|package|trigger|type body) "},
     "bigquery": {"batch_start": "declare "},
@@ -129,6 +131,8 @@ def _statement_end(text: str, tokens: list[Token], start: int, dialect: Dialect,
     blocks = Blocks(procedural=dialect.procedural, optional_semicolons=dialect.backend == "mssql")
     opening = "".join(f"{token.text.lower()} " for token in tokens[start:start + 6])
     is_batch = single or bool(dialect.batch_start and re.match(dialect.batch_start, opening))
+    if dialect.routine_start and re.match(dialect.routine_start, opening):
+        is_batch = is_batch or any(token.text.lower() == dialect.separator and _is_whole_line(text, token) for token in tokens)
     for index in range(start, len(tokens)):
         token = tokens[index]
         word = token.text.lower()

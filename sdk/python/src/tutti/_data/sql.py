@@ -29,13 +29,16 @@ def main(params: dict[str, Any]) -> None:
     if settings["max_rows"] < 0:
         raise DataError("sql.max_rows must not be negative")
     check = expectation.from_settings(settings)
-    statements = read_statements(settings["query"], drivers.dialect_of(target))
+    dialect = drivers.dialect_of(target)
+    statements = read_statements(settings["query"], dialect)
     if settings["transaction"]:
         _reject_transaction_control(statements)
     bindings = Bindings(params, settings.get("params"))
     for statement in statements:
         for name in statement.names:
             bindings[name]  # A missing param fails the step before anything runs.
+    if not settings["transaction"]:
+        _reject_uncommitted_writes(statements, bindings, commits_implicitly=dialect.procedural)
     read_only = all(statement.is_read_only for statement in statements)
     with drivers.connect(target, read_only=read_only) as database:
         return transaction.run_once(database, lambda: _run(database, statements, bindings, params, check), read_only=read_only,
@@ -55,14 +58,33 @@ def read_statements(query: Any, dialect: scanner.Dialect) -> list[Statement]:
     return statements
 
 
+def _starts_transaction(statement: Statement) -> bool:
+    return statement.words[:2] == ["start", "transaction"] or blocks.starts_transaction([token.text.lower() for token in statement.tokens])
+
+
+def _ends_transaction(statement: Statement) -> bool:
+    keyword, *rest = statement.words or [""]
+    return keyword in ("commit", "end", "abort") or (keyword == "rollback" and "to" not in rest) or [keyword, *rest[:1]] == ["prepare", "transaction"]
+
+
 def _reject_transaction_control(statements: list[Statement]) -> None:
     for statement in statements:
-        keyword, *rest = statement.words or [""]
-        starts = blocks.starts_transaction([token.text.lower() for token in statement.tokens])
-        if starts or keyword in ("commit", "end", "abort") or (keyword == "rollback" and "to" not in rest) or (
-                keyword in ("start", "prepare") and rest[:1] == ["transaction"]):
-            raise DataError(f"the query has a {keyword.upper()} statement, but the step runs in a transaction of its own. Remove the "
-                            "statement, or set transaction: false")
+        if _starts_transaction(statement) or _ends_transaction(statement):
+            raise DataError(f"the query has a {statement.words[0].upper()} statement, but the step runs in a transaction of its own. Remove "
+                            "the statement, or set transaction: false")
+
+
+def _reject_uncommitted_writes(statements: list[Statement], bindings: Bindings, *, commits_implicitly: bool) -> None:
+    """The database would discard them when the step disconnects. With `commits_implicitly`, any other statement may end a transaction."""
+    for index, statement in reversed(list(enumerate(statements))):
+        if _starts_transaction(statement) and not statement.is_compound:
+            if "commit" not in statement.words and table_names.tables_of(statements[index:], lambda name: bindings[name]).writes:
+                raise DataError(f"statement {index + 1} starts a transaction that the query does not end, so its changes would be lost. "
+                                "Add COMMIT or ROLLBACK")
+            return
+        may_commit = commits_implicitly and ("commit" in statement.words or not (statement.changes_only_rows or statement.is_read_only))
+        if may_commit or _ends_transaction(statement):
+            return
 
 
 class _Guard:
@@ -90,9 +112,11 @@ def _creates_if_missing(statement: Statement) -> bool:
 
 
 def _written_tables(statement: Statement, bindings: Bindings) -> list[table_names.Name]:
-    """UPDATE and DELETE can change each table that they join."""
-    reads, writes = table_names.tables_of([statement], lambda name: bindings[name])
-    return writes if statement.keyword in ("insert", "replace") else reads + writes
+    """Only INSERT INTO names its table in a fixed position. UPDATE and DELETE have modifiers, and can change each table that they join."""
+    has_into = statement.keyword in ("insert", "replace") and "into" in statement.words[1:4]
+    if statement.keyword in ("insert", "replace", "update", "delete", "with") and not has_into:
+        return table_names.names_in(statement, lambda name: bindings[name])
+    return table_names.tables_of([statement], lambda name: bindings[name]).writes
 
 
 def _run(database: Database, statements: list[Statement], bindings: Bindings, params: dict[str, Any], check: Expectation | None) -> Report:

@@ -39,6 +39,11 @@ def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object])
     return Tables(*([name for name in dict.fromkeys(names) if name not in temporary] for names in (reads, writes)))
 
 
+def names_in(statement: Statement, resolve: Callable[[str], object]) -> list[Name]:
+    """All that could be the name of a table, including keywords and columns."""
+    return list(dict.fromkeys(_Reader(statement, resolve).all_names()))
+
+
 def _identifier(token: Token) -> str | None:
     if token.kind == "word":
         return token.text.lower()
@@ -58,6 +63,13 @@ class _Reader:
             self._visit(index, statement.keyword)
         common = {(name,) for index, token in enumerate(self._tokens) if (name := _identifier(token)) and self._defines_query(index)}
         self.reads = [name for name in self.reads if name not in common]
+
+    def all_names(self) -> list[Name]:
+        names: list[Name] = []
+        for index in range(len(self._tokens)):
+            if self._word(index - 1) != "." and not self._word(index).isdigit():
+                self._add(names, index)
+        return names
 
     def _word(self, index: int) -> str:
         return self._tokens[index].text.lower() if 0 <= index < len(self._tokens) else ""
