@@ -42,3 +42,41 @@ def test_a_selector_may_match_nothing_if_the_step_allows_it(shop):  # noqa: F811
     assert shop.run(select="days tag:none", allow_empty=True, flags=["--empty"]).outputs["passed"] == 1
     shop.write("selectors.yml", "selectors: [{name: nightly, definition: 'tag:none'}]")
     assert "match no node" in shop.run(flags=["--selector", "nightly"]).message
+
+
+def test_a_retry_builds_everything_in_a_database_that_was_deleted(shop, node):  # noqa: F811
+    shop.url = "duckdb:///./shop.duckdb"
+    shop.write("models/broken.sql", "select {{ 'typo' if var('attempt') | int == 1 else 'day' }} from {{ ref('days') }}")
+    shop.push(node, "dbt-temporary", errors=1, vars={"attempt": "${step_attempt_id}"})
+    node.tutti("run", "dbt-temporary", "--detach")
+    assert finish(node, "dbt-temporary")["runtime_state"]["status"] == "SUCCEEDED"
+
+
+def test_a_restart_does_not_build_a_model_that_fails_its_unit_test(shop, node):  # noqa: F811
+    shop.write("models/broken.sql", "select 1 as n")
+    shop.write("models/tests.yml", "unit_tests: [{name: is_two, model: broken, given: [], expect: {rows: [{n: 2}]}}]")
+    shop.push(node, "dbt-unit")
+    node.tutti("run", "dbt-unit", "--detach")
+    finish(node, "dbt-unit")
+    node.tutti("restart", "dbt-unit", 1)
+    first = finish(node, "dbt-unit", 2)["artifacts"]["tutti_data"]["models"][0]
+    assert (first["type"], first["status"]) == ("unit_test", "fail")
+    assert shop.query("show tables") == [("days",)]
+
+
+def test_a_restart_rebuilds_the_models_of_a_changed_variable_or_source(shop, node):  # noqa: F811
+    def configure(rate, table):
+        shop.write("dbt_project.yml", f"name: shop\nvars:\n# in percent\n  rate: {rate}\nprofile: shop\n")
+        shop.write("models/sources.yml", f"sources: [{{name: main, tables: [{{name: raw, identifier: {table}}}]}}]")
+
+    shop.query("create table old as select 'old' as name; create table new as select 'new' as name")
+    shop.write("models/rates.sql", "select {{ var('rate') }} as rate")
+    shop.write("models/names.sql", "select * from {{ source('main', 'raw') }}")
+    configure(7, "old")
+    shop.push(node, "dbt-changed")
+    node.tutti("run", "dbt-changed", "--detach")
+    finish(node, "dbt-changed")
+    configure(19, "new")
+    node.tutti("restart", "dbt-changed", 1)
+    finish(node, "dbt-changed", 2)
+    assert shop.query("from rates, names, days") == [(19, "new", 1)]

@@ -101,6 +101,7 @@ def test_a_stale_source_fails_the_step(shop):
     ({"flags": ["--select=days"]}, "use dbt.select"),
     ({"flags": ["--target-path", "/tmp"]}, "the step sets it"),
     ({"flags": ["--selector nightly"]}, "two items"),
+    ({"flags": ["--selector=nightly"], "exclude": "days"}, "dbt ignores"),
     ({"flags": ["days"]}, "must start with a flag"),
     ({"command": "run-operation", "macro": "a", "select": "days"}, "does not apply"),
     ({"target": "{{ 1 }}"}, "dbt.target must be a name"),

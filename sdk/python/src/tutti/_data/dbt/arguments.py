@@ -19,7 +19,7 @@ _RESERVED_FLAGS = {"--select": "select", "-s": "select", "--models": "select", "
 _SELECTION_FLAGS = frozenset({"--selector", "--state", "--defer-state", "--resource-type", "--resource-types", "--exclude-resource-type",
                               "--exclude-resource-types", "--indirect-selection", "--profile"})
 # `dbt retry` reads the other flags from the earlier results.
-_RETRY_FLAGS = frozenset({"--warn-error", "--profile"})
+_RETRY_FLAGS = frozenset({"--warn-error", "--profile", "--defer-state"})
 
 
 def command_arguments(settings: Mapping[str, Any]) -> list[str]:
@@ -75,6 +75,8 @@ def _flags(settings: Mapping[str, Any]) -> list[tuple[str, list[str]]]:
             if name in _RESERVED_FLAGS or (name == "--profile" and "connection" in settings):
                 advice = f"use dbt.{_RESERVED_FLAGS[name]}" if _RESERVED_FLAGS.get(name) else "the step sets it"
                 raise DataError(f"dbt.flags must not contain {name}; {advice}")
+            if name == "--selector" and settings.keys() & {"select", "exclude"}:
+                raise DataError("dbt.flags has --selector, with which dbt ignores dbt.select and dbt.exclude; remove one of them")
             if " " in name:
                 raise DataError(f"dbt.flags has {word!r}; write a flag and its value as two items, or join them with =")
             flags.append((name, []))

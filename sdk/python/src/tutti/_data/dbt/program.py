@@ -14,7 +14,8 @@ from typing import Any, NamedTuple
 from tutti._data import connection
 from tutti._data.dbt import arguments
 from tutti._data.dbt.profile import DEFAULT_TARGET, PROFILE_NAME, write_profile
-from tutti._data.dbt.project import prepare_project
+from tutti._data.dbt.project import prepare_project, variables_text
+from tutti._data.dbt.run_results import read_json
 from tutti._data.errors import DataError
 from tutti._data.programs import exit_text, find_program, run_program
 
@@ -31,6 +32,8 @@ class Dbt:
         self._settings = settings
         self._program = find_program(settings["program"], "install dbt and its adapter, or set dbt.program")
         self.project = prepare_project(settings, scratch)
+        self._project_vars = variables_text(self.project)
+        self.temporary_directories = [scratch, os.environ.get("TUTTI_WORK_DIR", scratch)]
         # Attempts that share a project must not share its target directory.
         self.target_path = os.path.join(scratch, "target")
         self._env = {"DBT_TARGET_PATH": self.target_path, "DBT_LOG_PATH": os.path.join(scratch, "logs"), "DBT_USE_COLORS": "false",
@@ -64,6 +67,11 @@ class Dbt:
     def failure(self, code: int) -> DataError:
         """Quotes dbt's last log entry, which starts with a time."""
         return _failure(code, re.split(r"^\d\d:\d\d:\d\d +", "\n".join(self._last_lines), flags=re.MULTILINE)[-1])
+
+    def manifest(self) -> dict[str, Any]:
+        """That of the last command, with the additional field `project_vars`. Empty if dbt has written none."""
+        manifest = read_json(os.path.join(self.target_path, "manifest.json"))
+        return manifest and manifest | {"project_vars": self._project_vars}
 
     def select(self) -> Selection:
         """Runs no node, and leaves `manifest.json` in the target directory."""

@@ -9,6 +9,8 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import pathlib
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -48,13 +50,34 @@ def load(restart: Mapping[str, Any]) -> Json:
                         platform=True) from None
 
 
+def obstacle(document: Json, manifest: Json, temporary_directories: list[str]) -> str:
+    """Why the next attempt could not use the models that this one has built. Empty if it can."""
+    if document["args"].get("favor_state"):
+        return "with --favor-state, dbt retry would read the finished models from the deferred state"
+    if manifest["metadata"].get("adapter_type") == "duckdb":
+        # DuckDB names a database after its file.
+        names = {node.get("database") for node in manifest["nodes"].values()}
+        files = (path for directory in temporary_directories for path in pathlib.Path(directory).rglob("*") if path.stem in names)
+        if "memory" in names or any(map(_is_duckdb_file, files)):
+            return "the DuckDB database is deleted with this attempt"
+    return ""
+
+
+def _is_duckdb_file(path: pathlib.Path) -> bool:
+    if path.is_symlink() or not path.is_file():
+        return False
+    with path.open("rb") as file:
+        return file.read(12)[8:] == b"DUCK"
+
+
 def save(document: Json, results: list[Json], manifest: Json, restart: Mapping[str, Any]) -> None:
     """`document` is dbt's latest `run_results.json`. `results` also has what earlier attempts have finished."""
     kept = [{name: result.get(name) for name in _KEPT_FIELDS} | {"fingerprint": _fingerprint(result["unique_id"], manifest)} for result in results]
+    args = document["args"] | {"vars": {}, "invocation_command": ""}
     server = StepServer()
     try:
         with open(path := server.new_path("progress"), "w", encoding="utf-8") as file:
-            json.dump({"metadata": document["metadata"] | {"env": {}}, "args": document["args"] | {"vars": {}}, "results": kept}, file)
+            json.dump({"metadata": document["metadata"] | {"env": {}}, "args": args, "results": kept}, file)
         external_id.report(json.dumps({"run_id": restart["run_id"], "blob": server.put(path)}), wait=False)
     except (TuttiError, OSError) as error:
         print(f"warning: cannot store dbt's results, so a retry repeats the nodes that this attempt has finished: {error}", flush=True)
@@ -70,6 +93,12 @@ def still_valid(earlier: Json, selected: list[str], manifest: Json) -> dict[str,
         pending += children
     valid = set(selected) - outdated
     return {result["unique_id"]: result for result in earlier["results"] if result["unique_id"] in valid}
+
+
+def doubtful_unit_test(selected: list[str], valid: dict[str, Json]) -> str | None:
+    """One that has failed, or is new or changed. Unlike `dbt build`, `dbt retry` builds a model and its descendants whatever its unit tests say."""
+    return next((node_id.rpartition(".")[2] for node_id in selected
+                 if node_id.startswith("unit_test.") and (node_id not in valid or valid[node_id]["status"] in ("fail", "error"))), None)
 
 
 def nodes_to_run(command: str, selected: list[str], manifest: Json) -> list[str]:
@@ -92,14 +121,16 @@ def write_state(directory: str, earlier: Json, valid: dict[str, Json], selected:
 
 
 def _fingerprint(node_id: str, manifest: Json) -> str:
-    """Of the node's file, its configuration, and the macros and ephemeral models that become part of its SQL."""
+    """Of the node's file, its configuration, and the macros, ephemeral models, sources and variables that become part of its SQL."""
     parts: dict[str, Any] = {}
     pending = [node_id]
     while pending:
         if (key := pending.pop()) in parts:
             continue
-        node: Json = next((manifest[group][key] for group in ("nodes", "macros", "unit_tests") if key in manifest.get(group, {})), {})
-        if key == node_id or key.startswith("macro.") or node.get("config", {}).get("materialized") == "ephemeral":
+        node: Json = next((manifest[group][key] for group in ("nodes", "macros", "unit_tests", "sources") if key in manifest.get(group, {})), {})
+        if key == node_id or key.startswith(("macro.", "source.")) or node.get("config", {}).get("materialized") == "ephemeral":
             parts[key] = [node.get(name) for name in ("checksum", "unrendered_config", "macro_sql", "relation_name")]
+            if re.search(r"\bvar\s*\(", node.get("raw_code") or node.get("macro_sql") or ""):
+                parts["vars"] = manifest["project_vars"]
             pending += [*node.get("depends_on", {}).get("macros", ()), *node.get("depends_on", {}).get("nodes", ())]
     return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()[:16]

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import pathlib
+import re
 import shutil
 import stat
 from collections.abc import Mapping
@@ -36,6 +38,12 @@ def is_inside(path: str, directory: str) -> bool:
 def needs_packages(project: str) -> bool:
     return (any(os.path.exists(os.path.join(project, name)) for name in ("packages.yml", "dependencies.yml"))
             and not os.path.exists(os.path.join(project, "dbt_packages")))
+
+
+def variables_text(project: str) -> str:
+    """The section `vars` of the project file, which dbt's manifest does not contain."""
+    text = pathlib.Path(project, "dbt_project.yml").read_text(encoding="utf-8-sig", errors="replace")
+    return "".join(re.findall(r"^vars\s*:.*?(?=^[^\s#]|\Z)", text, re.MULTILINE | re.DOTALL))
 
 
 def _copy_writable(source: str, destination: str) -> None:

@@ -71,13 +71,16 @@ def _prepare_retry(dbt: Dbt, settings: Mapping[str, Any], earlier: Json, directo
     """Returns the earlier results that still count. Without any, the whole selection has to run."""
     selection = dbt.select()
     _check_selectors(settings, selection.unmatched)
-    manifest = run_results.read_json(os.path.join(dbt.target_path, "manifest.json"))
+    manifest = dbt.manifest()
     selected = progress.nodes_to_run(settings["command"], selection.node_ids, manifest)
     valid = progress.still_valid(earlier, selected, manifest)
     done = sum(map(run_results.has_succeeded, valid.values()))
     if not valid or done == len(selected):
         # If only a hook has failed, `dbt retry` would succeed without running it.
         print("No node is left for dbt retry to continue with, so the step runs all selected nodes.", flush=True)
+        return []
+    if settings["command"] == "build" and (test := progress.doubtful_unit_test(selected, valid)):
+        print(f"dbt retry would build a model before its unit test {test}, so the step runs all selected nodes.", flush=True)
         return []
     progress.write_state(directory, earlier, valid, selected, dbt.vars_text)
     print(f"Earlier attempts have finished {done} of {len(selected)} nodes. Continuing with dbt retry.", flush=True)
@@ -96,7 +99,7 @@ def _publish(dbt: Dbt, settings: Mapping[str, Any], earlier: list[Json], restart
     report = run_results.step_report(nodes)
     if "connection" in settings:
         report.data["connection"] = settings["connection"]
-    manifest = run_results.read_json(os.path.join(dbt.target_path, "manifest.json")) if nodes else {}
+    manifest = dbt.manifest() if nodes else {}
     if nodes:
         report.data |= lineage_of(manifest, succeeded, namespace_of(connection.load()) if "connection" in settings else None)
     report.write()
@@ -105,7 +108,10 @@ def _publish(dbt: Dbt, settings: Mapping[str, Any], earlier: list[Json], restart
         with open(path, encoding="utf-8") as file:
             attach(name, file.read())
         if restart is not None and manifest and (succeeded or any(result.get("batch_results") for result in results)):
-            progress.save(document, results, manifest, restart)
+            if obstacle := progress.obstacle(document, manifest, dbt.temporary_directories):
+                print(f"The next attempt runs all selected nodes, because {obstacle}.", flush=True)
+            else:
+                progress.save(document, results, manifest, restart)
     return nodes
 
 
