@@ -156,10 +156,11 @@ def test_generated_columns_are_left_to_the_database(copy, database, table):
 LIMITS = {
     "postgresql": {"timestamp(0)": "2026-12-31 23:59:59.7", "real": "16777217.25", "float4": "1e300", "float8": "9007199254740993",
                    "interval(0)": "1.5 seconds", "money": "1.005", "numeric(4, 1)[]": "[1.25]", "numeric(3, -1)": "15",
-                   "time(3)": "10:00:00.0005", "integer": "01067"},
+                   "time(3)": "10:00:00.0005", "integer": "01067", "char(4)": "a ", "jsonb": '[{"a": 1, "\\u0061": 2}]',
+                   "interval year": "1 year 2 mons", "interval day to minute": "00:01:30", "interval day[]": '["36 hours"]', '"char"': "ab"},
     "mariadb": {"datetime": "2026-12-31 23:59:59.7", "float": "16777217.25", "enum('a', 'b')": "1", "set('a', 'b')": "b,a", "year": "26",
                 "text character set latin1": "語", "tinytext": "x" * 256, "binary(2)": "\\x01", "timestamp null": "2040-01-01",
-                "double(4, 1)": "1.25"},
+                "double(4, 1)": "1.25", "char(2)": "a "},
     "sqlite": {"decimal(30, 10)": "12345678901234567890.5", "real": "0.12345678901234567891", "string": "007"},
     "duckdb": {"timestamp_s": "2026-12-31 23:59:59.7", "float": "16777217.25", "integer[]": "[1.5]", "uuid": "x", "ubigint": "-1",
                "struct(a decimal(3, 1))": '{"a": 1.25}', "struct(a integer)": '{"a": 1, "b": 2}', "float[]": "[16777217.25]"},

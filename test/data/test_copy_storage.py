@@ -83,6 +83,16 @@ def test_partitions_are_replaced_and_appended(copy, at):
     assert ids(copy, at("sales")) == [1, 2, 3]
 
 
+def test_a_column_that_a_backfill_has_added_keeps_its_type(copy, at):
+    target = at("sales", partition_by=["day"])
+    copy(copy.file("day,id\n3,3\n"), target)
+    copy(copy.file("day,id,zip\n1,1,01067\n"), target, where="day = 1", new_columns="add")
+    copy(copy.file("day,id,zip\n2,2,80331\n"), target, where="day = 2", new_columns="add")
+    assert [record["zip"] for record in copy.records(at("sales"))] == ["01067", "80331", None]
+    copy(copy.file("day,id\n3,3\n"), target)
+    assert "copy.new_columns" in copy.error(copy.file("day,id,zip\n1,1,x\n"), target, mode="append")
+
+
 def test_duckdb_reads_the_partitions(copy):
     values = ["a/b", "50%", "x=y z", "é", "01067", None]
     pyarrow.parquet.write_table(pa.table({"key": values, "year": [2026] * 6, "id": range(6)}), "in.parquet")

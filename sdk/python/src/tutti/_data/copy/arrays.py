@@ -151,7 +151,11 @@ def to_text(array: Array) -> Array:
     text = array.cast(pa.string())
     if _types.is_decimal(kind) and b"E" in data_bytes(text):
         return mapped(array, canonical_text)
-    if _types.is_floating(kind):  # Without a fraction, the number would be read back as an integer.
+    if _types.is_floating(kind):
+        if b"e+1" in data_bytes(text):  # Arrow has an exponent from ten billion on, which ordinary sums reach.
+            is_large = pc.match_substring(text, "e+1").fill_null(False)
+            text = pc.replace_with_mask(text, is_large, mapped(text.filter(is_large), lambda number: repr(float(number))))
+        # Without a fraction, the number would be read back as an integer.
         return pc.if_else(pc.ascii_is_decimal(pc.ascii_ltrim(text, "-")), joined(text, ".0"), text)
     return text
 

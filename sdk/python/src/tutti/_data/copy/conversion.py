@@ -16,6 +16,7 @@ from tutti._data.copy.conventions import Conventions
 from tutti._data.copy.inference import infer_types
 from tutti._data.copy.rows import Array, Batch, Column, Rows, find_name, text
 from tutti._data.copy.settings import Location, Settings
+from tutti._data.copy.sheet_cells import shown_digits
 from tutti._data.errors import DataError
 
 
@@ -53,6 +54,11 @@ def select(rows: Rows, settings: Settings) -> Rows:
             raise DataError(f'{rows.name} has two columns named "{column.name}"; give them different names')
         seen.add(column.name)
     return dataclasses.replace(rows.select(kept), columns=columns, declared_types=[types.get(index, "") for index in kept])
+
+
+def skipped_indexes(rows: Rows, settings: Settings) -> set[int]:
+    types = _by_index(rows, settings.columns, "columns", _by_index(rows, settings.rename, "rename", {}))
+    return {index for index, type_name in types.items() if type_name == "skip"}
 
 
 def _styled(name: str, style: str) -> str:
@@ -141,6 +147,12 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
         source, column, array = rows.columns[index], columns[index], batch.arrays[index]
         if source.type == "json" != read_columns[index].type:
             array = text(rows, batch, index)
+        declared = rows.declared_types[index] if rows.declared_types else ""
+        is_narrow = read_columns[index].type in ("integer", "decimal") or column.float_bits == 32
+        if rows.is_grid and rows.has_typed_cells and is_narrow and (declared or targets[index].type):
+            array = shown_digits(array)
+        if source.padded_length is not None:  # Its trailing spaces mean nothing.
+            column = dataclasses.replace(column, padded_length=None)
         try:
             array = readers[index].convert(array, read_columns[index])
             if read_columns[index] is not source and targets[index].type:
@@ -148,8 +160,7 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
             if read_columns[index].type != column.type:
                 array = second_readers[index].convert(array, column)
             is_own_type = read_columns[index] is source and not targets[index].type
-            limits.check(array, Column("", not_null=column.not_null) if is_own_type else column,
-                         may_round=bool(rows.declared_types) and rows.declared_types[index] == "float")
+            limits.check(array, Column("", not_null=column.not_null) if is_own_type else column, may_round=declared == "float")
         except BadCell as error:
             raise rows.cell_error(batch.row_numbers[error.position], source.name, str(error)) from None
         return array

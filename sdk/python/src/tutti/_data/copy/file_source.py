@@ -63,9 +63,9 @@ def _list(store: storage.Store, location: Location) -> tuple[str, list[str]]:
     for relative in store.walk(directory, depth, text.partition("*")[0].partition("/")[0]):
         components = relative.split("/")
         if "_delta_log" in components:
-            raise DataError(f"{name} is a Delta table, whose files include deleted rows; read it with a Spark step or a query")
+            raise _delta_error(name)
         if "_temporary" in components:
-            raise DataError(f"{name} has a directory _temporary, so a job is still writing to it or has failed", retryable=True)
+            raise _unfinished_error(name)
         is_hidden = any(partitions.is_hidden(part) and part[0] not in (own[:1] for own in text.split("/")) for part in components)
         if not is_hidden and pattern.match(relative.replace("{", "\0")) is not None:
             names.append(relative)
@@ -76,7 +76,25 @@ def _list(store: storage.Store, location: Location) -> tuple[str, list[str]]:
         hint = ". A relative path must be a file of the step's input_files or bundle" if is_relative else ""
         problem = "matches no file" if is_glob else "has no files" if not location.connection and os.path.isdir(directory) else "does not exist"
         raise DataError(f"{name} {problem}{hint}", retryable=not is_relative)
+    # The listing leaves out what is beside a glob, or above a partition.
+    if is_glob and any(store.walk(posixpath.join(directory, "_temporary"), _DEPTH_MAX)):
+        raise _unfinished_error(name)
+    parents = {posixpath.dirname(posixpath.join(directory, relative)) for relative in names if relative.endswith(".parquet")}
+    if any(any(store.walk(posixpath.join(root, "_delta_log"), 0)) for root in set(map(_table_directory, parents))):
+        raise _delta_error(name)
     return directory, sorted(names)
+
+
+def _table_directory(path: str) -> str:
+    return _table_directory(posixpath.dirname(path)) if "=" in posixpath.basename(path) else path
+
+
+def _delta_error(name: str) -> DataError:
+    return DataError(f"{name} is a Delta table, whose files include deleted rows; read it with a Spark step or a query")
+
+
+def _unfinished_error(name: str) -> DataError:
+    return DataError(f"{name} has a directory _temporary, so a job is still writing to it or has failed", retryable=True)
 
 
 def _format_of(name: str, names: list[str], location: Location) -> str:

@@ -23,7 +23,7 @@ from tutti._data.copy.arrays import strings, to_text, to_type
 from tutti._data.copy.databases.cursor_store import CursorStore, Move, Position
 from tutti._data.copy.databases.query import Floor
 from tutti._data.copy.databases.tables import open_table
-from tutti._data.copy.rows import Array, Batch, Column, Rows, cast, find_name, quoted, records_of, spool
+from tutti._data.copy.rows import TYPED, Array, Batch, Column, Rows, cast, find_name, first_true, quoted, records_of, spool
 from tutti._data.copy.settings import Cursor, Location, Settings
 from tutti._data.errors import DataError
 from tutti._data.sql import read_statements
@@ -70,7 +70,7 @@ class Increment:
     def select(self, source: Rows) -> tuple[Rows, Move]:
         """Takes the rows before `columns` and `rename` apply."""
         if not any(map(len, source.batches())):
-            return source, Move(self._stored, None)
+            return source, self._without_rows()
         column = self._column(source)
         type_name = column.columns[0].type
         kind = _ORDERED_TYPES[type_name]
@@ -86,36 +86,50 @@ class Increment:
                 yield batch, values
 
         names = [column.name for column in source.columns]
-        earlier = json.loads(self._before.copied_rows) if self._before else {"columns": names, "digests": []}
+        skipped = conversion.skipped_indexes(source, self._settings)
+        kept = [name for index, name in enumerate(names) if index not in skipped]
+        earlier = json.loads(self._before.copied_rows) if self._before else {"columns": kept, "digests": []}
         copied = collections.Counter(earlier["digests"])
         highest = None
         seen: list[str] = []
+        late_row = None  # The first new one with the value at which the cursor stands.
+        has_old_rows = bool(source.location.table or source.location.query)  # A file may hold only the latest delivery.
 
         def new_rows() -> Iterator[Batch]:
-            nonlocal highest
+            nonlocal highest, late_row, has_old_rows
             for batch, values in with_values():
                 top = pc.max(values)
                 if highest is None or pc.greater(top, highest).as_py():
                     highest = top
                     seen.clear()
                 if len(seen) <= _DIGESTS_MAX and (ties := pc.equal(values, highest)).true_count:
-                    seen.extend(_digests(batch.filter(ties), names, names))
+                    seen.extend(_digests(batch.filter(ties), names, kept))
                 if lowest is not None:
-                    batch = batch.filter(_is_new(batch, values, lowest, copied, names, earlier["columns"]))
+                    is_new = _is_new(batch, values, lowest, copied, names, earlier["columns"])
+                    has_old_rows |= pc.less(values, lowest).true_count > 0
+                    if late_row is None and (position := first_true(pc.and_(is_new, pc.equal(values, lowest)))) is not None:
+                        late_row = batch.row_numbers[position]
+                    batch = batch.filter(is_new)
                 if len(batch):
                     yield batch
 
         rows = dataclasses.replace(source, batches=spool(new_rows()))
         if not any(map(len, rows.batches())):
-            return rows, Move(self._stored, None)
-        if self._settings.mode == "append" and highest == lowest and earlier["columns"] == names:
+            return rows, self._without_rows()
+        if self._settings.mode == "append" and late_row is not None and has_old_rows and +copied:
+            raise DataError(f"{source.place(late_row)}: a copied row with the same cursor value, {quoted(self.value)}, has changed or is gone, so "
+                            "appending this row could duplicate it. Use mode merge for rows that change, also through a column such as now()")
+        if self._settings.mode == "append" and highest == lowest and earlier["columns"] == kept:
             seen += copied.elements()  # Rows that the source no longer has.
         self.value = _text_of(highest)
         if len(seen) > _DIGESTS_MAX and self._settings.mode == "append":
             raise DataError(f"more than {_DIGESTS_MAX:,} rows have the cursor value {quoted(self.value)}, so the next load could not tell which "
                             "are new. Use a finer column, or mode merge")
-        remembered = json.dumps({"columns": names, "digests": seen[:_DIGESTS_MAX]})
+        remembered = json.dumps({"columns": kept, "digests": seen[:_DIGESTS_MAX]})
         return rows, Move(self._stored, Position(self._name, self._cursor.column, type_name, self.value, remembered))
+
+    def _without_rows(self) -> Move:
+        return Move(self._stored, None, is_reset=self._stored is not None and self._before is None)
 
     def _column(self, source: Rows) -> Rows:
         index = self._index(source)
@@ -146,8 +160,10 @@ def _text_of(scalar: Any) -> str:
 
 
 def _digests(batch: Batch, names: list[str], compared: list[str]) -> Iterator[str]:
-    """A column that the source has gained since does not count."""
-    for _, cells in records_of([batch]):
+    """A column that the source has gained since does not count. Nor does the form of a cell, which depends on the other rows that are read."""
+    texts = [pc.replace_substring_regex(pc.utf8_ltrim(to_text(array), TYPED), r"(?:(\.\d*[1-9])0+|\.0+)(\+00:00)?$", r"\1\2")
+             for array in batch.arrays]
+    for _, cells in records_of([Batch(texts, batch.row_numbers)]):
         record = dict(zip(names, cells, strict=True))
         yield hashlib.blake2b(json.dumps([record.get(name) for name in compared]).encode(), digest_size=8).hexdigest()
 

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import decimal
+import itertools
+import json
 
 import pyarrow as pa
 import pyarrow.compute as pc
@@ -10,7 +13,7 @@ import pyarrow.compute as pc
 from tutti._data.copy import number_text
 from tutti._data.copy.arrays import data_bytes, to_text, typed_if_possible
 from tutti._data.copy.cells import BadCell, reject
-from tutti._data.copy.rows import Array, Column, arrow_type_of, first_true
+from tutti._data.copy.rows import Array, Column, arrow_type_of, first_true, quoted
 
 _SECOND_DIGITS = {"s": 0, "ms": 3, "us": 6, "ns": 9}
 
@@ -27,6 +30,11 @@ def check(array: Array, column: Column, *, may_round: bool) -> None:
         return
     if column.max_length is not None and column.type == "text":
         reject(array, pc.greater(pc.utf8_length(array), column.max_length), f"is longer than the column's {column.max_length} characters")
+    if column.padded_length is not None:
+        reject(array, pc.and_(pc.ends_with(array, " "), pc.not_equal(pc.utf8_length(array), column.padded_length)),
+               "ends with a space, which a CHAR column does not keep; trim it in the source, or use a VARCHAR column")
+    if column.has_unique_keys and array.type == pa.string():
+        _check_keys(array)
     if column.integer_range:
         _check_range(array, *column.integer_range)
     if column.type == "decimal" and column.precision is not None and array.type != _decimal_type(column):
@@ -40,6 +48,22 @@ def check(array: Array, column: Column, *, may_round: bool) -> None:
 def _decimal_type(column: Column) -> object:
     arrow_type = arrow_type_of(column)
     return arrow_type if pa.types.is_decimal(arrow_type) else None
+
+
+def _check_keys(array: Array) -> None:
+    def check_object(pairs: list[tuple[str, object]]) -> None:
+        if len(dict(pairs)) < len(pairs):
+            names = sorted(name for name, _ in pairs)
+            raise KeyError(next(name for name, following in itertools.pairwise(names) if name == following))
+
+    decoder = json.JSONDecoder(object_pairs_hook=check_object, parse_int=str)
+    for cell in array.filter(pc.greater(pc.count_substring(array, ":"), 1)).to_pylist():
+        try:
+            with contextlib.suppress(ValueError, RecursionError):  # The database judges such text.
+                decoder.decode(cell)
+        except KeyError as error:
+            problem = f"has the key {quoted(error.args[0])} twice, and the column would keep only one value; use a text column"
+            raise BadCell.at(array, pc.index(array, cell).as_py(), problem) from None
 
 
 def _check_range(array: Array, low: int, high: int) -> None:

@@ -33,7 +33,9 @@ Values = tuple[str | None, ...]
 
 _NULL = "__HIVE_DEFAULT_PARTITION__"
 _REPLACED_FILE = "data.parquet"
+_SCHEMA_FILE = "_common_metadata"  # Parquet's name for it. It has the added columns, which not all files have.
 _PARTITIONS_MAX = 10_000
+_INTEGER = re.compile(r"0|-?[1-9]\d*")
 _TYPES = {"text": "TEXT", "integer": "INTEGER", "date": "TEXT", "boolean": "BOOLEAN"}
 
 
@@ -61,12 +63,14 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
         raise DataError(f"{name} is a file, but with to.partition_by it must be a directory")
     existing = _existing(store, location)
     names = list(values_in(next(iter(existing)))) if existing else list(location.partition_by)
-    rows, key = _converted(rows, store, location, settings, existing)
+    # Files that remain decide the types, because readers apply one schema to all.
+    columns = _existing_columns(store, location, max(existing)) if existing and (settings.where or settings.mode == "append") else []
+    rows, key = _converted(rows, location, settings, columns, name)
     if rows.columns and not existing:
         names = [rows.columns[index].name for index in key]
     rows = tally.count(rows)
     first_rows, read_partition = _split(rows, key)
-    types = [rows.columns[index].type for index in key] or [""] * len(names)
+    types = [rows.columns[index].type for index in key] if first_rows else [""] * len(names)
     selected = _selected(settings, names, types, {*first_rows, *existing.values()})
     for values, number in first_rows.items():
         if values not in selected:
@@ -74,10 +78,15 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
     file_name = _REPLACED_FILE if settings.mode == "replace" else f"part-{os.urandom(8).hex()}.parquet"
     stored = dataclasses.replace(rows, columns=[column for index, column in enumerate(rows.columns) if index not in key])
     written = {}
+    if first_rows and columns and len(rows.columns) > len(columns):
+        path = written[_SCHEMA_FILE] = storage.scratch_path()
+        parquet_file.write(dataclasses.replace(stored, batches=lambda: iter(())), path, location)
     for values in first_rows:
         path = written[f"{_directory_of(names, values)}/{file_name}"] = storage.scratch_path()
         parquet_file.write(dataclasses.replace(stored, batches=read_partition(values)), path, location)
     obsolete = [path for path, values in existing.items() if settings.mode == "replace" and values in selected and path not in written]
+    if not columns and store.is_file(posixpath.join(location.path, _SCHEMA_FILE)):
+        obsolete.append(_SCHEMA_FILE)
     if settings.mode == "append":
         external_id.report(json.dumps({"file": file_name}))
     _publish(store, location, written, obsolete)
@@ -120,16 +129,22 @@ def _existing(store: storage.Store, location: Location) -> dict[str, Values]:
     return dict(sorted(found.items()))
 
 
-def _converted(rows: Rows, store: storage.Store, location: Location, settings: Settings, existing: dict[str, Values]) -> tuple[Rows, list[int]]:
-    """Also returns the indexes of the partition columns. Files that remain decide the types, because readers apply one schema to all."""
+def _existing_columns(store: storage.Store, location: Location, relative: str) -> list[Column]:
+    columns: list[Column] = []
+    for file in (store.file(posixpath.join(location.path, name)) for name in (relative, _SCHEMA_FILE)):
+        if path := file.fetch():
+            names = [column.name for column in columns]
+            columns += [column for column in parquet_file.read(path, file.name, location, None).columns if column.name not in names]
+    return columns + [Column(name) for name in values_in(relative) if find_name(name, [column.name for column in columns]) is None]
+
+
+def _converted(rows: Rows, location: Location, settings: Settings, columns: list[Column], name: str) -> tuple[Rows, list[int]]:
+    """Also returns the indexes of the partition columns. `columns` are those that the target keeps."""
     if not rows.columns:
         return rows, []
     targets = None
-    if existing and (settings.where or settings.mode == "append"):
-        file = store.file(posixpath.join(location.path, max(existing)))
-        columns = parquet_file.read(file.fetch() or "", file.name, location, None).columns
-        columns += [Column(name) for name in values_in(max(existing)) if find_name(name, [column.name for column in columns]) is None]
-        rows, targets = conversion.fit_columns(rows, columns, file.name, settings.new_columns)
+    if columns:
+        rows, targets = conversion.fit_columns(rows, columns, name, settings.new_columns)
         rows, targets = _completed(rows, targets, columns)
     rows = parquet_file.with_digits(conversion.convert(rows, targets))
     key = conversion.key_indexes(rows, location.partition_by, "to.partition_by")
@@ -195,7 +210,7 @@ def _selected(settings: Settings, names: list[str], types: list[str], partitions
         condition = where.bound(settings, database)
         assert condition
         # Without rows in the source, the names of the directories show the types.
-        kinds = [_TYPES.get(kind) or ("INTEGER" if all(re.fullmatch(r"0|-?[1-9]\d*", values[index] or "0") for values in listed) else
+        kinds = [_TYPES.get(kind) or ("INTEGER" if all(_INTEGER.fullmatch(values[index] or "0") for values in listed) else
                                       "BOOLEAN" if {values[index] for values in listed} <= {"true", "false", None} else "TEXT")
                  for index, kind in enumerate(types)]
         columns = [f"{database.quote_identifier(name)} {kind}" for name, kind in zip(names, kinds, strict=True)]
@@ -206,6 +221,12 @@ def _selected(settings: Settings, names: list[str], types: list[str], partitions
         try:
             with database.translated_errors():
                 found = database.execute(f"SELECT rowid FROM partitions WHERE {condition.text}", condition.values)
-                return {listed[number - 1] for (number,) in found.rows}
+                selected = [listed[number - 1] for (number,) in found.rows]
         except DataError as error:
             raise DataError(f"copy.where can use only the partition columns, {', '.join(names)}, and the syntax of SQLite: {error}") from None
+    for values in selected:
+        for name, kind, value in zip(names, kinds, values, strict=True):
+            if kind == "INTEGER" and value and not _INTEGER.fullmatch(value):
+                raise DataError(f'copy.where matches the partition {_directory_of(names, values)} only because the source has integers in "{name}"; '
+                                "set its type to text in copy.columns")
+    return set(selected)

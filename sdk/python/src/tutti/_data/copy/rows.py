@@ -43,6 +43,7 @@ class Column:
     arrow_type: Any = None  # If it is not the usual one of `type`.
     precision: int | None = None
     scale: int | None = None
+    is_stored_as_text: bool = False  # Whether the arrays have the source's own spelling of a typed value.
     # What a target demands of the values.
     not_null: bool = False
     has_default: bool = False
@@ -50,6 +51,8 @@ class Column:
     integer_range: tuple[int, int] | None = None
     fraction_digits: int | None = None  # Of seconds, or of any number in the value.
     float_bits: int | None = None  # If numbers are stored as floats.
+    padded_length: int | None = None  # For CHAR, which loses trailing spaces: the length that it pads values to when they are read.
+    has_unique_keys: bool = False  # Whether a JSON object keeps only one value for each key.
     is_generated: bool = False
     native_type: str = ""
 

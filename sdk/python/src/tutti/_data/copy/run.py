@@ -9,6 +9,7 @@ from typing import Any
 from tutti._data import external_id
 from tutti._data.copy import conversion, file_source, files, partitions, sheets
 from tutti._data.copy.conventions import Conventions
+from tutti._data.copy.databases import cell_source
 from tutti._data.copy.databases import source as database_source
 from tutti._data.copy.databases import target as database_target
 from tutti._data.copy.databases.query import Floor
@@ -39,6 +40,8 @@ def run(settings: Settings, params: dict[str, Any]) -> None:
         _copy_new_rows(settings, settings.cursor, target)
     else:
         rows, sources = _read(settings, None)
+        if not target.table and target.format != "parquet":
+            rows = cell_source.with_stored_timestamps(rows)
         if not settings.allow_empty and not any(map(len, rows.batches())):
             raise DataError(f"{rows.name} has no rows, so the target is unchanged. Set copy.allow_empty if that is expected")
         module.write(conversion.select(rows, settings), target, settings, Tally(sources, rows))

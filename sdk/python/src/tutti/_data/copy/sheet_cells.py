@@ -7,7 +7,9 @@ import decimal
 import math
 import re
 
-from tutti._data.copy.arrays import canonical_text
+import pyarrow.compute as pc
+
+from tutti._data.copy.arrays import Array, canonical_text, mapped
 from tutti._data.copy.rows import TYPED
 
 NUMBER_FORMATS = {"date": "yyyy-mm-dd", "timestamp": "yyyy-mm-dd hh:mm:ss", "time": "hh:mm:ss"}
@@ -38,10 +40,16 @@ def moment_type(value: datetime.date | datetime.time) -> str:
 
 
 def number_cell(value: float, number_format: str) -> str:
-    """The 15 digits that a spreadsheet keeps. A format such as `00000` marks a code with leading zeros."""
+    """A format such as `00000` marks a code with leading zeros."""
     if re.fullmatch("00+", number_format) and value >= 0 and value == int(value):
         return str(int(value)).zfill(len(number_format))
-    return TYPED + (str(int(value)) if abs(value) < 2**63 and value == int(value) else f"{value:.15g}")
+    return TYPED + (str(int(value)) if abs(value) < 2**63 and value == int(value) else repr(value))
+
+
+def shown_digits(cells: Array) -> Array:
+    """Fractions with the 15 digits that a spreadsheet shows. Its formulas leave noise in the others, as in 19.990000000000002."""
+    is_long = pc.and_(pc.match_substring_regex(cells, rf"^{TYPED}-?\d+\.\d+(?:e[+-]\d+)?$"), pc.greater(pc.utf8_length(cells), 17)).fill_null(False)
+    return pc.replace_with_mask(cells, is_long, mapped(cells.filter(is_long), lambda cell: f"{TYPED}{float(cell[1:]):.15g}"))
 
 
 def moment_cell(value: datetime.datetime, has_time: bool) -> str:

@@ -24,7 +24,7 @@ from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 
 # The Python types of the values that a column of each declared type can have.
-_VALUE_TYPES: dict[str, set[type]] = {"integer": {int}, "boolean": {int}, "float": {float, str}, "decimal": {int, float, decimal.Decimal},
+_VALUE_TYPES: dict[str, set[type]] = {"integer": {int}, "float": {float, str}, "decimal": {int, float, decimal.Decimal},
                                       "binary": {bytes}, "text": {str}, "date": {str}, "timestamp": {str}, "timestamptz": {str}}
 
 
@@ -44,7 +44,7 @@ def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_
     for index, column in enumerate(declared):
         # NUMERIC without digits says only that the values are numbers of any kind.
         if column.type and seen[index] <= _VALUE_TYPES[column.type] and (column.type != "decimal" or column.precision):
-            columns[index] = dataclasses.replace(column, name=columns[index].name)
+            columns[index] = dataclasses.replace(column, name=columns[index].name, is_stored_as_text=column.type.startswith("timestamp"))
     for batch in stored() if any(column.type not in ("", "text") for column in columns) else ():
         columns = list(map(_fitting, batch.arrays, columns))
 
@@ -52,6 +52,11 @@ def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_
         return (Batch(list(map(_typed, batch.arrays, columns)), batch.row_numbers) for batch in stored())
 
     return dataclasses.replace(rows, columns=columns, batches=batches, has_typed_cells=not all(column.type for column in columns))
+
+
+def with_stored_timestamps(rows: Rows) -> Rows:
+    """For a target that would spell them anew. SQLite's timestamps are strings in any form."""
+    return dataclasses.replace(rows, columns=[Column(column.name, "text") if column.is_stored_as_text else column for column in rows.columns])
 
 
 def _sqlite_columns(database: Database, query: Query) -> list[Column]:
@@ -66,7 +71,8 @@ def _sqlite_columns(database: Database, query: Query) -> list[Column]:
         return []
     finally:
         native.execute("PRAGMA query_only = on")
-    return [Column(name, "binary") if declared == "BLOB" else column_of(name, declared) for name, declared in described]
+    columns = [Column(name, "binary") if declared == "BLOB" else column_of(name, declared) for name, declared in described]
+    return [Column(column.name, "integer") if column.type == "boolean" else column for column in columns]  # SQLite's own clients show 1 and 0.
 
 
 def _cells(values: tuple[Any, ...], seen: set[type]) -> Array:

@@ -24,7 +24,8 @@ class Position(NamedTuple):
 
 class Move(NamedTuple):
     before: Position | None
-    after: Position | None  # None if the cursor stays.
+    after: Position | None  # None if no row is new.
+    is_reset: bool = False  # Whether `before` is void even then.
 
 
 class CursorStore:
@@ -51,15 +52,17 @@ class CursorStore:
 
     def apply(self, move: Move) -> None:
         """Fails if another load has moved the cursor, because both have then read the same rows."""
-        assert move.after
+        position = move.after or move.before
+        assert position
         database, name = self._database, self._table.quoted_name
         marks = [database.placeholder(number) for number in range(1, len(Position._fields) + 2)]
         own = f"FROM {name} WHERE target_table = {marks[0]} AND cursor_name = {marks[1]}"
-        key = [self._target, move.after.cursor_name]
+        key = [self._target, position.cursor_name]
         if move.before:
             database.execute(f"DELETE {own} AND load_id = {marks[2]}", [*key, move.before.load_id])
         # The key of the table rejects the second of two loads that both pass this check.
         if database.one_row(f"SELECT count(*) {own}", key)[0]:
             raise DataError(f"another load has moved the cursor of {self._target} while this one was reading", retryable=True)
-        database.execute(f"INSERT INTO {name} (target_table, {', '.join(Position._fields)}) VALUES ({', '.join(marks)})",
-                         [self._target, *move.after._replace(load_id=os.urandom(8).hex())])
+        if move.after:
+            database.execute(f"INSERT INTO {name} (target_table, {', '.join(Position._fields)}) VALUES ({', '.join(marks)})",
+                             [self._target, *move.after._replace(load_id=os.urandom(8).hex())])

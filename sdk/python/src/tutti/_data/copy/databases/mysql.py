@@ -51,8 +51,8 @@ def _column_of(name: str, native: str, comment: str) -> Column:
         type_name = "time" if base == "time" else "timestamptz" if base == "datetime" and comment == _UTC_COMMENT else "timestamp"
         limits = {"type": type_name, "fraction_digits": sizes[0] if sizes else 0}
     elif base in ("char", "varchar"):
-        limits["max_length"] = sizes[0]
-    return Column(name, native_type=native, **limits)
+        limits |= {"max_length": sizes[0], "padded_length": 0 if base == "char" else None}
+    return Column(name, native_type=native, has_unique_keys=base == "json", **limits)
 
 
 class MysqlTable(Table):

@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 
 from tutti._data.copy.arrays import JsonNumber, data_bytes, joined, json_text, mapped
 from tutti._data.copy.databases.table import STAGING, Table, integer_range
-from tutti._data.copy.rows import Array, Batch, Column, Rows, text
+from tutti._data.copy.rows import Array, Batch, Column, Rows, quoted, text
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 
@@ -25,6 +25,16 @@ _COLUMNS_QUERY = """
     FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
          LEFT JOIN pg_type e ON e.oid = b.typelem AND b.typcategory = 'A'
     WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum"""
+# The columns whose type lists fields, such as INTERVAL DAY TO MINUTE. The upper half of the modifier has a bit for each field.
+_INTERVALS_QUERY = """
+    SELECT a.attname::text, format_type(b.oid, modifier)
+    FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid),
+         greatest(a.atttypmod, t.typtypmod) AS modifier
+    WHERE a.attrelid = $1::regclass AND b.typname IN ('interval', '_interval') AND modifier >> 16 NOT IN (-1, 32767)"""
+# Whole numbers without a unit count the column's own fields.
+_CUT_INTERVAL_QUERY = """
+    SELECT min(position) FROM json_array_elements_text($1::text::json) WITH ORDINALITY AS cells (cell, position)
+    WHERE CASE WHEN cell !~ '^[-+0-9 {{}}",]*$' OR cell ~ '[0-9]-' THEN cell::{whole}::text <> cell::{whole}::{declared}::text END"""
 _DEPENDENTS_QUERY = """
     WITH RECURSIVE parts (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN parts ON inhparent = id)
     SELECT conrelid::regclass::text FROM pg_constraint
@@ -45,7 +55,9 @@ def column_of(name: str, native: str, modifier: int) -> Column:
     elif element in ("float4", "float8"):
         limits = {"float_bits": 8 * int(element[5])}
     elif element in ("varchar", "bpchar") and modifier >= 0:
-        limits = {"max_length": modifier - 4}
+        limits = {"max_length": modifier - 4, "padded_length": modifier - 4 if element == "bpchar" else None}
+    elif element in ("char", "name"):
+        limits = {"max_length": 1 if element == "char" else _NAME_BYTES_MAX}
     elif element == "numeric" and modifier >= 0:
         limits = {"precision": (modifier - 4) >> 16, "scale": (((modifier - 4) & 0x7FF) ^ 1024) - 1024}
     elif element in ("timestamp", "timestamptz", "time", "timetz", "interval"):
@@ -54,7 +66,7 @@ def column_of(name: str, native: str, modifier: int) -> Column:
         limits = {"fraction_digits": 2}
     if element != native:
         limits = {"fraction_digits": max(0, limits["scale"]) if "scale" in limits else limits.get("fraction_digits")}
-    return Column(name, _TYPES.get(native, "text"), native_type=native, **limits)
+    return Column(name, _TYPES.get(native, "text"), native_type=native, has_unique_keys=native == "jsonb" or element != native, **limits)
 
 
 def find_table(database: Database, name: str) -> str | None:
@@ -125,6 +137,20 @@ class PostgresTable(Table):
             if translated is None or translated.tutti_retryable:
                 raise
             raise _with_position(translated, getattr(getattr(error, "diag", None), "context", None) or "", rows) from None
+        if any(column.native_type.startswith("interval") for column in rows.columns):
+            self._check_intervals(rows)
+
+    def _check_intervals(self, rows: Rows) -> None:
+        """The server drops the fields that a column lacks. This follows COPY, which names the row of an invalid value."""
+        types = {row[0]: row[1] for row in self.database.execute(_INTERVALS_QUERY, [self.quoted_name]).rows}
+        for index, column in enumerate(rows.columns):
+            for batch in rows.batches() if column.name in types else ():
+                cells = text(rows, batch, index)
+                literals = mapped(cells, _array_literal) if column.native_type.endswith("[]") else cells
+                query = _CUT_INTERVAL_QUERY.format(whole=column.native_type, declared=types[column.name])
+                if position := self.database.one_row(query, [json.dumps(literals.to_pylist())])[0]:
+                    problem = f"{quoted(cells[position - 1].as_py())} would be cut to the fields of {types[column.name]}; round it in the source"
+                    raise rows.cell_error(batch.row_numbers[position - 1], column.name, problem)
 
     def _field(self, rows: Rows, batch: Batch, index: int) -> Array:
         array, column = text(rows, batch, index), rows.columns[index]

@@ -61,7 +61,7 @@ def _describe(database: Database, query: Query) -> list[Column]:
         native = "" if known is None else known.name + ("" if known.oid == result.ftype(index) else "[]")
         column = column_of(result.fname(index).decode(), native, result.fmod(index))
         columns.append(Column(column.name, "json" if native.endswith("[]") else column.type, precision=column.precision, scale=column.scale,
-                              native_type=native))
+                              padded_length=(column.padded_length or 0) if native == "bpchar" else None, native_type=native))
     return columns
 
 

@@ -19,7 +19,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move
 
         def work() -> Report:
             table = open_table(database, location.table)
-            store = CursorStore(database, location.table) if move and move.after else None
+            store = CursorStore(database, location.table) if move and (move.after or move.is_reset) else None
             if store:
                 store.create()  # Before any row is written, because it may commit.
                 if table.columns() is None:  # The cursors of a dropped table are void.

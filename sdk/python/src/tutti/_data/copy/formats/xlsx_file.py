@@ -28,6 +28,13 @@ CELL_CHARACTERS_MAX = 32_767
 _ESCAPED_CHARACTER = re.compile("_x(00[01][0-9A-Fa-f])_")
 
 
+class _ExactFloat(float):
+    """XlsxWriter formats a number with 16 digits, but a float can need 17."""
+
+    def __format__(self, specification: str) -> str:
+        return repr(self).removesuffix(".0")
+
+
 @contextlib.contextmanager
 def _open(path: str, name: str, *, values: bool) -> Iterator[Any]:
     openpyxl = drivers.require("openpyxl", "copy")
@@ -158,7 +165,7 @@ def write(rows: Rows, path: str, location: Location) -> None:
             elif isinstance(value, bool):
                 sheet.write_boolean(position, index, value)
             elif isinstance(value, int | float):
-                sheet.write_number(position, index, value)
+                sheet.write_number(position, index, _ExactFloat(value))
             elif value is not None:
                 sheet.write_datetime(position, index, value, formats[moment_type(value)])
     workbook.close()
