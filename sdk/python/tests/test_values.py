@@ -1,5 +1,6 @@
 """Values survive encoding, and what cannot is rejected."""
 
+import collections
 import dataclasses
 import datetime as dt
 import decimal
@@ -258,3 +259,59 @@ def test_the_forms_of_earlier_releases_are_decoded(tmp_path):
     assert CODEC.decode({TAG: ["tuple", ["int", "date"]], "value": [1, "2024-01-02"]}, Schema("any")) == (1, dt.date(2024, 1, 2))
     assert CODEC.decode({"total": "1", "day": None}, schema_of_type(Order)) == Order(total=1, day=None)
     assert CODEC.decode("2026-03-29T00:00:00+01:00", Schema("datetime")).utcoffset() == dt.timedelta(hours=1)
+
+
+class Session(pydantic.BaseModel):
+    user_id: int = pydantic.Field(0, validation_alias="userId")
+    city: str = pydantic.Field("", validation_alias=pydantic.AliasChoices(pydantic.AliasPath("places", 0), "town"))
+    _lock: object = pydantic.PrivateAttr(default_factory=threading.Lock)
+    _token: object = None
+
+
+class Tagged(pydantic.BaseModel):
+    tags: list[str]
+
+    def model_post_init(self, context):
+        self.tags.append("checked")
+
+
+@dataclasses.dataclass
+class Price:
+    amount: int
+
+    def __post_init__(self):
+        self.amount *= 100
+
+
+@pytest.mark.parametrize("trust", [False, True])
+def test_a_model_with_validation_aliases_and_a_private_lock(trust):
+    arrived = round_trip(Session(userId=5, town="Oslo"), Session, Codec(CODEC.store, trust))
+    assert (arrived.user_id, arrived.city, arrived._lock.locked()) == (5, "Oslo", False)
+
+
+@pytest.mark.parametrize("trust", [False, True])
+@pytest.mark.parametrize("record", [Tagged(tags=[]), Price(1)], ids=repr)
+def test_a_constructor_does_not_convert_a_result_twice(record, trust):
+    assert round_trip(record, type(record), Codec(CODEC.store, trust, keeps_fields=True)) == record
+
+
+@pytest.mark.parametrize("token", ["hunter22", ValueError("hunter22"), ValueError("x" * 5000, "hunter22")], ids=["text", "pickle", "blob"])
+def test_a_secret_in_a_private_attribute_is_not_stored(token):
+    store, session = CountingStore(), Session()
+    session._token = token
+    codec = Codec(store, trust=True, secrets=Secrets([b"hunter22"]))
+    assert "_token" not in json.dumps(codec.encode(session, schema_of_type(Session)))
+    assert store.blobs == []
+    assert "the attribute _token of Session is left out: it contains a secret of the step" in codec.losses
+
+
+def test_an_array_without_dimensions_is_a_float():
+    assert round_trip(np.array(0.5), float) == 0.5
+
+
+@pytest.mark.parametrize(("value", "annotation"), [
+    (pd.DataFrame({"a": [1]}), list), (collections.ChainMap({"a": 1}), list[str]), (pd.Series([1, 2], ["a", "a"]), dict), (np.complex64(1j), float),
+], ids=["frame", "mapping", "labels", "complex"])
+def test_a_conversion_to_the_annotation_drops_no_data(value, annotation):
+    with pytest.raises(errors.EncodingError):
+        encoded(value, annotation)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime as dt
 import importlib
 import math
+import numbers
 import operator
 from collections.abc import Callable
 from typing import Any
@@ -21,7 +22,9 @@ def _instance(value: Any, cls: type | tuple[type, ...]) -> Any:
 def _encode_float(value: Any) -> float | str:
     if isinstance(value, (str, bytes)):
         raise TypeError
-    if hasattr(type(value), "__index__") and float(value) != int(value):
+    if isinstance(value, numbers.Complex) and not isinstance(value, numbers.Real) and value.imag:
+        raise TypeError
+    if isinstance(value, numbers.Integral) and float(value) != int(value):
         raise LossyValue(f"a float would round the integer {value}. Annotate it as int, or convert it with float()")
     return float(value) if math.isfinite(value) else str(float(value))
 

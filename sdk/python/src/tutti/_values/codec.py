@@ -36,10 +36,13 @@ class Codec:
     """Without a store, values that need a blob are rejected. Without `trust`, so are those whose decoding can run code.
 
     Without `exact`, trees are for readers in any language: they lack the names of time zones, and the state of records beyond their
-    fields. `stored_paths` and `losses` collect what the encoder reports."""
+    fields. With `keeps_fields`, untrusted records come from instances, so their constructors must not convert the fields a second time.
+    `stored_paths` and `losses` collect what the encoder reports."""
 
-    def __init__(self, store: BlobStore | None = None, trust: bool = False, *, exact: bool = True, secrets: Secrets | None = None) -> None:
+    def __init__(self, store: BlobStore | None = None, trust: bool = False, *, exact: bool = True, keeps_fields: bool = False,
+                 secrets: Secrets | None = None) -> None:
         self._store = store
+        self._keeps_fields = keeps_fields
         self._exact = exact
         self.trust = trust
         self.secrets = secrets or Secrets()
@@ -112,7 +115,11 @@ class Codec:
         state = items.pop(records.STATE, {})
         if (unknown := items.keys() - fields.keys()) and schema.cls and not records.allows_extra_fields(schema):
             raise EncodingError(f"{schema} has no field {min(unknown)}; its fields are {', '.join(fields)}")
-        record = build_record(schema, {name: self.decode(item, fields.get(name, ANY)) for name, item in items.items()}, validate=not self.trust)
+        values = {name: self.decode(item, fields.get(name, ANY)) for name, item in items.items()}
+        if self._keeps_fields and not self.trust and schema.kind in ("dataclass", "pydantic"):
+            record = records.rebuild_record(schema, values)
+        else:
+            record = build_record(schema, values, validate=not self.trust)
         if not isinstance(state, dict):
             raise mismatch(tree, schema)
         if schema.kind == "pydantic":

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from typing import Any
 
 from tutti._values import formats, records
@@ -137,7 +138,8 @@ class Encoder:
                 attributes[name] = self._encode_attribute(item)
             except EncodingError as error:
                 # Locks and connections are common here, and most readers use only the fields. The others fail where they use it.
-                if hasattr(type(record), name) and not hasattr(getattr(type(record), name), "__get__"):
+                # A model initializes its private attributes again, but the default in another class would hide the loss.
+                if schema.kind != "pydantic" and hasattr(type(record), name) and not hasattr(getattr(type(record), name), "__get__"):
                     raise EncodingError(f"attribute {name} of {schema}: {error}") from None
                 self.losses.append(f"the attribute {name} of {schema} is left out: {error}")
         unset = [name for name in schema.names if name not in record.model_fields_set] if schema.kind == "pydantic" else []
@@ -150,17 +152,23 @@ class Encoder:
         try:
             tree = inline.encode(value, ANY)
         except (EncodingError, RecursionError):
-            return self._encode_pickle(value)
-        # An attribute that holds a credential would make the whole output unusable.
-        return self._encode_pickle(value) if self._secrets.occur_in(to_text(tree).encode(errors="replace")) else tree
+            ref = formats.write_pickle(value, require_store(self._packer), self._secrets, allows_secrets=False)
+            return {TAG: _PICKLE.to_json(), "value": ref}
+        # Private attributes are where objects keep credentials, and everyone who can view a run can read its blobs.
+        if self._secrets.occur_in(to_text(tree).encode(errors="replace")):
+            raise EncodingError("it contains a secret of the step")
+        return tree
 
     def _encode_container(self, value: Any, schema: Schema) -> Any:
         if schema.kind == "dict":
             if not hasattr(value, "items"):
                 raise mismatch(value, schema)
             pairs = [[self.encode(key, schema.args[0]), self.encode(item, schema.args[1])] for key, item in value.items()]
+            if hasattr(value, "index") and not getattr(value.index, "is_unique", True):
+                raise LossyValue(f"a dict would keep one value for each label of this {type(value).__name__}. Annotate it with its own type")
             return {key: item for key, item in pairs} if all(type(key) is str and key != TAG for key, _ in pairs) else pairs  # noqa: C416
-        if isinstance(value, (str, bytes, dict)) or not hasattr(value, "__iter__"):
+        # Iterating over a mapping or a frame gives only its keys or columns.
+        if isinstance(value, (str, bytes, Mapping)) or not hasattr(value, "__iter__") or hasattr(type(value), "columns"):
             raise mismatch(value, schema)
         if schema.kind == "tuple":
             if len(items := list(value)) != len(schema.args):

@@ -90,7 +90,7 @@ class _PickleFile:
         self.file.write(data.raw() if hasattr(data, "raw") else data)
 
 
-def _write_pickle(value: Any, store: BlobStore, secrets: Secrets) -> BlobRef:
+def write_pickle(value: Any, store: BlobStore, secrets: Secrets, allows_secrets: bool = True) -> BlobRef:
     import base64
     import pickle
 
@@ -104,6 +104,8 @@ def _write_pickle(value: Any, store: BlobStore, secrets: Secrets) -> BlobRef:
     finally:
         if output.file:
             output.file.close()
+    if not allows_secrets and (secrets.occur_in_file(output.file.name) if output.file else secrets.occur_in(output.head)):
+        raise EncodingError("it contains a secret of the step")
     if output.file:
         return _stored(output.file.name, store, format="pickle")
     text = base64.b64encode(output.head)
@@ -119,7 +121,7 @@ def write_blob(value: Any, kind: str, store: BlobStore, secrets: Secrets) -> Blo
         file_format, write = _WRITERS[kind]
         if write(value, path := store.new_path()):
             return _stored(path, store, format=file_format)
-    return _write_pickle(value, store, secrets)
+    return write_pickle(value, store, secrets)
 
 
 def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:

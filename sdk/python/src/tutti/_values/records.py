@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import copyreg
 from typing import Any
 
@@ -43,12 +44,37 @@ def allows_extra_fields(schema: Schema) -> bool:
     return schema.kind == "pydantic" and resolve(schema.cls).model_config.get("extra") == "allow"
 
 
+def _validation_input(cls: Any, values: dict[str, Any]) -> dict[str, Any]:
+    """Puts each field where the model looks for it. Under any other key it would be ignored, and get its default."""
+    data: dict[Any, Any] = {}
+    for name, value in values.items():
+        field = cls.model_fields[name]
+        alias = (field.validation_alias or field.alias) if cls.model_config.get("validate_by_alias", True) else None
+        alias = getattr(alias, "choices", [alias])[0] or name
+        *parents, last = getattr(alias, "path", [alias])
+        target = data
+        for key in parents:
+            target = target.setdefault(key, {})
+        target[last] = value
+    return data
+
+
+def _scratch_copy(cls: Any, values: dict[str, Any]) -> dict[str, Any]:
+    """For a `model_post_init`, which has run on these values before, and may change them in place."""
+    if not cls.__pydantic_post_init__ or cls.model_post_init.__name__ == "init_private_attributes":
+        return values
+    try:
+        return copy.deepcopy(values)
+    except Exception:  # A lock in a nested record, for example.
+        return {name: copy.copy(value) for name, value in values.items()}
+
+
 def _build_model(cls: Any, values: dict[str, Any], validate: bool) -> Any:
     declared = {name: value for name, value in values.items() if name in cls.model_fields}
     extra = {name: value for name, value in values.items() if name not in declared}
     if validate:
-        return cls(**{cls.model_fields[name].alias or name: value for name, value in declared.items()}, **extra)
-    model = cls.model_construct(**declared)
+        return cls(**(extra | _validation_input(cls, declared)))
+    model = cls.model_construct(**_scratch_copy(cls, declared))
     # `model_construct` confuses names with aliases, and calls `model_post_init`.
     vars(model).update(declared)
     if model.__pydantic_extra__ is not None:
@@ -75,3 +101,11 @@ def build_record(schema: Schema, values: dict[str, Any], validate: bool) -> Any:
         return cls(**values)
     except (TypeError, ValueError) as error:
         raise EncodingError(f"cannot create {schema}: {error}") from None
+
+
+def rebuild_record(schema: Schema, values: dict[str, Any]) -> Any:
+    """The constructor checks the fields and derives the attributes. Then the fields get back the values that they had in the sender."""
+    record = build_record(schema, {name: copy.copy(value) if type(value) in (list, dict, set) else value for name, value in values.items()}, True)
+    for name in values.keys() & set(schema.names):
+        object.__setattr__(record, name, values[name])
+    return record

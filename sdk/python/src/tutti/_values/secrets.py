@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import mmap
 import os
 from collections.abc import Iterable
 
@@ -30,10 +31,15 @@ class Secrets:
         self._values = list(values)
         self._patterns: set[bytes] | None = None
 
-    def occur_in(self, data: bytes) -> bool:
+    def occur_in(self, data: bytes | mmap.mmap) -> bool:
         if self._patterns is None:
             self._patterns = {pattern for value in self._values for pattern in _spellings(value)}
-        return any(pattern in data for pattern in self._patterns)
+        return any(data.find(pattern) >= 0 for pattern in self._patterns)
+
+    def occur_in_file(self, path: str) -> bool:
+        """The file must not be empty."""
+        with open(path, "rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
+            return self.occur_in(data)
 
 
 def secrets_of_step() -> Secrets:

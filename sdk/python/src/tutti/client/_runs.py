@@ -146,7 +146,7 @@ class RunOperations:
 
     def decode(self, raw: Any, schema: Schema, connection: Connection, trust: bool) -> Any:
         """Blocks while it downloads blobs."""
-        return from_param(raw, schema, Codec(ServerStore(connection, self.api, self.workflow_id, self.instance_id), trust))
+        return from_param(raw, schema, Codec(ServerStore(connection, self.api, self.workflow_id, self.instance_id), trust, keeps_fields=True))
 
 
 def find_run(api: Api, workflow: Workflow[..., Any] | str, instance_id: int | str, run_id: int | str) -> Operation[RunOperations]:
