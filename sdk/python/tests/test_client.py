@@ -186,7 +186,7 @@ NEW_YEAR = {"schedule": "0 3 1 1 *"}
 
 @pytest.mark.parametrize(("name", "deployed", "started"), [
     ("removed", NEW_YEAR, {}), ("added", {}, NEW_YEAR), ("moved", NEW_YEAR, NEW_YEAR | {"timezone": "Asia/Tokyo"}),
-    ("signaled", {"on_signal": "client/never"}, {}), ("paused", NEW_YEAR, NEW_YEAR),
+    ("signaled", {"on_signal": "client/never"}, {}), ("paused", NEW_YEAR, NEW_YEAR), ("paused_removed", NEW_YEAR, {}),
     ("disabled", NEW_YEAR, NEW_YEAR | {"properties": {"time_trigger_disabled": True}}),
 ])
 def test_a_start_leaves_the_triggers_of_a_deployed_workflow(node, capsys, name, deployed, started):
@@ -195,7 +195,7 @@ def test_a_start_leaves_the_triggers_of_a_deployed_workflow(node, capsys, name, 
         return stored["is_active"], stored["properties_snapshot"], node.get(f"/workflows/{name}/versions/latest")["is_active"]
 
     node.push(echoing("billing", name, **deployed))
-    if name == "paused":
+    if name.startswith("paused"):
         node.request("PUT", f"/workflows/{name}/actions/deactivate")
     before = state()
     for _ in range(2):

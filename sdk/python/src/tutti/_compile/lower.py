@@ -7,10 +7,11 @@ from typing import Any
 
 from tutti._trace.capture import literal
 from tutti._trace.computable import as_leaf, is_computable
-from tutti._trace.expr import Argument, Collection, Compound, Expr, Gather, Literal, Output, Pickled, Select, Splice
+from tutti._trace.expr import Argument, Builtin, Collection, Compound, Expr, Gather, Literal, Output, Pickled, Select, Splice
 from tutti._trace.graph import Kind, Node
 from tutti._values.codec import Codec, build_record, to_text
 from tutti._values.params import native_problem
+from tutti._values.plain import EXACT, has_two_forms
 from tutti._values.schema import ANY, BOOL, DATETIME, STR, Schema, list_of
 from tutti._values.signature import argument_schemas
 from tutti.errors import DefinitionError, EncodingError
@@ -73,24 +74,43 @@ class _Lowering:
             schemas = argument_schemas(node.target.function)
             if unnamed := args.keys() - schemas.keys():
                 raise DefinitionError(f"a workflow or worker cannot take *{min(unnamed)}; declare each argument", node.location)
-            # A worker takes an argument without an annotation as it is, like any other step type.
-            return {name: self._job_param(expr, node) if (node.kind, schemas[name]) == ("worker", ANY) else self._param(expr, node, schemas[name])
-                    for name, expr in args.items()}
+            if node.kind == "worker":
+                return {key: param for name, expr in args.items() for key, param in self._worker_params(name, expr, node, schemas[name]).items()}
+            return {name: self._param(expr, node, schemas[name]) for name, expr in args.items()}
         return {name: self._job_param(expr, node) for name, expr in args.items()}
+
+    def _worker_params(self, name: str, expr: Expr, node: Node, schema: Schema) -> dict[str, Expr]:
+        """A worker may have an earlier version of this package, which understands only the plain form."""
+        if schema == ANY:  # It takes an argument without an annotation as it is, like any other step type.
+            return {name: self._job_param(expr, node)}
+        if has_two_forms(schema) and is_constant(expr):
+            plain, exact = (_param_literal(constant_value(expr), schema, exact) for exact in (False, True))
+            return {name: plain} if plain.text == exact.text else {name: plain, f"{EXACT}_{name}": exact}
+        is_plain = isinstance(expr, Builtin) or (isinstance(expr, Output) and _is_untrusted(expr))
+        # Without Python steps, the nodes need not have Python.
+        if is_plain or not has_two_forms(schema) or all(other.kind != "python" for other in self._pending):
+            return {name: self._param(expr, node, schema)}
+        converted = self._insert("evaluate", f"{node.name}_plain", expr, schema, node, both_forms=True)
+        return {name: converted, f"{EXACT}_{name}": Output(converted.node, EXACT)}
 
     def _result(self, node: Node) -> dict[str, Expr]:
         value = node.args["value"]
-        if is_constant(value) or (not node.schema.is_array and self._is_passed_on(value, node.schema, keeps_trust=True)):
+        node.both_forms = has_two_forms(node.schema)
+        if is_constant(value):
+            forms = {"value": False, EXACT: True} if node.both_forms else {"value": True}
+            return {name: _param_literal(constant_value(value), node.schema, exact) for name, exact in forms.items()}
+        if not node.both_forms and not node.schema.is_array and self._is_passed_on(value, node.schema, keeps_trust=True):
             return {"value": self._param(value, node, node.schema, keeps_trust=True)}
-        # Unlike a NoOp, a Python step can store a large result as a blob.
+        # Unlike a NoOp, a Python step can store a large result as a blob, and convert it to its plain form.
         node.kind = "evaluate"
         return {"value": self._for_runner(value, node)}
 
-    def _insert(self, kind: Kind, name: str, expr: Expr, schema: Schema, beside: Node) -> Output:
+    def _insert(self, kind: Kind, name: str, expr: Expr, schema: Schema, beside: Node, both_forms: bool = False) -> Output:
         """Adds a step that runs whenever `beside` does."""
-        key = (kind, expr, schema, beside.parent, beside.condition)
+        key = (kind, expr, schema, beside.parent, beside.condition, both_forms)
         if key not in self._inserted:
             node = Node(kind, name, beside.parent, beside.location, schema, condition=beside.condition, after=set(beside.after))
+            node.both_forms = both_forms
             node.is_named_last = kind == "evaluate" and name != "collect" and is_computable(expr, exact=False) and expr.schema == schema
             node.args = {"value": expr if kind == "value" else self._for_runner(expr, node)}
             self._inserted[key] = node

@@ -11,6 +11,7 @@ from tutti._compile.sel import quote, zero
 from tutti._trace.computable import Leaf
 from tutti._trace.expr import Argument, Builtin, Item, Output
 from tutti._trace.graph import Node
+from tutti._values.plain import EXACT, has_two_forms
 from tutti.errors import DefinitionError
 
 GATE_PARAM = "condition"
@@ -24,7 +25,7 @@ class OrderConflict(DefinitionError):
 def _own_level_code(output: Output) -> str:
     node = output.node
     if node.kind == "workflow":
-        return f"params.getFromSubworkflow({quote(node.id)}, 'result', 'value')"
+        return f"params.getFromSubworkflow({quote(node.id)}, 'result', '{EXACT if has_two_forms(node.schema) else 'value'}')"
     if node.kind == "while":
         return f"params.getFromWhile({quote(node.id)}, {quote(node.item_names[0])})"
     return f"params.getFromStep({quote(node.id)}, {quote(output.name)})"

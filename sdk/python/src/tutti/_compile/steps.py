@@ -71,7 +71,7 @@ class StepWriter:
     def finish_plans(self) -> None:
         """Whether a result must stay inline is known only when all its readers are written."""
         for node, (plan, param) in self.plans.items():
-            param |= _text(plan_text(plan | {name: True for name in ("inline", "as_text") if getattr(node, name)}))
+            param |= _text(plan_text(plan | {name: True for name in ("inline", "as_text", "both_forms", "is_result") if getattr(node, name)}))
 
     def _param(self, expr: Expr, node: Node) -> Json:
         if isinstance(expr, Collection):

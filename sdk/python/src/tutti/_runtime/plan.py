@@ -70,6 +70,13 @@ class Evaluator:
     def evaluate(self, plan: list[Any]) -> Any:
         return _decoded(self._lazy(plan))
 
+    def tree(self, plan: list[Any], schema: Schema, only_trusted: bool) -> list[Any]:
+        """The tree of a value that is only passed on with this schema, or an empty list."""
+        if plan[0] == "select":
+            return self.tree(plan[2] if self.evaluate(plan[1]) else plan[3], schema, only_trusted)
+        value = self._lazy(plan) if plan[0] == "input" else None
+        return [value.tree] if isinstance(value, _Encoded) and value.schema == schema and (value.codec.trust or not only_trusted) else []
+
     def _lazy(self, plan: list[Any]) -> Any:
         operation, *operands = plan
         if operation == "input":

@@ -18,7 +18,7 @@ from tutti._runtime.process import show_log_records, unwinding_on_sigterm
 from tutti._runtime.server import StepServer
 from tutti._values.codec import Codec
 from tutti._values.names import resolve
-from tutti._values.params import Param, to_outputs
+from tutti._values.params import Param, outputs_in_both_forms, to_outputs
 from tutti._values.schema import Schema
 from tutti._values.secrets import secrets_of_step
 from tutti.errors import EncodingError, TuttiError
@@ -111,7 +111,7 @@ def _outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param
     schema = Schema.from_json(plan["returns"])
     if plan.get("as_text") and not schema.is_native and isinstance(tree := codec.encode(result, schema), str):
         return {"value": {"type": "STRING", "value": tree}}
-    return to_outputs(result, schema, codec, plan.get("inline", False))
+    return to_outputs(result, schema, codec, plan.get("inline", False), plan.get("both_forms", False))
 
 
 def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec) -> dict[str, Param]:
@@ -123,6 +123,11 @@ def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dic
                 raise
             raise EncodingError(f"the result of {function.__name__}: {error}") from None
 
+    if plan.get("both_forms"):
+        # Decoding would need the libraries of the step that made the value. The readers of a result trust it, unlike a worker.
+        schema = Schema.from_json(plan["returns"])
+        for tree in Evaluator(inputs, server).tree(plan["args"]["value"], schema, only_trusted=plan.get("is_result", False)):
+            return outputs_in_both_forms(tree, schema, codec, plan.get("inline", False))
     return _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False), encode)
 
 

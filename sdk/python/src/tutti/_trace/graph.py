@@ -58,6 +58,7 @@ class Node:
     gate_id: str = ""
     item_names: list[str] = field(default_factory=list)
     inline: bool = False  # The engine reads the result, so it must not become a blob.
+    both_forms: bool = False  # A client or a worker reads the result, so `value` has its plain form, and another output the exact one.
     as_text: bool = False  # A step that is not Python reads the result, so a string must not be quoted.
 
     @property

@@ -12,6 +12,7 @@ from tutti._values.atoms import ATOMS
 from tutti._values.encoder import Encoder
 from tutti._values.names import resolve
 from tutti._values.packing import Packer
+from tutti._values.plain import plain_tree
 from tutti._values.records import build_record
 from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, Schema
 from tutti._values.secrets import Secrets
@@ -35,8 +36,8 @@ def _as_numpy_scalar(value: Any, dtype: str) -> Any:
 class Codec:
     """Without a store, values that need a blob are rejected. Without `trust`, so are those whose decoding can run code.
 
-    Without `exact`, trees are for readers in any language: they lack the names of time zones, and the state of records beyond their
-    fields. With `keeps_fields`, untrusted records come from instances, so their constructors must not convert the fields a second time.
+    Without `exact`, trees have the form that tutti._values.plain describes. With `keeps_fields`, untrusted records come from instances,
+    so their constructors must not convert the fields a second time.
     `stored_paths` and `losses` collect what the encoder reports."""
 
     def __init__(self, store: BlobStore | None = None, trust: bool = False, *, exact: bool = True, keeps_fields: bool = False,
@@ -62,14 +63,14 @@ class Codec:
 
     def encode_all(self, values: Iterable[Any], schema: Schema) -> list[Any]:
         """The values share their blobs, like the parts of one value."""
-        packer = Packer(self._store) if self._store else None
+        packer = Packer(self._store, joins=self._exact) if self._store else None
         encoder = Encoder(packer, self._exact, self.secrets)
         trees = [encoder.encode(value, schema) for value in values]
         if packer:
             packer.flush()
         self.stored_paths.update(encoder.paths)
         self.losses.update(encoder.losses)
-        return trees
+        return trees if self._exact or self._store is None else [plain_tree(tree, schema, self._store) for tree in trees]
 
     def decode(self, tree: Any, schema: Schema) -> Any:
         kind = schema.kind

@@ -195,7 +195,7 @@ class Encoder:
         classes = [(base.__module__.partition(".")[0], base.__name__) for base in type(value).__mro__]
         if kind != "pickle" and _CLASSES.get(kind) not in classes:
             raise mismatch(value, schema)
-        return formats.write_blob(value, kind if _CLASSES.get(kind) == classes[0] else "pickle", require_store(packer), self._secrets)
+        return formats.write_blob(value, kind if _CLASSES.get(kind) == classes[0] else "pickle", require_store(packer), self._secrets, self._exact)
 
     def _encode_stored(self, value: Stored[Any], schema: Schema) -> Any:
         if value._encoded is not None and value._encoded[0] == schema:
@@ -206,7 +206,8 @@ class Encoder:
         tree = self.encode(value.load(), schema.args[0])
         if schema.args[0].kind in formats.BLOB_KINDS:
             return tree
-        # References to joined parts are not complete yet.
-        if self._packer.joined_count != joined_count or self._secrets.occur_in(data := to_text(tree).encode()):
+        if self._secrets.occur_in(data := to_text(tree).encode()):
+            return {"format": "tree", "tree": tree, "secret": True}
+        if self._packer.joined_count != joined_count:  # References to joined parts are not complete yet.
             return {"format": "tree", "tree": tree}
         return formats.write_bytes(data, "json", store)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 import os
 import sys
-from typing import Any, BinaryIO
+from typing import Any, BinaryIO, Literal
 
 from tutti._values import frames
 from tutti._values.secrets import Secrets
@@ -14,6 +14,8 @@ from tutti.errors import EncodingError, UntrustedValue
 
 BLOB_KINDS = frozenset({"pandas", "polars", "arrow", "numpy", "pickle"})
 INLINE_BYTES_MAX = 1024
+# What a format keeps of a value: everything, the values but not all types, or not even those.
+_Fidelity = Literal["exact", "values", "none"]
 
 
 def _stored(path: str, store: BlobStore, **fields: str) -> BlobRef:
@@ -30,45 +32,47 @@ def _local_copy(ref: BlobRef, store: BlobStore, name: str = "blob") -> str:
     return path
 
 
-def _write_arrow(table: Any, path: str) -> bool:
+def _write_arrow(table: Any, path: str) -> _Fidelity:
     pyarrow = importlib.import_module("pyarrow")
-    if table.num_rows == 0 and any(map(pyarrow.types.is_dictionary, table.schema.types)):
-        return False  # A file without rows has no dictionaries.
-    if any(isinstance(column, pyarrow.ExtensionType) for column in table.schema.types):
-        return False  # A reader that has not registered the type would get its storage, such as integers for periods.
     try:
         with pyarrow.ipc.new_file(path, table.schema) as writer:
             writer.write_table(table)
     except (pyarrow.ArrowInvalid, pyarrow.ArrowNotImplementedError):  # For example, chunks with different dictionaries.
-        return False
-    return True
+        return "none"
+    # A file without rows has no dictionaries.
+    if table.num_rows == 0 and any(map(pyarrow.types.is_dictionary, table.schema.types)):
+        return "values"
+    # A reader that has not registered the type would get its storage, such as integers for periods.
+    return "values" if any(isinstance(column, pyarrow.ExtensionType) for column in table.schema.types) else "exact"
 
 
-def _write_pandas(frame: Any, path: str) -> bool:
-    table = frames.to_table(frame)
-    return table is not None and _write_arrow(table, path)
+def _write_pandas(frame: Any, path: str) -> _Fidelity:
+    table, is_exact = frames.to_table(frame)
+    fidelity = "none" if table is None else _write_arrow(table, path)
+    return "values" if fidelity == "exact" and not is_exact else fidelity
 
 
-def _write_polars(frame: Any, path: str) -> bool:
+def _write_polars(frame: Any, path: str) -> _Fidelity:
     polars = importlib.import_module("polars")
     if objects := [name for name, dtype in frame.schema.items() if dtype == polars.Object]:
         raise EncodingError(f"Polars cannot store the column {objects[0]}, whose type is Object. Convert it, or pass it as a list")
     frame.write_ipc(path)
     with open(path, "rb") as file:
-        return bool((frame.width or not frame.height) and list(polars.read_ipc_schema(file).items()) == list(frame.schema.items()))
+        is_same = (frame.width or not frame.height) and list(polars.read_ipc_schema(file).items()) == list(frame.schema.items())
+    return "exact" if is_same else "none"
 
 
-def _write_numpy(array: Any, path: str) -> bool:
+def _write_numpy(array: Any, path: str) -> _Fidelity:
     numpy, dtype = importlib.import_module("numpy"), array.dtype
     parts = [dtype, *(field[0].base for field in (dtype.fields or {}).values())]
-    if any(part.metadata or part.isalignedstruct or (part.kind not in "biufcmMSU" and not part.names) for part in parts) or dtype.hasobject:
-        return False
+    if any(part.metadata or (part.kind not in "biufcmMSU" and not part.names) for part in parts) or dtype.hasobject:
+        return "none"
     with open(path, "wb") as file:
         numpy.save(file, array, allow_pickle=False)
-    return True
+    return "values" if any(part.isalignedstruct for part in parts) else "exact"
 
 
-# For each kind: its format, and a writer that returns False for a value that would not survive that format.
+# For each kind: its format, and its writer.
 _WRITERS = {"arrow": ("arrow", _write_arrow), "pandas": ("arrow", _write_pandas), "polars": ("arrow", _write_polars), "numpy": ("npy", _write_numpy)}
 
 
@@ -115,16 +119,22 @@ def write_pickle(value: Any, store: BlobStore, secrets: Secrets, allows_secrets:
     return {"format": "pickle", "data": text.decode()}
 
 
-def write_blob(value: Any, kind: str, store: BlobStore, secrets: Secrets) -> BlobRef:
-    """A small pickle is not stored: its reference has it as `data`."""
+def write_blob(value: Any, kind: str, store: BlobStore, secrets: Secrets, exact: bool) -> BlobRef:
+    """A small pickle is not stored: its reference has it as `data`.
+
+    If a format keeps only the values, the reference also has a pickle as `exact`, for the readers that may load pickles."""
     if kind in _WRITERS:
         file_format, write = _WRITERS[kind]
-        if write(value, path := store.new_path()):
-            return _stored(path, store, format=file_format)
+        if (fidelity := write(value, path := store.new_path())) != "none":
+            ref = _stored(path, store, format=file_format)
+            if exact and fidelity == "values":
+                ref["exact"] = write_pickle(value, store, secrets)
+            return ref
     return write_pickle(value, store, secrets)
 
 
 def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
+    ref = ref.get("exact", ref) if trust else ref
     is_pickle = kind == "pickle" or ref.get("format") == "pickle"
     if is_pickle and not trust:
         raise UntrustedValue("the value is a pickle, and loading it can run arbitrary code. Arguments of workflows and workers "

@@ -1,4 +1,4 @@
-"""Converts between pandas frames and Arrow tables. A conversion counts only if the way back gives the same frame."""
+"""Converts between pandas frames and Arrow tables. A conversion counts only if the way back gives equal values."""
 
 from __future__ import annotations
 
@@ -97,8 +97,23 @@ def _convert(frame: Any) -> Any:
     return table.replace_schema_metadata(table.schema.metadata | {_HINTS: json.dumps(_hints(frame))})
 
 
-def to_table(frame: Any) -> Any:
-    """None if pyarrow is not installed, or would change the frame."""
+def _has_equal_values(first: Any, second: Any) -> bool:
+    """Cells and labels are equal, but their types may differ."""
+    def axes(frame: Any) -> list[Any]:
+        return [(list(axis.names), axis.astype(object).tolist()) for axis in (frame.index, frame.columns)]
+
+    def cells(column: Any) -> tuple[Any, Any]:
+        return column.isna().tolist(), column.dropna().tolist()
+
+    def is_equal(position: int) -> bool:
+        columns = first.iloc[:, position], second.iloc[:, position]
+        return _is_same_array(*columns) or cells(columns[0]) == cells(columns[1])
+
+    return axes(first) == axes(second) and all(map(is_equal, range(first.shape[1])))
+
+
+def to_table(frame: Any) -> tuple[Any, bool]:
+    """The table, and whether it also keeps the types. None if pyarrow is not installed, or would change a value."""
     numpy = importlib.import_module("numpy")
     is_numeric = not hasattr(frame.index, "levels") and all(
         isinstance(dtype, numpy.dtype) and dtype.kind in "biuf" for dtype in (frame.index.dtype, *frame.dtypes))
@@ -108,8 +123,11 @@ def to_table(frame: Any) -> Any:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")
             table = _convert(checked)
-            if table is None or not _is_same_frame(checked, to_frame(table)):
-                return None
-            return table if checked is frame else _convert(frame)
+            if table is None:
+                return None, False
+            is_exact = _is_same_frame(checked, restored := to_frame(table))
+            if not is_exact and not _has_equal_values(checked, restored):
+                return None, False
+            return table if checked is frame else _convert(frame), is_exact
     except Exception:  # Both libraries raise many kinds of errors for what they cannot convert.
-        return None
+        return None, False

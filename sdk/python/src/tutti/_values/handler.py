@@ -8,6 +8,7 @@ from typing import Any
 
 from tutti._values.codec import Codec
 from tutti._values.params import Param, from_param, is_free_name, native_problem, to_outputs
+from tutti._values.plain import EXACT
 from tutti._values.schema import ANY
 from tutti._values.signature import argument_schemas, result_schema
 from tutti.errors import EncodingError
@@ -19,9 +20,10 @@ def decode_arguments(function: Callable[..., Any], params: Mapping[str, Any], co
     signature = inspect.signature(function)
     takes_all = any(parameter.kind is parameter.VAR_KEYWORD for parameter in signature.parameters.values())
     arguments = {}
-    for name, raw in params.items():
+    exact = {name: params[key] for name in params if (key := f"{EXACT}_{name}") in params}
+    for name, raw in {**params, **exact}.items():
         schema = schemas.get(name, ANY)
-        if name in schemas or (takes_all and name != "tutti_fingerprint") or strict:
+        if name in schemas or (takes_all and not name.startswith(("tutti_fingerprint", EXACT))) or strict:
             try:
                 # Without an annotation, a string is not JSON text.
                 arguments[name] = raw if schema == ANY and not str(raw).startswith("tutti-blob:") else from_param(raw, schema, codec)

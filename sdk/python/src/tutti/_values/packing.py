@@ -14,10 +14,12 @@ _PACK_BYTES_MAX = 4 << 20
 class Packer(BlobStore):
     """Stores the first parts of a value and its large parts as blobs, and joins the others into shared blobs.
 
-    The reference to a joined part has `part`, with its offset and size. It is complete only after `flush`."""
+    The reference to a joined part has `part`, with its offset and size. It is complete only after `flush`. Without `joins`, each
+    part is a blob."""
 
-    def __init__(self, store: BlobStore) -> None:
+    def __init__(self, store: BlobStore, joins: bool = True) -> None:
         super().__init__()
+        self._joins = joins
         self.joined_count = 0
         self._store = store
         self._count = 0
@@ -30,7 +32,7 @@ class Packer(BlobStore):
     def put(self, path: str) -> BlobRef:
         self._count += 1
         size = os.path.getsize(path)
-        if self._count <= _SEPARATE_BLOBS_MAX or size > _PACK_BYTES_MAX // 2:
+        if not self._joins or self._count <= _SEPARATE_BLOBS_MAX or size > _PACK_BYTES_MAX // 2:
             return self._store.put(path)
         if len(self._pack) + size > _PACK_BYTES_MAX:
             self.flush()

@@ -8,6 +8,7 @@ from typing import Any
 from tutti._values import formats
 from tutti._values.codec import Codec, to_text
 from tutti._values.packing import Packer
+from tutti._values.plain import EXACT, plain_tree
 from tutti._values.schema import Schema
 from tutti.errors import EncodingError
 
@@ -80,9 +81,9 @@ def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Para
     return {"type": schema.param_type, "value": tree if schema.is_native else text}
 
 
-def literal_param(value: Any, schema: Schema) -> Param:
+def literal_param(value: Any, schema: Schema, exact: bool = True) -> Param:
     """A parameter for a definition or a start request."""
-    codec = Codec()
+    codec = Codec(exact=exact)
     param = tree_to_param(codec.encode(value, schema), schema, codec, inline=True)
     return param | {"value": escape(param["value"])}
 
@@ -92,11 +93,16 @@ def output_fields(schema: Schema) -> dict[str, Schema]:
     return {name: field for name, field in schema.fields.items() if field.is_scalar and is_free_name(name)}
 
 
-def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool) -> dict[str, Param]:
+def outputs_in_both_forms(tree: Any, schema: Schema, codec: Codec, inline: bool) -> dict[str, Param]:
+    exact, plain = tree_to_param(tree, schema, codec, inline), plain_tree(tree, schema, codec.store)
+    return {"value": exact if plain == tree else tree_to_param(plain, schema, codec, inline), EXACT: exact}
+
+
+def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool, both_forms: bool = False) -> dict[str, Param]:
     tree = codec.encode(value, schema)
     if schema.kind == "none":
         return {}
-    outputs = {"value": tree_to_param(tree, schema, codec, inline)}
+    outputs = outputs_in_both_forms(tree, schema, codec, inline) if both_forms else {"value": tree_to_param(tree, schema, codec, inline)}
     for name, field in output_fields(schema).items():
         if name in value if schema.kind == "typeddict" else hasattr(value, name):
             item = Codec(exact=False).encode(value[name] if schema.kind == "typeddict" else getattr(value, name), field)

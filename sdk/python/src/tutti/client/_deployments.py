@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import io
 import sys
 from typing import TYPE_CHECKING, Any
@@ -17,6 +18,7 @@ Json = dict[str, Any]
 
 _TRIGGER_FIELDS = ("time_triggers", "signal_triggers", "start_on")
 _TRIGGER_SWITCHES = ("time_trigger_disabled", "signal_trigger_disabled")
+_PAUSED_VERSIONS_MAX = 100
 
 
 def _set_pointer(document: Any, pointer: str, value: Any) -> None:
@@ -54,6 +56,17 @@ def _push_definition(api: Api, definition: Json, user: str, notices: list[str]) 
     return _version_of(response["workflow_definition"])
 
 
+def _paused_triggers(api: Api, latest: Json) -> Operation[Json]:
+    """Of a workflow without an active version. Earlier starts may have added inactive versions after the one that was deployed."""
+    newest = _version_of(latest)
+    for version in range(newest, max(newest - _PAUSED_VERSIONS_MAX, 0), -1):
+        with contextlib.suppress(NotFound):
+            stored = yield from api.call("GET", api_path("workflows", latest["workflow"]["id"], "versions", version))
+            if triggers := _triggers(stored["workflow"]):
+                return triggers
+    return {}
+
+
 def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -> Operation[int]:
     """If activating the definition would change the triggers of an existing workflow, it becomes an inactive version."""
     workflow = definition["workflow"]
@@ -61,13 +74,14 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
         deployed = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "default"))
     except (NotFound, PermissionDenied):  # Whoever cannot read an existing workflow cannot push it either.
         return (yield from _push_definition(api, definition, user, notices))
-    triggers = _triggers(deployed["workflow"]) if deployed.get("is_active") else {}
+    triggers = _triggers(deployed["workflow"]) if deployed.get("is_active") else (yield from _paused_triggers(api, deployed))
     if triggers or _triggers(workflow):
         # Only the server's form of a definition can be compared with a stored one.
         checked = yield from api.call("PUT", api_path("workflows", "actions", "validate", details=True), definition)
         workflow = (checked["definition"] or definition)["workflow"]
     properties, stored = definition["properties"], deployed["properties_snapshot"]
-    is_switched = any(name in properties and bool(properties[name]) != bool(stored.get(name)) for name in _TRIGGER_SWITCHES)
+    is_switched = not deployed.get("is_active") or any(bool(properties[name]) != bool(stored.get(name))
+                                                       for name in _TRIGGER_SWITCHES if name in properties)
     if _triggers(workflow) == triggers and not (triggers and is_switched):
         return (yield from _push_definition(api, definition, user, notices))
     latest = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "latest"))

@@ -14,6 +14,7 @@ from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Operation, Request, api_path
 from tutti._values.codec import Codec
 from tutti._values.params import from_param
+from tutti._values.plain import EXACT
 from tutti._values.schema import ANY, NONE, STR, Schema
 from tutti._values.signature import result_schema
 from tutti.client._workflows import request_uuid, run_params
@@ -82,7 +83,7 @@ class RunOperations:
         except StepNotFound:
             return None, NONE
         params = {name: param.get("evaluated_result") for name, param in step.get("params", {}).items()}
-        return params.get("value"), schema or _plain_schema(params)
+        return params.get(EXACT, params.get("value")), schema or _plain_schema(params)
 
     def _failure(self, status: str) -> Operation[RunFailed]:
         steps = (yield from self.get("progress"))["steps"]
@@ -114,8 +115,9 @@ class RunOperations:
 
     def restart(self, from_beginning: bool, version: int | str | None, params: Mapping[str, Any]) -> Operation[RunOperations]:
         policy = "RESTART_FROM_BEGINNING" if from_beginning else "RESTART_FROM_INCOMPLETE"
+        used_version = version or ((yield from self.get())["workflow_version_id"] if params else "default")
         body: dict[str, Any] = {"request_id": request_uuid(None), "restart_policy": policy,
-                                "run_params": (yield from run_params(self.api, self.workflow, version or "default", params))}
+                                "run_params": (yield from run_params(self.api, self.workflow, used_version, params))}
         if version is not None:
             body["version"] = version
         yield from self.api.call("POST", self._instance_path("actions", "restart", validate=True), body)

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tutti._api.workflow import Workflow
+from tutti._compile.fingerprint import FINGERPRINT_PARAM
 from tutti._compile.step_options import setting_param
 from tutti._http.protocol import Api, Operation, api_path
 from tutti._values.annotations import schema_of_value
@@ -39,29 +40,41 @@ def bind_arguments(workflow: Workflow[..., Any] | str, args: tuple[Any, ...], kw
     return dict(inspect.signature(workflow.function).bind(*args, **kwargs).arguments)
 
 
-def _param_for(value: Any, declared_type: str | None) -> dict[str, Any]:
+def _param_for(value: Any, declared_type: str | None, exact: bool) -> dict[str, Any]:
     if declared_type in ("DOUBLE", "DOUBLE_ARRAY"):
         return literal_param(value, FLOAT if declared_type == "DOUBLE" else list_of(FLOAT))
     if declared_type and declared_type.endswith("_ARRAY") and value == []:
         return {"type": declared_type, "value": []}
     if declared_type == "STRING_MAP" and isinstance(value, Mapping):
         return {"type": declared_type, "value": {name: param["value"] for name, param in setting_param(value)["value"].items()}}
-    return literal_param(value, schema_of_value(value)) if declared_type == "STRING" else setting_param(value)
+    is_literal = declared_type == "STRING" or (declared_type == "STRING_ARRAY" and isinstance(value, list))
+    return literal_param(value, schema_of_value(value), exact) if is_literal else setting_param(value)
+
+
+def _reads_exact_forms(workflow: Mapping[str, Any]) -> bool:
+    """Each version runs with the package that pushed it. Those that write fingerprints also read zones and the state of records."""
+    return any(FINGERPRINT_PARAM in (step.get("params") or {}) for entry in workflow["steps"] for step in entry.values())
 
 
 def run_params(api: Api, workflow: Workflow[..., Any] | str, version: int | str, params: Mapping[str, Any]) -> Operation[dict[str, Any]]:
     """Values are encoded by the function's annotations or, without a function, for the types that the definition declares."""
     schemas = {} if isinstance(workflow, str) else argument_schemas(workflow.function)
-    declared: dict[str, Any] = {}
-    if isinstance(workflow, str) and params:
-        declared = (yield from api.call("GET", api_path("workflows", workflow, "versions", version)))["workflow"].get("params") or {}
-    encoded = {}
-    for name, value in params.items():
-        try:
-            encoded[name] = literal_param(value, schemas[name]) if name in schemas else _param_for(value, declared.get(name, {}).get("type"))
-        except EncodingError as error:
-            raise InvalidParameter(f"the argument {name}: {error}", reason="invalid_parameter") from None
-    return encoded
+
+    def encode(declared: Mapping[str, Any], exact: bool) -> dict[str, Any]:
+        encoded = {}
+        for name, value in params.items():
+            try:
+                encoded[name] = (literal_param(value, schemas[name], exact) if name in schemas else
+                                 _param_for(value, declared.get(name, {}).get("type"), exact))
+            except EncodingError as error:
+                raise InvalidParameter(f"the argument {name}: {error}", reason="invalid_parameter") from None
+        return encoded
+
+    if not (isinstance(workflow, str) and params) and (plain := encode({}, exact=False)) == encode({}, exact=True):
+        return plain
+    workflow_id = workflow if isinstance(workflow, str) else workflow.id
+    stored = (yield from api.call("GET", api_path("workflows", workflow_id, "versions", version)))["workflow"]
+    return encode(stored.get("params") or {}, _reads_exact_forms(stored))
 
 
 def start(api: Api, workflow: Workflow[..., Any] | str, version: int | str, params: Mapping[str, Any], request_id: str | None,
@@ -77,7 +90,7 @@ def start(api: Api, workflow: Workflow[..., Any] | str, version: int | str, para
 
 
 def send_signal(api: Api, name: str, params: Mapping[str, Any]) -> Operation[bool]:
-    body = {"name": name, "params": {key: Codec().encode(value, schema_of_value(value)) for key, value in params.items()}}
+    body = {"name": name, "params": {key: Codec(exact=False).encode(value, schema_of_value(value)) for key, value in params.items()}}
     try:
         yield from api.call("POST", api_path("signals", strict=True), body)
     except Conflict:
