@@ -7,6 +7,9 @@ import sys
 import pytest
 from test_project import SOURCES, bundle_of, cli, export, make_wheel, write
 
+from tutti._project.environment import describe_environment
+from tutti._project.lock import find_lock
+
 FLOW = """
 import tutti
 
@@ -85,3 +88,11 @@ def test_an_import_that_the_lock_lacks_is_reported_at_the_push_and_in_the_step(n
         "warning: flow.py imports absent", "warning: flow.py imports yaml"]
     assert "uv add PyYAML" in said
     assert "No module named 'yaml'. The step runs with the packages of the project's lock" in node.get_run("unlocked").logs("probe", "stderr")
+
+
+def test_a_package_outside_the_project_is_reported_at_the_push(tmp_path):
+    pyproject = project("app", "lib") + '[tool.uv.sources]\nlib = {path = "../lib", editable = true}\n'
+    write(tmp_path, {"app/pyproject.toml": pyproject, "app/flow.py": FLOW.format(1, "flow"), "lib/pyproject.toml": project("lib")})
+    lock(tmp_path / "app")
+    _, warnings = describe_environment(find_lock(str(tmp_path / "app"), None, None), {}, [str(tmp_path / "app")], [None])
+    assert [warning.split(",")[0] for warning in warnings] == ["uv.lock has a package at ../lib"]

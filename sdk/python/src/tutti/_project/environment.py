@@ -32,6 +32,11 @@ def _missing(locked: set[str], libraries: Mapping[str, str], root: str) -> list[
     return warnings
 
 
+def _outside_packages(lock: Lock) -> list[str]:
+    return [f"{lock.source} has a package at {path}, which is outside the bundle, so nodes cannot install it. Make both projects members of "
+            "a uv workspace" for path in re.findall(r'\bpath = "(\.\.(?:/[^"]*)?)"', lock.content.decode(errors="replace"))]
+
+
 def describe_environment(lock: Lock | None, required: Mapping[str, str], roots: list[str], images: list[str | None]) -> tuple[str, list[str]]:
     """A sentence, and warnings. `required` maps libraries to the files that import them. `images` has an entry for each Python step."""
     def is_library(name: str) -> bool:
@@ -50,4 +55,4 @@ def describe_environment(lock: Lock | None, required: Mapping[str, str], roots: 
         return f"Steps run with the node's Python{needs}{'. To ship dependencies, lock them with `uv lock`' if libraries else ''}{others}", []
     locked = set(map(normalized, re.findall(r"""^name\s*=\s*["'](.+?)["']""", lock.content.decode(errors="replace"), re.MULTILINE)))
     count = f"{len(locked)} {'package' if len(locked) == 1 else 'packages'}"
-    return f"Steps run with the {count} of {lock.source}{others}", _missing(locked, libraries, roots[0])
+    return f"Steps run with the {count} of {lock.source}{others}", _outside_packages(lock) + _missing(locked, libraries, roots[0])
