@@ -205,7 +205,7 @@ def test_a_start_leaves_the_triggers_of_a_deployed_workflow(node, capsys, name, 
     assert state() == (*before[:2], False)
 
 
-@pytest.mark.parametrize(("name", "options"), [("manual", {}), ("annual", NEW_YEAR), ("signaled", {"start_on": {"client/never": []}})])
+@pytest.mark.parametrize(("name", "options"), [("manual", {}), ("annual", NEW_YEAR), ("awaited", {"start_on": {"client/never": []}})])
 def test_a_start_with_the_same_triggers_deploys_its_code(node, name, options):
     for word in ("old", "new"):
         node.start(echoing(word, name, **options)).wait(PATIENCE)
