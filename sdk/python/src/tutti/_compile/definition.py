@@ -66,13 +66,14 @@ def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions,
     written = {node: writer.write(node) for node in nodes}
     gates = {node: writer.write_gate(node) for node in nodes if node.condition is not None}
     writer.finish_plans()
+    upstream = reads.direct_upstream(nodes)  # Fingerprints need an order without cycles.
     fingerprints = Fingerprints(nodes)
     for node, (_, step) in written.items():
         if "runs_on" not in step:  # A restart keeps no result of a hook.
             step.setdefault("params", {})[FINGERPRINT_PARAM] = {"type": "STRING", "value": fingerprints.of_step(node)}
     for node, gate in gates.items():
         gate["params"][FINGERPRINT_PARAM] = {"type": "STRING", "value": fingerprints.of_gate(node)}
-    _connect({node: step for node, (_, step) in written.items()}, gates, reads.direct_upstream(nodes))
+    _connect({node: step for node, (_, step) in written.items()}, gates, upstream)
 
     def body(parent: Node | None) -> list[Json]:
         steps = []

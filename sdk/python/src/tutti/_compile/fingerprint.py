@@ -1,7 +1,7 @@
 """The fingerprints of steps, by which a restart in a new version tells whether an ID still stands for the same call.
 
-A fingerprint is `CALL` or `CALL:CODE`. `CALL` covers the name of the function, its frozen arguments, and the calls that its other
-arguments come from, but no step IDs. `CODE` covers the source that the step runs."""
+A fingerprint is `CALL` or `CALL:CODE`. `CALL` covers the name of the function, its frozen arguments, the options that act as
+arguments, and the calls that it reads or waits for, but no step IDs. `CODE` covers the source that the step runs."""
 
 from __future__ import annotations
 
@@ -29,6 +29,7 @@ from tutti._trace.source import source_of
 from tutti._values.names import name_of
 
 FINGERPRINT_PARAM = "tutti_fingerprint"
+_INPUT_OPTIONS = ("env", "secrets", "params", "working_dir")
 
 
 def _assignments(namespace: dict[str, Any], name: str, depth: int = 0) -> Iterator[str]:
@@ -56,21 +57,31 @@ def code_digest(function: Any) -> str:
     return text_digest(sorted(parts))
 
 
+def _project_files(node: Node) -> list[str]:
+    return [part.value for expr in node.args.values() for part in expr.walk() if isinstance(part, Literal) and isinstance(part.value, ProjectFile)]
+
+
 def _files_digest(node: Node) -> str:
-    digest = hashlib.sha256()
-    paths = [part.value for expr in node.args.values() for part in expr.walk() if isinstance(part, Literal) and isinstance(part.value, ProjectFile)]
+    digest, paths = hashlib.sha256(), _project_files(node)
     for name in (name for path in paths for name in (list_files(path).included if os.path.isdir(path) else [path])):
         with open(name, "rb") as file:
             digest.update(file.read())
     return digest.hexdigest()[:32] if paths else ""
 
 
+def _file_name(path: str, caller: Node) -> str:
+    """The same wherever the project is checked out."""
+    return os.path.relpath(path, os.path.dirname(os.path.abspath(caller.location.rpartition(":")[0])))
+
+
 class Fingerprints:
     def __init__(self, nodes: list[Node]) -> None:
         self._nodes = nodes
+        self._positions = {node: position for position, node in enumerate(nodes)}
         self._calls: dict[Node, str] = {}
         self._counts: Counter[tuple[Node | None, str]] = Counter()
         self._code: dict[Any, str] = {}
+        self._waits: dict[Node, frozenset[str]] = {}
         for node in nodes:
             self._call(node)
 
@@ -98,14 +109,27 @@ class Fingerprints:
             return self._calls[node]
         if node.kind in ("foreach", "while"):
             body = [(self._call(step), self.of_gate(step)) for step in self._nodes if step.parent is node]
-            call = text_digest([node.kind, node.items, body])
+            call = text_digest([node.kind, node.items, body, sorted(self._upstream(node))])
         else:
-            call = text_digest([node.kind, self._target(node), node.schema, self._arguments(node)])
+            options = [node.options.get(name) or None for name in _INPUT_OPTIONS]
+            call = text_digest([node.kind, self._target(node), node.schema, self._arguments(node), options, sorted(self._upstream(node))])
             # Equal calls, such as two of `next_id()`, may have different results.
             self._counts[node.parent, call] += 1
             call = text_digest([call, self._counts[node.parent, call]])
         self._calls[node] = call
         return call
+
+    def _upstream(self, node: Node) -> frozenset[str]:
+        """The calls that a step waits for, whose effects it may read. Those that tracing adds, such as `print`, have none."""
+        if node not in self._waits:
+            calls: set[str] = set()
+            for step in sorted(node.after, key=self._positions.__getitem__):
+                if step.kind == "evaluate":
+                    calls |= self._upstream(step)
+                else:
+                    calls.add(text_digest([self._call(step), self._arguments(step) if step.kind in ("foreach", "while") else ()]))
+            self._waits[node] = frozenset(calls)
+        return self._waits[node]
 
     @staticmethod
     def _target(node: Node) -> Any:
@@ -118,7 +142,8 @@ class Fingerprints:
         return node.target.id if node.kind == "workflow" else node.target.step_type if node.kind == "worker" else node.target
 
     def _arguments(self, node: Node) -> list[Any]:
-        return [(name, self._describe(expr)) for name, expr in node.args.items()]
+        files = [_file_name(path, node) for path in _project_files(node)]
+        return [*((name, self._describe(expr)) for name, expr in node.args.items()), *files]
 
     def _describe(self, expr: Expr | None) -> Any:
         if isinstance(expr, Literal):
