@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 
 # Each step gets the name of its program and call site, and appends its call to a journal.
 STEPS = '''\
-import contextlib, itertools, json, os
+import argparse, contextlib, functools, itertools, json, os, queue, random
 from dataclasses import dataclass
 import tutti
 
@@ -90,6 +90,32 @@ def resource(tag):
     finally:
         say(tag, "release")
 
+@contextlib.contextmanager
+def ignored():
+    try:
+        yield
+    except Exception:
+        pass
+
+@functools.singledispatch
+def width(value):
+    return len(value)
+
+@width.register
+def _(value: int):
+    return 1
+
+class Rows:
+    def __init__(self, items):
+        self.items = items
+
+    def __iter__(self):
+        yield from self.items
+
+    @functools.cached_property
+    def limit(self):
+        return 2
+
 SETTINGS = {"level": 0}
 
 @tutti.step
@@ -101,7 +127,8 @@ def level(tag) -> int:
 # In a template, I is an int, L a list of ints, C a condition, K a constant, T a tag, V and W new variables, and BODY a block.
 INTS = ["inc(T, I)", "inc(T, I)", "len(L)", "sum(L)", "(I + I)", "(I * K)", "(I if C else I)", "default(maybe(T, I), K)", "max(L, default=K)",
         "max(I, K)", "len(f'{I}:{L!r}')", "untyped(T, I)[1][0]", "Scaler(I).scale(T, I)", "drain(T, list(L))", "int(str(I))",
-        "sum(V for V in L)", "{'a': I}.get('a')", "max(L + [K], key=lambda V: -V)"]
+        "sum(V for V in L)", "{'a': I}.get('a')", "max(L + [K], key=lambda V: -V)", "width(inc(T, I))", "len(list(Rows(L)))",
+        "len(max([K], [V for V in L], key=len))", "{'a': K, **{V: 1 for V in L}, 1: I}[1]"]
 FAILING_INTS = ["risky(T, I)", "L[0]", "(6 // I)"]
 LISTS = ["numbers(T, I)", "numbers(T, I)", "[I, I]", "L[:1]", "L[::-1]", "sorted(L)", "(L + L)", "[*L, I]", "list(range(I % 3))",
          "[inc(T, V) for V in tutti.each(L)]", "[inc(T, V) for V in tutti.each(L) if V % 2]", "[V * K for V in L if V > K]",
@@ -110,7 +137,8 @@ LISTS = ["numbers(T, I)", "numbers(T, I)", "[I, I]", "L[:1]", "L[::-1]", "sorted
          "list(map(lambda V: inc(T, V), L))"]
 CONDITIONS = ["I > K", "I > K", "I == I", "L", "not L", "len(L) == 0", "len(L) > 1", "maybe(T, I) is None", "I in L", "I in {1, 2}",
               "(C and C)", "(C or C)", "K < I <= 3", "isinstance(maybe(T, I), int)", "any(V > K for V in L)", "Scaler(maybe(T, I)).is_unset",
-              "{'a': maybe(T, I)}.get('a') is not None", "type(untyped(T, I)) == tuple", "inc(T, 2**62) * 4 > I"]
+              "{'a': maybe(T, I)}.get('a') is not None", "type(untyped(T, I)) == tuple", "inc(T, 2**62) * 4 > I",
+              "{V: 0 for V in L}.keys() <= {1, 2, 3}", "Config([V for V in L]) == Config([])"]
 # The variables that a statement defines follow its text.
 STATEMENTS = [
     ("V = I", "int"), ("V = L", "list"), ("say(T, I)", ""), ("say(T, L)", ""), ("say(T, f'{I:03d} and {L}')", ""), ("print(I)", ""),
@@ -125,6 +153,7 @@ STATEMENTS = [
     ("for W in (1, 2):\n    @tutti.step\n    def V(tag) -> None:\n        note('effect', tag, W)\n    V(T)", ""),
     ("W = Config(K)\nsay(T, W)\nW.rate = I\nsay(T, W)", ""), ("V = [K]\nsay(T, V)\nV.append(I)", "list"),
     ("V = numbers(T, I)\nW = V\nW += [K]", "list"), ("V = tutti.repeat(lambda W: inc(T, W), I % 3, until=lambda W: W > 1)", "int"),
+    ("W = Rows([])\nfor X in L:\n    say(T, W.limit)", ""), ("W = {X: -X for X in L}\nV = sorted(W, key=W.get)", "list"),
     ("with section(T):\n    BODY", ""), ("try:\n    V = int('x')\nexcept ValueError:\n    V = K", "int"),
 ]
 UNSUPPORTED = [
@@ -139,11 +168,15 @@ UNSUPPORTED = [
     ("for X in L:\n    if X > K:\n        break\n    say(T, X)", ""), ("V = K\nwhile inc(T, V) < 3:\n    V += 1", "int"),
     ("W = [lambda: X for X in L]\nV = [Y() for Y in W]", "list"), ("V = numbers(T, I)\nV.append(K)", "list"),
     ("SETTINGS['level'] = 7\nV = level(T)\nSETTINGS['level'] = 0", "int"), ("assert C", ""),
+    ("W = queue.Queue()\nfor X in L:\n    W.put(1)\nV = int(W.empty())", "int"), ("ignored()(lambda: risky(T, I))()", ""),
+    ("W = argparse.Namespace(seen=0)\nfor X in L:\n    W.seen = 1\nV = W.seen", "int"),
+    ("W = random.Random(4)\nfor X in L:\n    if W.random() < 0.3:\n        say(T, X)", ""),
+    ("V = [[X] for X in L]\nfor W in V:\n    W += [K]\nsay(T, V)", ""), ("V = (lambda W=0, *X: len(X))(*L)", "int"),
     ("V = []\nfor X in L:\n    V.insert(0, X)", "list"), ("match maybe(T, I):\n    case None:\n        V = K\n    case _:\n        V = 9", "int"),
 ]
 # Each test doubles the paths through the function, of which a workflow can have 256.
 _TESTS_MAX = 5
-_TEST_WORDS = ("if ", " and C", " or C", "default(", "max(I", " <= ", "I in L", "assert ")
+_TEST_WORDS = ("if ", " and C", " or C", "default(", "max(I", "max([K]", " <= ", "I in L", "assert ")
 
 
 @dataclass

@@ -31,7 +31,7 @@ def test_effects_keep_their_order_and_closures_their_values(node, tmp_path):
 
 
 def test_results_stay_aligned_when_an_iteration_fails(node):
-    assert node.start(ordinary.aligned).result(PATIENCE) == ([0, 2], {0: 0, 2: 20}, {0: 0, 1: None, 2: 20})
+    assert node.start(ordinary.aligned).result(PATIENCE) == ([0, 2], {0: 0, 2: 20}, {0: 0, 1: None, 2: 20}, {0: 0, 1: None, 2: 20})
 
 
 def test_an_iteration_downloads_only_the_item_that_it_uses(node):

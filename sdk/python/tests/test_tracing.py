@@ -20,6 +20,7 @@ from control_flow import add, numbers, trial
 from harness import BIN
 
 import tutti
+from tutti._api import location
 from tutti._api.control import LoopOptions
 from tutti._api.options import StepOptions, WorkflowOptions
 from tutti._compile.durations import duration_text
@@ -157,6 +158,13 @@ MISTAKES = [
     ("seen = []\nfor x in xs:\n    if x not in seen:  # !\n        seen.append(add(x))", "seen changes in the loop"),
     ("flags = bytearray(1)\nfor x in xs:\n    flags[0] = 1  # !\nadd(flags[0])", "older than the loop"),
     ("def f(): pass\nf.calls = 0\nfor x in xs:\n    f.calls += 1\nadd(f.calls)  # !", "changes in the loop"),
+    ("flags = bytearray()\nfor x in xs:  # !\n    flags.append(1)\necho(bool(flags))", "changes the bytearray in flags"),
+    ("rng = random.Random(4)\nfor x in xs:  # !\n    if rng.random() < 0.3:\n        add(x)", "changes the Random in rng"),
+    ("for row in [[x] for x in xs]:\n    row += [1]  # !", "a = a + b"),
+    ("rows = echo({'a': [1]})\nrow = rows.get('a')\nrow += [2]\necho(rows)  # !", "a = a + b"),
+    ("def second(a=1, b=2): return b\necho(second(*xs))  # !", "Unpack them first"),
+    ("ys = [add.options(failure_mode='IGNORE_FAILURE')(x) for x in tutti.each(xs)]\necho(dict(zip(xs, ys)))  # !", "fill_failed"),
+    ("ys = [add(x) for x in tutti.each(xs, skip_failed=True)]\necho(list(zip(range(n), ys)))  # !", "fill_failed"),
     ("names = iter('abc')\nfor x in xs:\n    echo(next(names))  # !", "older than the loop"),
     ("if any(add(x) > 1 for x in xs):  # !\n    add(1)", "in a list first"),
     ("ys = [add(x) for x in tutti.each(xs, skip_failed=True)]\necho(dict(zip(xs, ys)))  # !", "fill_failed"),
@@ -212,6 +220,7 @@ def load(tmp_path, source):
     ("open(__file__ + '.log', 'w').close()", "changes files"),
     ("os.environ['UNRELATED'] = '1'", "changes an environment variable"),
     ("SEEN.append(1)", "changes SEEN"),
+    ("add(1); print(os.urandom(9))", "every run prints"),
     ("echo(TODAY)", "the date of the push"),
     ("tutti.shell(f'echo {n}')()", "runs any command"),
     ("xs = numbers(n); echo(xs, [add(x) for x in tutti.each(xs, skip_failed=True)])", "fill_failed"),
@@ -248,6 +257,76 @@ def test_a_function_whose_file_has_changed_is_traced_as_it_was_loaded(tmp_path):
     load(tmp_path, source.replace("x > 1", "x < 1 "))
     with pytest.warns(DefinitionWarning, match="source of this function"):
         assert flow.definition() == expected
+
+
+@pytest.mark.parametrize(("test", "is_refused"), [
+    ("found is None", True), ("echo(n) is not None", True), ("{'a': found}.get('a') is None", True), ("len(ys) == 0", True), ("not ys", True),
+    ("tutti.is_none(found)", False), ("n is None", False), ("os.environ.get('A') is None", False), ("found", False)])
+def test_a_function_without_source_cannot_decide_by_a_value_of_the_run(test, is_refused):
+    namespace = {"tutti": tutti, "os": os, "echo": control_flow.echo}
+    exec("@tutti.workflow\ndef flow(n: int):\n    found = echo(n)\n    ys = [echo(x) for x in tutti.each(found)]\n"
+         f"    if {test}:\n        echo(1)\n", namespace)
+    with pytest.raises(tutti.DefinitionError, match=r":5: .*decided at the push") if is_refused else pytest.warns(DefinitionWarning):
+        namespace["flow"].definition()
+
+
+def test_a_decorator_of_a_library_cannot_catch_the_failure_of_a_step(tmp_path, monkeypatch):
+    (tmp_path / "lib").mkdir()
+    (tmp_path / "lib/retrying.py").write_text("def call(f):\n    try:\n        f()\n    except OSError:\n        f()\n"
+                                              "def logged(f):\n    try:\n        f()\n    except OSError:\n        raise\n")
+    monkeypatch.setattr(location, "_LIBRARIES", (*location._LIBRARIES, str(tmp_path / "lib")))
+    monkeypatch.syspath_prepend(tmp_path / "lib")
+    source = "import retrying\n@tutti.workflow\ndef flow():\n    retrying.call(lambda: add(1))\n"
+    with pytest.raises(tutti.DefinitionError, match=r"retrying cannot catch .* retries="):
+        load(tmp_path, source)["flow"].definition()
+    assert list(steps_of(load(tmp_path, source.replace(".call", ".logged"))["flow"])) == ["add"]
+
+
+@pytest.mark.parametrize("choice", ["make(lambda x: x + 1) if n else make(lambda x: x * 5)", "child(1) if n else child(2)"])
+def test_branches_that_choose_among_the_products_of_a_factory_get_a_step_each(choice, tmp_path):
+    flow = load(tmp_path, f"""
+def make(function):
+    return tutti.step(lambda x: function(x)).named("run")
+def child(k):
+    def run(x: int) -> int:
+        return add(x, k)
+    return tutti.workflow(id=f"child_{{k}}")(run)
+@tutti.workflow
+def flow(n: int):
+    ({choice})(3)
+""")["flow"]
+    assert {"run", "run_2"} <= steps_of(flow).keys()
+
+
+@pytest.mark.parametrize(("before", "after", "is_same"), [
+    ("add.options(env={'TABLE': 'a'})(1)", "add.options(env={'TABLE': 'b'})(1)", False),
+    ("add.options(retries=1)(1)", "add.options(retries=2)(1)", True),
+    ("tutti.shell('use a')(); add(1)", "tutti.shell('use b')(); add(1)", False),
+    ("add.after(echo('a'))(1)", "add.after(echo('b'))(1)", False),
+    ("echo('a'); add(1)", "echo('b'); add(1)", True),
+    ("tutti.shell('use a')(); add(1)", "tutti.shell('use a')(); time.sleep(1); add(1)", True),
+    ("add(functools.partial(lambda k: k, 1))", "add(functools.partial(lambda k: k, 2))", False),
+    ("f = lambda: 1; tutti.step(lambda: f()).named('add')()", "f = lambda: 2; tutti.step(lambda: f()).named('add')()", False),
+    ("tutti.notebook('a/n.ipynb').named('add')()", "tutti.notebook('b/n.ipynb').named('add')()", False),
+])
+def test_a_fingerprint_tells_calls_apart(before, after, is_same, tmp_path):
+    def call(body):
+        flow = load(tmp_path, f"import functools, time\n@tutti.workflow\ndef flow():\n    {body}\n")["flow"]
+        return steps_of(flow)["add"]["params"]["tutti_fingerprint"]["value"].partition(":")[0]
+
+    for folder in "ab":
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "n.ipynb").write_text("{}")
+    assert (call(before) == call(after + " ")) == is_same
+
+
+def test_results_without_the_failed_iterations_can_be_paired_with_what_is_computed_from_them():
+    @tutti.workflow
+    def flow(xs: list[int]):
+        ys = [add(x) for x in tutti.each(xs, skip_failed=True)]
+        return list(zip(ys, [add(y) for y in tutti.each(ys)], control_flow.echo(ys), strict=True))
+
+    assert "result" in steps_of(flow)
 
 
 def test_a_loop_without_steps_adds_no_step():

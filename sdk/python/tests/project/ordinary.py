@@ -132,7 +132,8 @@ def aligned() -> object:
         scores.append(lenient_score(x))
     items = numbers(3)
     filled = [lenient_score.options(failure_mode="FAIL_AFTER_RUNNING")(x) for x in tutti.each(items, fill_failed=True)]
-    return echo(names)[0], dict(zip(names, scores, strict=True)), dict(zip(items, filled, strict=True))
+    by_item = {x: lenient_score(x) for x in tutti.each(items, fill_failed=True)}
+    return echo(names)[0], dict(zip(names, scores, strict=True)), dict(zip(items, filled, strict=True)), by_item
 
 
 @tutti.step

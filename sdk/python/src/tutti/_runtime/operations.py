@@ -22,6 +22,8 @@ def ordered(value: Any) -> Any:
 def operate(name: str, values: list[Any]) -> Any:
     if name == "is_none":
         return values[0] is None
+    if name == "view":
+        return dict.fromkeys(values[0]).keys()
     return values[0][slice(*values[1:])] if name == "slice" else getattr(operator, name)(*values)
 
 

@@ -36,7 +36,15 @@ class _NoOutput(Exception):
     """The step failed or was skipped in this iteration."""
 
 
+class _FailedPair(NamedTuple):
+    """An entry whose second part needs a step that failed. It is None in a list, and in a dict the key gets None."""
+
+    key: Any
+
+
 def _decoded(value: Any) -> Any:
+    if isinstance(value, _FailedPair):
+        return None
     return value.codec.decode(value.tree, value.schema) if isinstance(value, _Encoded) else value
 
 
@@ -95,6 +103,9 @@ class Evaluator:
             return self._call(*operands)
         if plan[:2] == ["operator", "getitem"]:
             return self._item(*operands[1])
+        if plan[:2] == ["collection", "dict"]:
+            pairs = [item for part in operands[1] for item in self._entries(part)]
+            return dict((pair.key, None) if isinstance(pair, _FailedPair) else _decoded(pair) for pair in pairs)
         values = [_decoded(item) for part in operands[1] for item in self._entries(part)]
         if operation == "operator":
             return operations.operate(operands[0], values)
@@ -103,7 +114,7 @@ class Evaluator:
         if operation == "record":
             schema = Schema.from_json(operands[0])
             return build_record(schema, dict(zip(schema.names, values, strict=True)), validate=False)
-        return dict(values) if operands[0] == "dict" else tuple(values) if operands[0] == "tuple" else values
+        return tuple(values) if operands[0] == "tuple" else values
 
     def _entries(self, part: list[Any]) -> list[Any]:
         """What one part adds to a collection."""
@@ -204,4 +215,7 @@ class Evaluator:
                 return self._filled(plan[2] if self.evaluate(plan[1]) else plan[3])
             return [self._lazy(plan[1])] if plan[0] == "entry" else self._entries(plan) if plan[0] != "input" else self._items(plan)
         except _NoOutput:
+            if plan[0] == "entry" and plan[1][:2] == ["collection", "tuple"] and len(plan[1][2]) == 2:
+                with contextlib.suppress(_NoOutput):
+                    return [_FailedPair(_decoded(key)) for key in self._entries(plan[1][2][0])[:1]] or [None]
             return [None]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import pickle
 import types
 from collections import deque
 from collections.abc import Callable
@@ -52,7 +51,8 @@ class _Describer:
         code = original(value.__code__)
         variables = [Variable(cell, "cell_contents") for cell in value.__closure__ or ()] + global_variables(code, value.__globals__)
         values = [variable.values[0] for variable in variables if variable.values[0] is not MISSING]
-        return value.__qualname__, listing(code) if self._with_code else "", self.describe([value.__defaults__, value.__kwdefaults__, values])
+        has_code = self._with_code or code.co_name == "<lambda>"  # Only its code tells one lambda from another.
+        return value.__qualname__, listing(code) if has_code else "", self.describe([value.__defaults__, value.__kwdefaults__, values])
 
     def _object(self, value: Any) -> Any:
         if isinstance(value, types.ModuleType):
@@ -75,6 +75,6 @@ class _Describer:
             return self.describe(cls), [self.describe(item) for item in contents(value)]
 
 
-def value_digest(value: Any, dumps: Callable[[Any], bytes] = pickle.dumps, with_code: bool = True) -> str:
+def value_digest(value: Any, dumps: Callable[[Any], bytes], with_code: bool = True) -> str:
     """Covers what a pickle of the value holds. Functions and classes that can be imported count only by name."""
     return text_digest(_Describer(with_code, dumps).describe(value))

@@ -114,6 +114,7 @@ class Operation(Compound):
 
     - `is_none`, and `slice` with the value and the three bounds.
     - `field`, with the name of an attribute or key in `key`.
+    - `view`: the keys or items of a dict, which are otherwise a list, as the operand of a set operation.
     - `within`: the first part, tied to the loop of the second."""
 
     name: str

@@ -43,7 +43,8 @@ def dumps(value: Any) -> bytes:
 class FrozenFunction:
     """Stands for a function that cannot be imported. Unpickling it gives the function with the variables that it had at the call."""
 
-    def __init__(self, function: Callable[..., Any]) -> None:
+    def __init__(self, function: Callable[..., Any], digest: str) -> None:
+        self.digest = digest  # Of its code and its variables.
         self.__wrapped__, self.__module__ = function, function.__module__
         self.variables = value_digest(function, dumps, with_code=False)
         self._pickle: bytes | Exception
@@ -74,7 +75,7 @@ def freeze(function: Callable[..., Any]) -> Any:
                              "the workflow runs. Pass it as an argument")
     key = (function.__module__, value_digest(function, dumps))
     if key not in _frozen or isinstance(_frozen[key]._pickle, Exception):
-        _frozen[key] = FrozenFunction(function)
+        _frozen[key] = FrozenFunction(function, key[1])
     return _frozen[key]
 
 
@@ -99,6 +100,12 @@ class _ObjectPickler(pickle.Pickler):
         return self.names[-1]
 
 
+def _object_bytes(value: Any) -> bytes:
+    buffer = io.BytesIO()
+    _ObjectPickler(buffer).dump(value)
+    return buffer.getvalue()
+
+
 def pickled(value: Any, schema: Schema, capture: Callable[[Any], Expr]) -> Pickled:
     buffer = io.BytesIO()
     pickler = _ObjectPickler(buffer)
@@ -110,5 +117,5 @@ def pickled(value: Any, schema: Schema, capture: Callable[[Any], Expr]) -> Pickl
         raise
     except Exception as error:
         raise error_here(f"cannot pass this {type(value).__name__} to a step: {error}. Create the value in a step") from None
-    return Pickled(tuple(map(capture, pickler.parts)), value_digest(value), schema, base64.b64encode(buffer.getvalue()).decode(),
-                   tuple(pickler.names))
+    return Pickled(tuple(map(capture, pickler.parts)), value_digest(value, _object_bytes), schema,
+                   base64.b64encode(buffer.getvalue()).decode(), tuple(pickler.names))

@@ -92,10 +92,27 @@ class Variable(Place):
         self.write(0, values[0])
 
 
+class Attributes(Place):
+    """Those of an object. A cached property that gets its value is no change, since reading it again gives the same."""
+
+    def __init__(self, owner: Any) -> None:
+        super().__init__(vars(owner))
+        self._class = type(owner)
+
+    def has_changed(self) -> bool:
+        keys, values = self.read()
+        count = len(self.keys)
+        is_cached = all(isinstance(getattr(self._class, key, None), functools.cached_property) for key in keys[count:])
+        if len(keys) > count and is_cached and not has_placeholders(values[count:]):
+            return not all(map(operator.is_, keys[:count] + values[:count], self.keys + self.values))
+        return super().has_changed()
+
+
 def is_record(value: Any) -> bool:
     """Whether the attributes of the object belong to the user."""
     cls = type(value)
-    return cls is types.SimpleNamespace or hasattr(cls, "__dataclass_fields__") or hasattr(cls, "__pydantic_fields__") or is_own_class(cls)
+    is_namespace = cls is types.SimpleNamespace or (cls.__module__, cls.__name__) == ("argparse", "Namespace")
+    return is_namespace or hasattr(cls, "__dataclass_fields__") or hasattr(cls, "__pydantic_fields__") or is_own_class(cls)
 
 
 def _slots(value: Any) -> list[str]:
@@ -189,7 +206,7 @@ def _data_parts(value: Any) -> Iterator[tuple[Hashable, Any]]:
         yield from enumerate(value)
     if not isinstance(value, (Expr, types.ModuleType)) and is_record(value):
         with contextlib.suppress(TypeError):
-            yield "attributes", vars(value)
+            yield "attributes", Attributes(value)
         yield from ((name, Variable(value, name)) for name in _slots(value))
         yield "class", type(value)
 

@@ -7,10 +7,11 @@ import functools
 import operator
 from collections import deque
 from collections.abc import Callable, Iterator
+from types import FunctionType
 from typing import Any
 
 from tutti._trace import builtin_calls, library
-from tutti._trace.expr import Invocation, Unknown
+from tutti._trace.expr import Invocation, Item, Unknown
 from tutti._trace.frames import error_here
 from tutti._trace.heap import contents, has_placeholders
 from tutti._trace.loops import collect, loop_over
@@ -22,6 +23,7 @@ from tutti._trace.tracer import OPERATIONS, Tracer, current_tracer
 from tutti._values.schema import STR, Schema, list_of
 
 _CONVERSIONS: dict[int, Callable[[Any], str]] = {ord("s"): str, ord("r"): repr, ord("a"): ascii}
+_ASSIGN_INSTEAD = "Write `a = a + b` instead of `a += b`"
 _MAY_BE_NONE = frozenset({"any", "optional", "none", "pickle"})
 _MUTABLE_KINDS = frozenset({"list", "set", "dict", "typeddict", "pandas", "numpy", "pickle", "any", "optional"})
 
@@ -55,6 +57,15 @@ def comprehension(kind: str, items: Iterator[Any]) -> Any:
     return values if kind == "list" else builtin_calls.mapping(values) if kind == "dict" else prepare(set, values)()
 
 
+def merged(*parts: Any) -> dict[Any, Any]:
+    """`{**a, **b}`."""
+    tracer = current_tracer()
+    if tracer is None or not any(isinstance(part, Placeholder) or (is_open(part) and Spread in map(type, part)) for part in parts):
+        return functools.reduce(lambda left, right: {**left, **right}, parts, {})
+    pairs = [[Spread(tracer.invoke("items", (part,)))] if is_unknown(part) else list({**part}.items()) for part in parts]
+    return {Spread([pair for group in pairs for pair in group]): None}
+
+
 def unpack(value: Any, shape: tuple[Any, ...]) -> Any:
     """The value to assign to several targets."""
     tracer = current_tracer()
@@ -78,7 +89,9 @@ def unpack(value: Any, shape: tuple[Any, ...]) -> Any:
 
 def _defines(value: Any, name: str) -> bool:
     """Whether the operator is the user's code, which is traced."""
-    return any(is_own_class(cls) and f"__{name.rstrip('_')}__" in vars(cls) for cls in type(value).__mro__)
+    members = [vars(cls).get(f"__{name.rstrip('_')}__") for cls in type(value).__mro__ if is_own_class(cls)]
+    # The comparisons that `dataclass` generates have no source.
+    return any(member and not (isinstance(member, FunctionType) and member.__code__.co_filename == "<string>") for member in members)
 
 
 def binary(name: str, left: Any, right: Any) -> Any:
@@ -125,11 +138,15 @@ def _change(tracer: Tracer, name: str, left: Placeholder, right: Any) -> Placeho
         result = tracer.invoke(f"{OPERATIONS}:in_place", (name, left, right))
         changed = tracer.invoke(f"{OPERATIONS}:after_in_place", (name, left, result))
         tracer.scopes[-1].unchecked.pop(changed._expr, None)
-    object.__setattr__(left, "_expr", changed._expr)
-    owner = left._owner
-    while owner is not None and (kind != "any" or other.kind == "list"):
-        object.__setattr__(owner, "_expr", Unknown("a part of this value was changed in place. Write `a = a + b` instead of `a += b`"))
-        owner = owner._owner
+    part, value = left, changed._expr
+    while kind != "any" or other.kind == "list":
+        if part._owner is None and isinstance(part._expr, Item) and part._expr.loop.kind == "foreach":
+            raise error_here(f"this would also change the list that the loop goes over. {_ASSIGN_INSTEAD}")
+        if part._owner is None:
+            break
+        object.__setattr__(part, "_expr", value)
+        part, value = part._owner, Unknown(f"a part of this value was changed in place. {_ASSIGN_INSTEAD}")
+    object.__setattr__(part, "_expr", value)
     return left if result is changed else result
 
 

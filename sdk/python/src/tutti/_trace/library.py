@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import enum
 import functools
+import inspect
 import sys
 from collections import deque
 from collections.abc import Callable, Iterator
-from types import BuiltinMethodType, FunctionType, GeneratorType, MethodDescriptorType, MethodType, ModuleType
+from types import BuiltinMethodType, FunctionType, GeneratorType, MethodDescriptorType, MethodType, MethodWrapperType, ModuleType
 from typing import Any
 
 from tutti._api.configurable import Configurable
@@ -35,7 +36,7 @@ def _names(module: str, names: str) -> set[str]:
 
 # These look at no value.
 _STORING = {"typing:cast", "functools:partial", "types:SimpleNamespace", "itertools:repeat", *_names("copy", "copy deepcopy"),
-            *_names("builtins", "slice super abs")}
+            "contextlib:nullcontext", *_names("builtins", "slice super abs")}
 # These look only at their first two arguments, and not at the items of those.
 _SHALLOW = {"dataclasses:replace", *_names("builtins", "isinstance type id callable getattr setattr hasattr vars next")}
 # These need the number of items in their arguments, and use the items only through operators.
@@ -51,6 +52,7 @@ _PURE = {
 }
 _CONSUMING = {*_names("builtins", "list tuple dict set frozenset sum min max sorted"), "_functools:reduce", "math:prod", "collections:Counter",
               *_names("statistics", "mean fmean median stdev"), "join", "extend", "update"}
+_COMPARING = _names("builtins", "min max sorted")
 _PLAIN_MODULES = ("builtins", "datetime", "decimal", "collections")
 _POOL_MODULES = ("concurrent", "multiprocessing", "threading", "joblib")
 _SORTED_ITEMS_MAX = 3  # Each comparison doubles the paths.
@@ -59,6 +61,8 @@ _SORTED_ITEMS_MAX = 3  # Each comparison doubles the paths.
 def _identify(function: Any) -> tuple[str, tuple[Any, ...]]:
     """`module:name` and nothing, or the name of a method and its receiver."""
     receiver, name = getattr(function, "__self__", None), getattr(function, "__name__", type(function).__name__)
+    if isinstance(function, MethodWrapperType) and is_open(receiver):
+        return name, (receiver,)
     if not isinstance(function, (BuiltinMethodType, MethodType)) or receiver is None or isinstance(receiver, ModuleType):
         return f"{getattr(function, '__module__', None) or ''}:{name}".replace("pathlib._local", "pathlib"), ()
     return (f"{receiver.__module__}:{receiver.__name__}.{name}", ()) if isinstance(receiver, type) else (name, (receiver,))
@@ -91,6 +95,21 @@ def _refusal(name: str) -> Exception:
     return error_here(f"cannot call {shown}() with this value: {UNKNOWN}. Pass the value to a step and make the call there")
 
 
+def _dispatched(function: FunctionType, value: Any) -> Any:
+    """functools.singledispatch would choose by the class of the placeholder."""
+    cls = builtin_calls.EXACT_TYPES.get(value._expr.schema.kind) if isinstance(value, Placeholder) else type(value)
+    dispatch = vars(function).get("dispatch")
+    if isinstance(value, Placeholder) and not (cls and dispatch):
+        raise _refusal(function.__name__)
+    return dispatch(cls) if dispatch else function
+
+
+def _check_spread(function: Any, args: tuple[Any, ...]) -> None:
+    """Only `*args` can take an unknown number of arguments."""
+    if is_open(args) and Spread in map(type, inspect.signature(function).bind_partial(*args).arguments.values()):
+        raise error_here(f"cannot pass these items as separate arguments: {UNKNOWN}. Unpack them first, as in `a, b = items`")
+
+
 def prepare(tracer: Tracer, function: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call:
     """Returns what to call in place of the function."""
     while type(function) is functools.partial:
@@ -101,7 +120,11 @@ def prepare(tracer: Tracer, function: Any, args: tuple[Any, ...], kwargs: dict[s
     if isinstance(function, (Placeholder, Configurable)) or str(getattr(function, "__module__", "")).partition(".")[0] == "tutti":
         return call
     if target := _own_target(function):
+        if isinstance(function, FunctionType) and "register" in vars(function) and args:
+            function = _dispatched(function, args[0])
+            target, call = _own_target(function) or target, functools.partial(function, *args, **kwargs)
         tracer.shared.program.adopt(target)
+        _check_spread(function, args)
         is_validating = isinstance(function, type) and (issubclass(function, enum.Enum) or hasattr(function, "__pydantic_fields__"))
         if is_validating and has_placeholders((args, kwargs)):
             return functools.partial(tracer.invoke, name_of(function), args, kwargs, schema_of_type(function))
@@ -118,6 +141,8 @@ def prepare(tracer: Tracer, function: Any, args: tuple[Any, ...], kwargs: dict[s
         return call
     if name == "builtins:len" and not any(map(is_unknown, args)):
         return call
+    if name == "builtins:dict.fromkeys" and args and not isinstance(args[0], Iterator) and not has_placeholders(args[0]):
+        return call
     return _library_call(tracer, function, name, receiver, args, kwargs)
 
 
@@ -132,10 +157,14 @@ def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any,
     def argument(value: Any) -> Any:
         if isinstance(value, (GeneratorType, Each)) or (isinstance(value, Iterator) and type(value).__module__ in ("builtins", "itertools")):
             return collect(tracer, value) if name in _CONSUMING else _guarded(tracer, value, name, is_counting)
+        if name in _CONSUMING and len(args) == 1 and builtin_calls.is_own_iterable(value):
+            return collect(tracer, value)
         return tuple(value) if is_counting and is_tuple(value) else value
 
     args = tuple(map(argument, args))
     call = functools.partial(function, *args, **kwargs)
+    if (key := kwargs.get("key")) is not None and (name in _COMPARING or (receiver and name == "sort")):
+        call = functools.partial(call, key=lambda item: builtin_calls.lift(tracer, prepare(tracer, key, (item,), {})()))
     is_container = receiver and isinstance(receiver[0], (list, dict, tuple, deque))
     if is_container and (method := builtin_calls.container_method(tracer, call, receiver[0], name)):
         return method
@@ -161,9 +190,12 @@ def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any,
 
 
 def _can_count(name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
-    if name in ("builtins:min", "builtins:max", "builtins:sorted"):
+    if name in _COMPARING:
         items = args[0] if len(args) == 1 else args
-        return not is_unknown(items) and ("key" in kwargs or len(items) <= _SORTED_ITEMS_MAX)
+        has_key = kwargs.get("key") is not None
+        return not is_unknown(items) and (has_key or (len(items) <= _SORTED_ITEMS_MAX and not builtin_calls.has_open_parts(items)))
+    if name.startswith("itertools:") and name not in _PURE and builtin_calls.has_open_parts(args):
+        return False  # It may test or compare the items, and would see the wrong length of a list.
     if name in ("builtins:list", "builtins:tuple") and args and isinstance(args[0], (list, tuple)):
         return True
     counted = args[:1] if name == "builtins:sum" else args[1:2] if name == "_functools:reduce" else args

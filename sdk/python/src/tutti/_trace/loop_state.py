@@ -11,8 +11,10 @@ from collections.abc import Callable, Hashable
 from typing import Any
 
 from tutti._trace.expr import Expr, Unknown
+from tutti._trace.frames import error_at
 from tutti._trace.graph import Node
 from tutti._trace.heap import ATOMS, MISSING, Place, Route, Variable, placeholders_in, walk
+from tutti._trace.library_state import is_library_object, state_of
 from tutti._trace.placeholder import Placeholder, Spread
 from tutti._trace.tracer import LEAVES_LOOP, Tracer
 
@@ -21,6 +23,10 @@ _GROWS, _IS_REARRANGED, _ENTRY = "grows", "is rearranged", "entry"
 
 def _starts_with(items: list[Any], start: list[Any]) -> bool:
     return len(items) >= len(start) and all(map(operator.is_, items, start))
+
+
+def _name(route: Route) -> str:
+    return next((key for key in route if isinstance(key, str) and key != "items"), "a list")
 
 
 class LoopState:
@@ -34,12 +40,12 @@ class LoopState:
         self.objects = {id(value): value for _, value in found}
         self._places = {route: place for route, place in found if isinstance(place, Place)}
         self._before = {route: (place.keys, place.values) for route, place in self._places.items()}
+        self._library_objects = [(route, value, state_of(value)) for route, value in found if is_library_object(value)]
         self._changes = tracer.shared.changes[loop]
 
     def _unknown(self, route: Route) -> Expr:
-        name = next((key for key in route if isinstance(key, str) and key != "items"), "a list")
-        return Unknown(f"{name} changes in the loop at {self._loop.location}, so its value depends on other iterations or on their number. "
-                       "Collect the values in a list and use the list after the loop, take an index from enumerate(), or use tutti.repeat")
+        return Unknown(f"{_name(route)} changes in the loop at {self._loop.location}, so its value depends on other iterations or on their "
+                       "number. Collect the values in a list and use the list after the loop, take an index from enumerate(), or use tutti.repeat")
 
     def hide(self, gathered: dict[Route, Spread] | None = None) -> None:
         """Makes everything that the body changes unusable, except the lists with `gathered` entries."""
@@ -72,6 +78,10 @@ class LoopState:
 
     def finish_pass(self) -> dict[Route, list[Any]]:
         """Notes what the body has changed, and returns the entries that it has added to each list and dict."""
+        for route, value, state in self._library_objects:
+            if state_of(value) != state:
+                raise error_at(f"this loop changes the {type(value).__name__} in {_name(route)}, but its iterations are independent. Create "
+                               "the object in the loop or in a step, or collect the values in a list", self._loop.location)
         added: dict[Route, list[Any]] = {}
         found: set[tuple[Hashable, ...]] = set()
         for route, place in self._places.items():

@@ -118,14 +118,12 @@ def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, An
     loop.items = [tracer.shared.common_type((loop, index), schemas) for index, schemas in enumerate(types)]
     if not loop.is_inline:
         tracer.record(loop, args, ordered=loop.has_effects)
-    if options.get("skip_failed") and not options.get("fill_failed"):
-        tracer.skipping[loop] = list(args.values())
     state = LoopState(tracer, loop)
     bodies, added = [], {}
     for _ in range(tracer.passes):
         state.start_pass()
         tracer.scopes.append(Scope(loop, older=state.objects))
-        items = tuple(Placeholder(Item(loop, index)) for index in range(len(lists)))
+        items = tuple(Placeholder(Item(loop, index), source if isinstance(source, Placeholder) else None) for index, source in enumerate(lists))
         try:
             yield items if len(items) > 1 else items[0]
         except GeneratorExit:
@@ -139,6 +137,10 @@ def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, An
                 raise error_at("this call changes from one iteration of the loop to the next. Iterations are independent: take an index "
                                "from enumerate(), or use tutti.repeat for a sequence", (later or first).node.location)
     tracer.scopes[-1].calls += bodies[0].calls
+    steps = [part.node for value in placeholders_in(added) for part in value._expr.walk() if isinstance(part, Output)]
+    ignores_failures = any(step.parent is loop and step.options.get("failure_mode") == "IGNORE_FAILURE" for step in steps)
+    if (options.get("skip_failed") or ignores_failures) and not options.get("fill_failed"):
+        tracer.skipping[loop] = list(args.values())
     source = tuple(args.values()) if loop.is_inline else ()
     gathered = state.finish(added, lambda entries, route: tracer.spread(loop, entries, route, source))
     if gathered and loop in tracer.shared.fallible_loops:

@@ -3,27 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-import dis
-import itertools
-from types import FunctionType, GeneratorType, MethodType
+from types import GeneratorType, MethodType
 from typing import Any
 
 from tutti._trace.frames import user_location
+from tutti._trace.handlers import can_swallow
 from tutti._trace.ownership import is_own_class
-from tutti._trace.recompile import original
 from tutti._trace.source import enclosing_tries
 from tutti._trace.tracer import Manager, Tracer
-
-
-def _can_swallow(manager: Any) -> bool:
-    """Whether `__exit__` may return something true. That of files, locks and other built-in types does not."""
-    leave = type(manager).__exit__
-    if not isinstance(leave, FunctionType) or type(manager).__module__ in ("tempfile", "unittest.mock"):
-        return False
-    instructions = list(dis.get_instructions(original(leave.__code__)))
-    results = [last if last.opname == "RETURN_CONST" else previous for previous, last in itertools.pairwise(instructions)
-               if last.opname in ("RETURN_VALUE", "RETURN_CONST")]
-    return any(not result.opname.endswith("_CONST") or result.argval for result in results)
 
 
 def _reaction(manager: Any) -> tuple[bool, bool]:
@@ -34,7 +21,7 @@ def _reaction(manager: Any) -> tuple[bool, bool]:
     if type(manager) is contextlib.ExitStack:
         exits = [leave for _, leave in vars(manager)["_exit_callbacks"]]
         return any(_reaction(leave.__self__)[0] if isinstance(leave, MethodType) else not hasattr(leave, "__wrapped__") for leave in exits), True
-    return _can_swallow(manager), True
+    return can_swallow(manager), True
 
 
 class Managed:

@@ -25,6 +25,7 @@ from tutti._trace.program import Program
 from tutti._trace.recorder import Recorder
 from tutti._trace.shared import Shared
 from tutti._trace.source import source_of
+from tutti._trace.sourceless import watching
 from tutti._trace.tracer import Call, Tracer
 from tutti._values.schema import NONE
 from tutti._values.signature import result_schema
@@ -32,8 +33,8 @@ from tutti.errors import DefinitionError, DefinitionWarning, TuttiError
 
 PATHS_MAX = 256
 _ROUNDS_MAX = 50
-_WITHOUT_SOURCE = "the source of this function is not available or has changed since its import, so `is`, type(), `try` and the length " \
-                  "of a loop's results are not checked. Define it in a file or a notebook, and import it again"
+_WITHOUT_SOURCE = "the source of this function is not available or has changed since its import, so type(), `try` and calls of " \
+                  "libraries are not checked. Define it in a file or a notebook, and import it again"
 _lock = threading.RLock()  # A trace replaces the code of the user's functions.
 
 
@@ -75,7 +76,8 @@ def _trace_path(function: Callable[..., Any], arguments: Mapping[str, Expr], sha
     token = active_tracer.set(tracer)
     running_traces.append(tracer)
     try:
-        value = function(*bound.args, **bound.kwargs)
+        with watching(tracer):
+            value = function(*bound.args, **bound.kwargs)
         tracer.abandoned_loop = tracer.abandoned_loop or tracer.scopes[-1].loop
         tracer.check_loops()
         tracer.scopes[0].repetition = 0
@@ -100,7 +102,12 @@ def _trace_path(function: Callable[..., Any], arguments: Mapping[str, Expr], sha
 
 def _check_agreement(first: Tracer, second: Tracer) -> None:
     pairs = itertools.zip_longest(first.scopes[0].calls, second.scopes[0].calls)
-    locations = [(one or other).node.location for one, other in pairs if one != other]
+    locations = []
+    for one, other in (pair for pair in pairs if pair[0] != pair[1]):
+        if one and other and one.node is other.node and one.node.kind == "evaluate" and one.node.name in ("print", "log"):
+            first.warn("this text differs between two traces, but every run prints the one of the push", one.node.location)
+        else:
+            locations.append((one or other).node.location)
     if locations or first.decisions != second.decisions:
         raise DefinitionError("this differs between two traces of the workflow. It depends on the clock, on random numbers, or on something "
                               "else that changes while the workflow is pushed. Compute the value in a step",

@@ -21,7 +21,7 @@ _OPAQUE_KINDS = frozenset({"pickle", "pandas", "polars", "numpy", "arrow", "stor
 class _Operations(Protocol):
     def operation(self, name: str, operands: Iterable[Any], key: str = "") -> Placeholder: ...
     def invoke(self, function: str, args: Sequence[Any], kwargs: Mapping[str, Any] | None = None) -> Placeholder: ...
-    def forget(self, expr: Expr) -> None: ...
+    def forget_method(self, method: Expr) -> None: ...
     def decide(self, expr: Expr) -> bool: ...
 
 
@@ -100,8 +100,8 @@ class Placeholder:
         if owner is None or not isinstance(expr, Operation) or expr.key not in PURE_METHODS or owner._expr.schema.kind in _OPAQUE_KINDS:
             _unsupported("call this method of a value", "Pass the value to a step, call the method there, and return what you need")(self)
         assert isinstance(expr, Operation)
-        _tracer().forget(expr)
-        return _tracer().invoke(expr.key, (owner, *args), kwargs)
+        _tracer().forget_method(expr)
+        return Placeholder(_tracer().invoke(expr.key, (owner, *args), kwargs)._expr, owner if expr.key == "get" else None)
 
     def __contains__(self, item: object) -> bool:
         return bool(_tracer().operation("contains", (self, item)))

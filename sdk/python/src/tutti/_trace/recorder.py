@@ -59,8 +59,9 @@ class Recorder(Tracer):
         if kind == "python":
             check_step_state(self, function, getattr(called, "_bound", ()), name, dict(called._options))
             frozen = freeze(function)
-        # A function that the workflow function defines is a new object in each trace, but has the same code.
-        identity = (getattr(inspect.unwrap(function), "__code__", function), frozen.variables if isinstance(frozen, FrozenFunction) else "")
+        # A function that the workflow function defines is a new object in each trace, but has the same code. So have those of one factory.
+        target = called.id if isinstance(called, Workflow) else called.step_type if isinstance(called, Worker) else frozen
+        identity = (getattr(inspect.unwrap(function), "__code__", function), target.digest if isinstance(target, FrozenFunction) else target)
         schema = result_schema(function)
         node = self.add(kind, name, arguments, schema=schema, target=called, function=frozen, options=dict(called._options), after=called._after,
                         identity=identity, ordered=schema == NONE)
@@ -73,7 +74,7 @@ class Recorder(Tracer):
             if isinstance(part, Literal) and (today.isoformat() in part.text or part.text.strip('"') == f"{today:%Y%m%d}"):
                 self.warn("this argument has the date of the push, and keeps it in every run. For the date of the run, use tutti.run_date()")
             if isinstance(part, Gather) and (items := self.skipping.get(part.loop)) and any(expr in items for expr in arguments.values()):
-                self.warn("this call gets the items of a loop and its results, but skip_failed leaves out the results of failed iterations. "
+                self.warn("this call gets the items of a loop and its results, but the results of failed iterations are left out. "
                           "To keep the two lists aligned, use fill_failed=True")
         return arguments
 

@@ -87,6 +87,12 @@ class Rewriter(ast.NodeTransformer):
             node.value = _hook("entries", node, node.value)
         return node
 
+    def visit_Dict(self, node: ast.Dict) -> ast.AST:
+        self.generic_visit(node)
+        if None not in node.keys:
+            return node
+        return _hook("merged", node, *(ast.Dict([key], [value]) if key else value for key, value in zip(node.keys, node.values, strict=True)))
+
     def visit_JoinedStr(self, node: ast.JoinedStr) -> ast.AST:
         return _hook("text", node, *map(self.visit, node.values))
 

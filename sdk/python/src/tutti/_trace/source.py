@@ -21,6 +21,7 @@ class Source:
             warnings.simplefilter("ignore")
             self.statements = ast.parse(text).body
         self.tries: dict[int, list[tuple[int, bool]]] = defaultdict(list)  # For a line of a body: the line of `try`, and if it has handlers.
+        self.caught_lines: set[int] = set()  # Those in the body of a `try` with a handler that does not end with `raise`.
         self.while_tests: set[int] = set()
         self.branches: dict[int, range] = {}  # For a line of a test, the lines that depend on it.
         for statement in self.statements:
@@ -38,6 +39,8 @@ class Source:
             fields = vars(node)
             for line in (line for statement in fields["body"] for line in _lines(statement)):
                 self.tries[line].append((fields["lineno"], bool(fields["handlers"])))
+                if not all(isinstance(handler.body[-1], ast.Raise) for handler in fields["handlers"]):
+                    self.caught_lines.add(line)
             if fields["finalbody"]:
                 for line in (line for part in (*fields["handlers"], *fields["orelse"]) for line in _lines(part)):
                     self.tries[line].append((fields["lineno"], False))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, ItemsView, Iterable, KeysView, Mapping, Sequence
 from dataclasses import dataclass, field
 from types import FrameType
 from typing import Any, cast
@@ -12,9 +12,10 @@ from typing import Any, cast
 from tutti._api.active import active_tracer
 from tutti._trace.capture import capture, group_passes
 from tutti._trace.computable import can_fail, is_computable
-from tutti._trace.expr import Collection, Expr, Gather, Invocation, Item, Operation, Output, Splice, Unknown
+from tutti._trace.expr import COMPARISONS, Collection, Expr, Gather, Invocation, Item, Operation, Output, Splice, Unknown
 from tutti._trace.frames import call_position, calling_frames, error_at, error_here, format_location, is_user_file, user_location
 from tutti._trace.graph import Kind, Node
+from tutti._trace.handlers import catching_library
 from tutti._trace.placeholder import Placeholder, Spread
 from tutti._trace.recompile import is_rewritten
 from tutti._trace.shared import Shared
@@ -27,6 +28,7 @@ OPERATIONS = "tutti._runtime.operations"
 LEAVES_LOOP = "a value from inside a loop is used after the loop. Collect the values in a list, as in `[f(x) for x in tutti.each(xs)]`"
 OTHER_THREAD = "a step is called from a thread or a process pool, where it would run at the push. Call it directly: steps that do not " \
                "depend on each other run in parallel, and so do the iterations of tutti.each"
+_SET_OPERATORS = frozenset({*COMPARISONS, "and_", "or_", "sub", "xor"})
 _CATCH_IN_STEP = "Catch the exception inside a step, or use retries=, skip_failed=, on_failure= or on_exit="
 
 
@@ -126,7 +128,12 @@ class Tracer:
         return expr
 
     def operation(self, name: str, operands: Iterable[Any], key: str = "") -> Placeholder:
-        return self._computed(Operation(tuple(map(self.expression, operands)), name, key))
+        def operand(value: Any) -> Expr:
+            expr = self.expression(value)
+            is_view = isinstance(value, (KeysView, ItemsView)) or (isinstance(expr, Invocation) and expr.function in ("keys", "items"))
+            return Operation((expr,), "view") if is_view and name in _SET_OPERATORS else expr
+
+        return self._computed(Operation(tuple(map(operand, operands)), name, key))
 
     def invoke(self, function: str, args: Sequence[Any], kwargs: Mapping[str, Any] | None = None, schema: Schema | None = None) -> Placeholder:
         return self._computed(Invocation((self.expression(tuple(args)), self.expression(dict(kwargs or {}))), function, schema))
@@ -137,6 +144,8 @@ class Tracer:
         if can_fail(expr) and expr.loops() <= self.open_loops:
             self._check_handlers("an operation on a value that is known only when the workflow runs", is_step=False)
             self.scopes[-1].unchecked[expr] = Placeholder(expr)
+            if len(self.scopes[-1].unchecked) > CALLS_MAX:
+                raise error_here("this loop has no end that is known at the push. Loop over the value itself, or do this in a step")
         return Placeholder(expr)
 
     def forget(self, expr: Expr) -> None:
@@ -144,6 +153,11 @@ class Tracer:
         if unchecked := self.scopes[-1].unchecked:
             for part in expr.walk():
                 unchecked.pop(part.loop if isinstance(part, Gather) else part, None)
+
+    def forget_method(self, method: Expr) -> None:
+        """A method is only called, and may have been looked up before a loop."""
+        for scope in self.scopes:
+            scope.unchecked.pop(method, None)
 
     def check_expressions(self) -> None:
         """In a plain call, an expression fails where it stands. A step evaluates those that no step has needed so far."""
@@ -162,6 +176,8 @@ class Tracer:
             if any(is_step or has_handlers for has_handlers in enclosing_tries(frame)):
                 raise error_at(f"`try` cannot catch the failure of {what}. {_CATCH_IN_STEP}",
                                format_location(frame.f_code.co_filename, frame.f_lineno))
+        if is_step and (name := next(filter(None, map(catching_library, calling_frames(self._root))), "")):
+            raise error_here(f"{name} cannot catch the failure of {what}. {_CATCH_IN_STEP}")
         for manager in self.managers:
             if not manager.is_exiting and manager.can_swallow():
                 raise error_at(f"this context manager cannot catch the failure of {what}. {_CATCH_IN_STEP}", manager.location)

@@ -1,0 +1,45 @@
+"""Finds the code of libraries that would catch the failure of a step in a plain call, such as a decorator that retries."""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import inspect
+import itertools
+import sys
+from types import FrameType, FunctionType
+from typing import Any
+
+from tutti._trace.recompile import original
+from tutti._trace.source import source_of
+
+
+def can_swallow(manager: Any) -> bool:
+    """Whether `__exit__` may return something true. That of files, locks and other built-in types does not."""
+    leave = type(manager).__exit__
+    if not isinstance(leave, FunctionType) or type(manager).__module__ in ("tempfile", "unittest.mock"):
+        return False
+    instructions = list(dis.get_instructions(original(leave.__code__)))
+    results = [last if last.opname == "RETURN_CONST" else previous for previous, last in itertools.pairwise(instructions)
+               if last.opname in ("RETURN_VALUE", "RETURN_CONST")]
+    return any(not result.opname.endswith("_CONST") or result.argval for result in results)
+
+
+def _decorator_can_swallow(manager: Any) -> bool:
+    if not isinstance(manager, contextlib._GeneratorContextManager):
+        return can_swallow(manager)
+    code = original(inspect.unwrap(manager.func).__code__)
+    yields = {instruction.offset for instruction in dis.get_instructions(code) if instruction.opname == "YIELD_VALUE"}
+    lines = {line for start, end, line in code.co_lines() if any(start <= offset < end for offset in yields)}
+    return bool(lines & source_of(code.co_filename).caught_lines)
+
+
+def catching_library(frame: FrameType) -> str:
+    """What to call the frame in a message, if it would keep an exception from its caller."""
+    module, code = frame.f_globals.get("__name__", ""), frame.f_code
+    if module == "contextlib" and code.co_name == "inner":
+        return "this decorator" if _decorator_can_swallow(frame.f_locals["self"]) else ""
+    package = module.partition(".")[0]
+    source = source_of(code.co_filename) if package not in sys.stdlib_module_names else None
+    is_in_function = source and any(line > code.co_firstlineno for line, _ in source.tries.get(frame.f_lineno, ()))
+    return package if source and is_in_function and frame.f_lineno in source.caught_lines else ""

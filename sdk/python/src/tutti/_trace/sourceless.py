@@ -1,0 +1,79 @@
+"""Watches functions that cannot be rewritten, for the tests that Python makes without asking a placeholder: `is`, and a list's length."""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import functools
+import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from types import CodeType, FrameType, FunctionType
+from typing import Any
+
+from tutti._api.configurable import Configurable
+from tutti._trace.frames import error_at, format_location
+from tutti._trace.heap import has_placeholders, placeholders_in
+from tutti._trace.ownership import is_own_function, nested_code
+from tutti._trace.placeholder import Placeholder
+from tutti._trace.tracer import Tracer
+
+_LOADS = ("LOAD_FAST", "LOAD_DEREF", "LOAD_GLOBAL")
+_PROBLEMS = {"is": "`is` would be decided at the push. Write tutti.is_none(x)",
+             "length": "the length of a loop's results would be decided at the push. Pass them to a step"}
+
+
+def _names(instruction: dis.Instruction) -> list[str]:
+    if not instruction.opname.startswith(_LOADS):
+        return []
+    return list(instruction.argval) if isinstance(instruction.argval, tuple) else [instruction.argval]
+
+
+@functools.lru_cache(maxsize=256)
+def _tests(code: CodeType) -> dict[int, list[tuple[str, list[str], bool]]]:
+    """For each line, its tests: the kind, the variables, and whether the operand is just the variable or is computed from them."""
+    lines = {offset: line or 0 for start, end, line in code.co_lines() for offset in range(start, end, 2)}
+    instructions = [entry for entry in dis.get_instructions(code) if entry.opname not in ("PUSH_NULL", "EXTENDED_ARG", "COPY", "PRECALL")]
+    tests = defaultdict(list)
+    for index, instruction in enumerate(instructions[1:], 1):
+        name, line, previous = instruction.opname, lines.get(instruction.offset, 0), instructions[index - 1]
+        if name == "IS_OP" or name.endswith(("IF_NONE", "IF_NOT_NONE")):
+            operand = _names(instructions[index - 2] if name == "IS_OP" and previous.opname == "LOAD_CONST" else previous)[-1:]
+            before = [entry for entry in instructions[:index] if lines.get(entry.offset) == line]
+            is_variable = bool(operand) and not any(entry.opname.startswith("STORE_") for entry in before) \
+                and (name != "IS_OP" or previous.opname == "LOAD_CONST")
+            tests[line].append(("is", operand if is_variable else [found for entry in before for found in _names(entry)], is_variable))
+        elif name in ("UNARY_NOT", "TO_BOOL") or "IF_TRUE" in name or "IF_FALSE" in name \
+                or (name.startswith("CALL") and _names(instructions[index - 2]) == ["len"]):
+            tests[line].append(("length", _names(previous)[-1:], True))
+    return tests
+
+
+def _is_decided(tracer: Tracer, kind: str, value: Any, is_variable: bool) -> bool:
+    if kind == "length":
+        return isinstance(value, (list, tuple, dict)) and any(part._expr.loops() - tracer.open_loops for part in placeholders_in(value))
+    if is_variable:
+        return isinstance(value, Placeholder) and value._expr.schema.kind in ("any", "optional", "pickle", "bool", "enum")
+    return has_placeholders(value) or isinstance(value, Configurable) or (isinstance(value, FunctionType) and is_own_function(value))
+
+
+@contextlib.contextmanager
+def watching(tracer: Tracer) -> Iterator[None]:
+    watched = {code for function in tracer.shared.program.without_source for code in nested_code(function.__code__)}
+
+    def on_line(frame: FrameType, event: str, _: Any) -> Any:
+        for kind, names, is_variable in _tests(frame.f_code).get(frame.f_lineno, ()) if event == "line" else ():
+            if any(_is_decided(tracer, kind, frame.f_locals.get(name, frame.f_globals.get(name)), is_variable) for name in names):
+                error_at(f"the source of this function is not available or has changed since its import, so {_PROBLEMS[kind]}, or define the "
+                         "function in a file or a notebook", format_location(frame.f_code.co_filename, frame.f_lineno))
+        return on_line
+
+    if not watched:
+        yield
+        return
+    previous = sys.gettrace()
+    sys.settrace(lambda frame, event, _: on_line if frame.f_code in watched else None)
+    try:
+        yield
+    finally:
+        sys.settrace(previous)
