@@ -61,6 +61,10 @@ def say(tag, value) -> None:
 class Config:
     rate: int
 
+@dataclass
+class Batch:
+    items: list[int]
+
 class Scaler:
     def __init__(self, factor):
         self.factor = factor
@@ -138,7 +142,7 @@ LISTS = ["numbers(T, I)", "numbers(T, I)", "[I, I]", "L[:1]", "L[::-1]", "sorted
 CONDITIONS = ["I > K", "I > K", "I == I", "L", "not L", "len(L) == 0", "len(L) > 1", "maybe(T, I) is None", "I in L", "I in {1, 2}",
               "(C and C)", "(C or C)", "K < I <= 3", "isinstance(maybe(T, I), int)", "any(V > K for V in L)", "Scaler(maybe(T, I)).is_unset",
               "{'a': maybe(T, I)}.get('a') is not None", "type(untyped(T, I)) == tuple", "inc(T, 2**62) * 4 > I",
-              "{V: 0 for V in L}.keys() <= {1, 2, 3}", "Config([V for V in L]) == Config([])"]
+              "{V: 0 for V in L}.keys() <= {1, 2, 3}", "Batch([V for V in L]) == Batch([])"]
 # The variables that a statement defines follow its text.
 STATEMENTS = [
     ("V = I", "int"), ("V = L", "list"), ("say(T, I)", ""), ("say(T, L)", ""), ("say(T, f'{I:03d} and {L}')", ""), ("print(I)", ""),

@@ -187,6 +187,7 @@ MISTAKES = [
     ("@tutti.step\ndef inner() -> int:\n    return n\ninner()  # !", "Pass it as an argument"),
     ("with ThreadPoolExecutor(1) as pool:\n    pool.submit(lambda: add(1)).result()  # !", "Call it directly"),
     ("echo(trial(1, 2).los)  # !", "its fields are loss"),
+    ("from control_flow import Trial\necho(Trial(*[[]] * len(Trial.__annotations__)))  # !", "found list"),
     ("add(1, 2, 3)  # !", "too many positional arguments"),
     ("echo(threading.Lock())  # !", "Create the value in a step"),
     ("add(1)\ntutti.shell('true')  # !", "Call it"),

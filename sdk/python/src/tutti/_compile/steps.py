@@ -23,7 +23,7 @@ from tutti._trace.graph import Node
 from tutti._values.names import name_of
 from tutti._values.params import RESERVED_NAMES, escape
 from tutti._values.schema import Schema
-from tutti.errors import DefinitionError
+from tutti.errors import DefinitionError, EncodingError
 
 Json = dict[str, Any]
 
@@ -55,7 +55,7 @@ class StepWriter:
                  "workflow": self._subworkflow, "foreach": self._foreach, "while": self._while}.get(node.kind, self._noop)
         try:
             step: Json = {"id": node.id, **write(node)}
-        except (ValueError, TypeError) as error:
+        except (ValueError, TypeError, EncodingError) as error:
             raise DefinitionError(f"step {node.id}: {error}", node.location) from None
         if node.hook_for:
             step["hook_for"] = node.hook_for.id
