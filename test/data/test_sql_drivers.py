@@ -175,6 +175,12 @@ def test_a_loop_does_not_replace_a_null(step):
 
 
 @ALL_KINDS
+def test_an_optional_list_of_a_python_workflow_is_a_list_after_in(step):
+    for ids in ("[[1, 3]]", "[[1, null, 3]]"):
+        assert step("select n from t where n in (:ids) order by n", {"tutti_json_ids": ids})["n"] == ("LONG_ARRAY", [1, 3])
+
+
+@ALL_KINDS
 def test_none_of_a_python_workflow_is_null(step):
     assert step("insert into t values (:n, :s)", {"tutti_json_n": "[4]", "tutti_json_s": "[null]", "s": "null"}) == {"row_count": ("LONG", 1)}
     params = {"tutti_json_last": "[null]", "tutti_nullable_columns": {"n": "other", "s": "other"}}

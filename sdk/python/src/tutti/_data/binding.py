@@ -21,10 +21,14 @@ class Bindings:
         self._values = {**params, **(explicit or {})}
 
     def __getitem__(self, name: str) -> Any:
+        return self.get(name, follows_in=False)
+
+    def get(self, name: str, *, follows_in: bool) -> Any:
         # An argument of a Python workflow that may be None is the only item of a JSON array.
         if text := self._values.get(f"tutti_json_{name}"):
             (value,) = json.loads(text)
-            return json.dumps(value, ensure_ascii=False, separators=(",", ":")) if isinstance(value, (list, dict)) else value
+            is_json = isinstance(value, dict) or (isinstance(value, list) and not follows_in)
+            return json.dumps(value, ensure_ascii=False, separators=(",", ":")) if is_json else value
         if name in self._values:
             return self._values[name]
         date = str(self._values.get(name.removesuffix("_ISO"), ""))
@@ -67,7 +71,8 @@ class _Binder:
         position = 0
         for index, token in enumerate(tokens):
             if token.kind == "param":
-                first, last, replacement = self._replace(index, token, bindings[token.text[1:]])
+                follows_in = self._text_at(index - 1) == "in" or [self._text_at(index + x) for x in (-2, -1, 1)] == ["in", "(", ")"]
+                first, last, replacement = self._replace(index, token, bindings.get(token.text[1:], follows_in=follows_in))
                 parts += [self._statement.text[position:tokens[first].start], f" {replacement} "]
                 position = tokens[last].end
         return "".join([*parts, self._statement.text[position:]]), self._values
