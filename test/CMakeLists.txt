@@ -82,7 +82,10 @@ tutti_add_test(faults cluster TIMEOUT 600
   COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/faults/run.py --bin $<TARGET_FILE_DIR:tuttid> --seeds 1..2 --faults 6)
 tutti_label(cluster tuttid tutti-step tutti-faults)
 
-tutti_pytest(e2e lint test/e2e WORKERS 3 SLOTS 6 COST 900)
+# Its nodes have the default election timeout, so under load they would lose their leaders.
+set(service_faults test/e2e/test_service_faults.py)
+tutti_pytest(service_faults lint ${service_faults})
+tutti_pytest(e2e lint "test/e2e;--ignore=${service_faults}" WORKERS 3 SLOTS 6 COST 900)
 tutti_pytest(data_steps data test/data WORKERS 2 SLOTS 4 COST 600)
 tutti_pytest(python_sdk python sdk/python/tests WORKERS 2 SLOTS 4 COST 250)
 tutti_pytest(java_sdk lint sdk/java/tests SLOTS 4 COST 150)

@@ -70,8 +70,8 @@ private:
     const auto open = open_approvals();
     for (const auto& one : open) {
       const auto name = fmt::format("attempt {} of {}", one.attempt, to_string(one.step));
-      auto& seen = seen_.try_emplace(name, one.step, one.attempt, has_timeout_ && dice(3) == 0)
-                     .first->second;
+      const seen_attempt first_sight{one.step, one.attempt, has_timeout_ && dice(3) == 0};
+      auto& seen = seen_.try_emplace(name, first_sight).first->second;
       if (seen.is_left_to_expire || dice(3) != 0)
         continue;
       if (dice(8) == 0)
@@ -105,7 +105,7 @@ private:
 
   void answer(seen_attempt& seen) {
     const auto index = seen.answers.size();
-    auto& sent = seen.answers.emplace_back(++last_amount_, dice(3) != 0);
+    auto& sent = seen.answers.emplace_back(sent_answer{++last_amount_, dice(3) != 0});
     if (is_broken() && dice(2) == 0) {
       sent.is_acknowledged = true;
       return;

@@ -86,8 +86,7 @@ private:
   /// The date that the job of the run gets.
   std::string date_of(const engine::entity_id& run) const {
     const auto context = engine::load_run(run, reader().of(run)).value();
-    const auto date
-      = date_at(*context->spec.params.find("RUN_TS")->evaluated_result->as<time_ms>());
+    auto date = date_at(*context->spec.params.find("RUN_TS")->evaluated_result->as<time_ms>());
     if (const auto seen = param(step_of(run, "load"), 1, "day");
         !seen.empty() && seen.find(date) == std::string::npos)
       violation(fmt::format("{} is for {}, and its job got {}", to_string(run), date, seen));

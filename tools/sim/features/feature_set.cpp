@@ -7,18 +7,11 @@
 
 namespace tutti::sim {
 
-std::unique_ptr<feature> make_approvals(feature_context context);
-std::unique_ptr<feature> make_backfills(feature_context context);
-std::unique_ptr<feature> make_deadlines(feature_context context);
-std::unique_ptr<feature> make_job_hooks(feature_context context);
-std::unique_ptr<feature> make_operations(feature_context context);
-std::unique_ptr<feature> make_sinks(feature_context context);
-
 namespace {
 
 struct feature_entry {
   feature_info info;
-  std::unique_ptr<feature> (*make)(feature_context);
+  std::unique_ptr<feature> (*make)(feature_context) = nullptr;
 };
 
 constexpr std::array feature_entries{

@@ -49,8 +49,8 @@ private:
 
   /// For a request that is rejected if an earlier copy has arrived.
   template <class Request>
-  void enqueue_unchecked(engine::entity_id to, Request request) {
-    enqueue(std::move(to), engine::make_message(std::move(request)), [](const response&) {});
+  void enqueue_unchecked(const engine::entity_id& to, Request request) {
+    enqueue(to, engine::make_message(std::move(request)), [](const response&) {});
   }
 
   void enqueue_node_requests() {
