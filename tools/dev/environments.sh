@@ -11,11 +11,9 @@ install_uv() {
   cp tools/dev/uv.txt "$folder/installed.txt"
 }
 
-# make_environment NAME [OPTION...] installs tools/dev/NAME.txt into build/NAME. The options go to `uv pip install`.
-# An environment that sandboxed steps use needs --compile-bytecode, because they cannot write to it.
+# make_environment NAME installs tools/dev/NAME.txt into build/NAME. It compiles the bytecode, which sandboxed steps cannot write.
 make_environment() {
   local folder=build/$1 list=tools/dev/$1.txt
-  shift
   cmp -s "$list" "$folder/installed.txt" && return
   install_uv build/uv
   echo "== installing $list into $folder"
@@ -23,6 +21,6 @@ make_environment() {
   python3 -m venv --without-pip "$folder"
   # uv does not read pip's settings, so pass on the index of a machine that has its own.
   local index=${UV_DEFAULT_INDEX:-${PIP_INDEX_URL:-$(build/uv/bin/pip config get global.index-url 2>/dev/null || true)}}
-  build/uv/bin/uv pip install --quiet --no-config --python "$folder/bin/python" ${index:+--default-index "$index"} -r "$list" "$@"
+  build/uv/bin/uv pip install --quiet --no-config --compile-bytecode --python "$folder/bin/python" ${index:+--default-index "$index"} -r "$list"
   cp "$list" "$folder/installed.txt"
 }

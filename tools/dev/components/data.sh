@@ -1,3 +1,3 @@
 # shellcheck shell=bash
 # The drivers for the tests of data steps, in build/data.
-make_environment data --compile-bytecode
+make_environment data

@@ -1,3 +1,3 @@
 # shellcheck shell=bash
 # The libraries, type checkers and uv for the tests of sdk/python, in build/python.
-make_environment python --compile-bytecode
+make_environment python
