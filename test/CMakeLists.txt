@@ -60,6 +60,9 @@ tutti_test_folder(cluster_test cluster cluster USES tutti_actors SLOTS 3 TIMEOUT
   PARTS -sf=*/three_nodes_test.cpp -sfe=*/three_nodes_test.cpp
   WITH ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
 
+# A failing seed prints a command of this program.
+tutti_label(sim tutti-sim)
+
 add_subdirectory(fuzz)
 
 if(TARGET cluster_test)
