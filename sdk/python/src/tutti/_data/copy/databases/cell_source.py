@@ -55,7 +55,7 @@ def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_
 
 
 def with_stored_timestamps(rows: Rows) -> Rows:
-    """For a target that would spell them anew. SQLite's timestamps are strings in any form."""
+    """For a target that would reformat them. SQLite's timestamps are strings in any form."""
     return dataclasses.replace(rows, columns=[Column(column.name, "text") if column.is_stored_as_text else column for column in rows.columns])
 
 
