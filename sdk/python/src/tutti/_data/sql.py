@@ -145,3 +145,7 @@ def _run(database: Database, statements: list[Statement], bindings: Bindings, pa
     reads, writes = datasets.of_statements(database, statements, bindings)
     report.data |= {"reads": datasets.to_json(reads), "writes": datasets.to_json(writes)}
     return report
+
+
+# The entry point of a step with settings that an executor of 0.3.0 would ignore; see data_host.cpp.
+main_requires_tutti_0_4 = main

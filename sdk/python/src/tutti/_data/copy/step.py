@@ -25,3 +25,7 @@ def main(params: dict[str, Any]) -> None:
         except OSError as error:
             is_final = isinstance(error, PermissionError | IsADirectoryError | NotADirectoryError)
             raise DataError(f"{error.filename}: {error.strerror}" if error.filename else str(error), retryable=not is_final) from None
+
+
+# The entry point of a step with settings that an executor of 0.3.0 would ignore; see data_host.cpp.
+main_requires_tutti_0_4 = main

@@ -126,3 +126,7 @@ def _conclude(dbt: Dbt, settings: Mapping[str, Any], nodes: list[run_results.Nod
         raise DataError("the selectors match no node of the project. Correct them, or set dbt.allow_empty")
     if not nodes and settings["command"] == arguments.FRESHNESS and not may_be_empty:
         raise DataError("no source of the project has a freshness check")
+
+
+# The entry point of a step with settings that an executor of 0.3.0 would ignore; see data_host.cpp.
+main_requires_tutti_0_4 = main
