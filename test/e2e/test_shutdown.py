@@ -133,6 +133,19 @@ def test_the_step_may_exit_before_the_supervisor_reads_its_signal(node, jobs, ki
     assert step.end() == "PLATFORM_FAILED"
 
 
+@pytest.mark.parametrize("kind", ["polite shell", "plain shell", "polite python"])
+def test_a_sandbox_may_be_stopped_without_its_supervisor(sandboxed, jobs, kind):
+    step = Sleeper(sandboxed, jobs[kind])
+    send(step.others)
+    assert step.end() == "PLATFORM_FAILED"
+
+
+def test_a_step_that_signals_process_1_of_its_sandbox_succeeds(sandboxed):
+    name = f"w{next(NUMBERS)}"
+    sandboxed.push(definition(name, [job("kill -TERM 1; sleep 0.2")]))
+    assert "SUCCEEDED" in sandboxed.tutti("run", name).stdout
+
+
 def test_a_signal_to_a_warm_parent_interrupts_its_step(node, jobs):
     step = Sleeper(node, jobs["polite python"])
     send(step.others[:1])

@@ -24,6 +24,7 @@ enum class init_packet : char {
   /// Comes before `failed` if the job's definition is at fault.
   permanent = 'p',
   ended = 'e',
+  interrupted = 'i',
 };
 
 void send_packet(int channel, init_packet kind, const std::string& text = {}) {
@@ -47,14 +48,25 @@ bool reap_job(pid_t first, bool terminating) {
   }
 }
 
+/// systemd stops a container as a unit of its own, long before the supervisor gets a signal.
+void take_init_signals(int signals) {
+  auto interrupted = false;
+  // A sender outside the namespace has no process ID in it.
+  for (signalfd_siginfo info{}; ::read(signals, &info, sizeof info) == sizeof info;)
+    interrupted = interrupted || (info.ssi_signo == SIGTERM && info.ssi_pid == 0);
+  if (!interrupted)
+    return;
+  send_packet(init_channel_fd, init_packet::interrupted);
+  ::kill(-1, SIGTERM);
+}
+
 /// With `main_only`, a stop signals only the first process, and the others are killed after it.
 void serve_job(pid_t first, int signals, bool main_only) {
   std::array<pollfd, 2> ready{{{init_channel_fd, POLLIN, 0}, {signals, POLLIN, 0}}};
   for (bool terminating = false; reap_job(first, terminating && !main_only);) {
     if (::poll(ready.data(), ready.size(), -1) <= 0)
       continue;
-    signalfd_siginfo info{};
-    [[maybe_unused]] const auto n = ::read(signals, &info, sizeof info);
+    take_init_signals(signals);
     if (ready[0].revents == 0)
       continue;
     char packet = 0;
@@ -64,6 +76,7 @@ void serve_job(pid_t first, int signals, bool main_only) {
     if (!terminating)
       ready[0].fd = -1;
   }
+  take_init_signals(signals);
 }
 
 } // namespace
@@ -78,6 +91,7 @@ void run_init(const worker::step_order& order, int cgroup_count, const start_hoo
   sigset_t watched;
   ::sigemptyset(&watched);
   ::sigaddset(&watched, SIGCHLD);
+  ::sigaddset(&watched, SIGTERM);
   // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
   ::sigprocmask(SIG_BLOCK, &watched, nullptr);
   const auto signals = ::signalfd(-1, &watched, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -121,6 +135,8 @@ init_report read_init_report(int channel) {
     const auto kind = static_cast<init_packet>(packet[0]);
     if (kind == init_packet::started)
       report.started = true;
+    else if (kind == init_packet::interrupted)
+      report.interrupted = true;
     else if (kind == init_packet::permanent)
       report.is_permanent = true;
     else if (kind == init_packet::failed)

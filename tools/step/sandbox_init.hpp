@@ -27,6 +27,7 @@ struct init_report {
   bool started = false;
   std::string failure{};
   bool is_permanent = false; ///< a retry would fail in the same way
+  bool interrupted = false;  ///< process 1 has received SIGTERM from outside
   /// Of the job's first process, as `wait` gives it.
   std::optional<int> wait_status{};
 };

@@ -473,6 +473,7 @@ void supervisor::complete_result() {
 
 void supervisor::take_init_report() {
   const auto told = read_init_report(job_.channel.get());
+  interrupted_ = interrupted_ || (told.interrupted && !result_.terminated);
   if (!told.failure.empty())
     refuse(told.failure,
            told.is_permanent ? failure_reason::invalid_command : failure_reason::start_failed);
