@@ -148,7 +148,8 @@ private:
                                                      : model::step_status::fatally_failed;
     // Other clients may kill the step of an iteration.
     if (status == model::step_status::stopped
-        || (status == model::step_status::fatally_failed && approver.empty()))
+        || (status == model::step_status::fatally_failed && approver.empty()
+            && seen.step.workflow_id != approvals_workflow))
       count("stopped");
     else if (has_timeout_ && status == timeout_status && approver == "\"\"")
       count("expired");

@@ -74,8 +74,10 @@ void feature_set::probe_protocol() {
                   return start();
                 poll_time_ = server_.now() + protocol_probe_pause_ms;
                 // A member that joined without learning of it keeps a cluster at the old protocol.
-                if (--probes_left_ == 0)
-                  waiting_.clear();
+                if (--probes_left_ != 0)
+                  return;
+                ++counts_["features: skipped seeds"];
+                waiting_.clear();
               });
 }
 
