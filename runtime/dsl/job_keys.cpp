@@ -50,6 +50,13 @@ bool has_own_key(step_type x) {
   return x == step_type::foreach || x == step_type::while_ || x == step_type::subworkflow;
 }
 
+/// Whether a job template with the name of this step type takes precedence over the type.
+bool may_be_template(step_type type, const node& job) {
+  return (type == step_type::shell || type == step_type::worker
+          || model::step_types::has_exact_name(type))
+         && !job.find("sub_type");
+}
+
 /// One job, key by key; what depends on several keys is left for the end.
 class job_reader {
 public:
@@ -334,11 +341,7 @@ private:
       return;
     }
     auto version = version_.value_or("default");
-    if (in_.find_template
-        && (!found
-            || ((*found == step_type::shell || *found == step_type::worker
-                 || model::step_types::has_exact_name(*found))
-                && !item_.value.find("sub_type"))))
+    if (in_.find_template && (!found || may_be_template(*found, item_.value)))
       if (auto of_template = in_.find_template(*type, version)) {
         found = of_template;
         x_.step.sub_type = *type;
@@ -475,11 +478,23 @@ private:
   const entry* dag_ = nullptr;
 };
 
+/// The job's step type, which may come from a job template; see `finish_job`.
+const model::step_types::descriptor* type_of_job(const node& job, const reading& in) {
+  const auto* type = declared_type(job);
+  const auto* name = job.find("type");
+  if (!name || !in.find_template || (type && !may_be_template(type->id, job)))
+    return type;
+  const auto* version = job.find("type_version");
+  const auto id = in.find_template(name->value.text, version ? version->value.text : "default");
+  return id ? model::step_types::find(*id) : type;
+}
+
 } // namespace
 
 job read_job(model::step_kind kind, const entry& item, const path& where, reading& in) {
-  const auto gathered = kind == step_kind::step ? gather_secrets(item, where, in.out)
-                                                : std::nullopt;
+  const auto gathered = kind == step_kind::step
+                          ? gather_secrets(item, type_of_job(item.value, in), where, in.out)
+                          : std::nullopt;
   ++in.job_depth;
   auto made = job_reader{kind, gathered ? *gathered : item, where, in}.read();
   --in.job_depth;

@@ -1,7 +1,5 @@
 #include "runtime/dsl/secrets.hpp"
 
-#include "runtime/dsl/job_type.hpp"
-
 #include <algorithm>
 
 namespace tutti::dsl {
@@ -25,8 +23,7 @@ Node* value_under(Node* map, std::string_view key) {
 
 /// The map of texts that a job of its type hands to what it runs.
 template <class Node>
-Node* handed_texts_of(Node& job) {
-  const auto* type = declared_type(job);
+Node* handed_texts_of(Node& job, const model::step_types::descriptor* type) {
   if (!type || type->secrets_path.empty())
     return nullptr;
   auto* map = &job;
@@ -52,8 +49,10 @@ bool has_secret_references(const node& x) {
   return std::any_of(x.entries.begin(), x.entries.end(), is_secret_reference);
 }
 
-std::optional<entry> gather_secrets(const entry& job, const path& where, report& out) {
-  if (const auto* given = handed_texts_of(job.value); !given || !has_secret_references(*given))
+std::optional<entry> gather_secrets(const entry& job, const model::step_types::descriptor* type,
+                                    const path& where, report& out) {
+  if (const auto* given = handed_texts_of(job.value, type);
+      !given || !has_secret_references(*given))
     return std::nullopt;
   auto made = job;
   if (!made.value.find("secrets")) {
@@ -63,7 +62,7 @@ std::optional<entry> gather_secrets(const entry& job, const path& where, report&
     added.value.kind = node_kind::map;
     added.value.at = job.key.at;
   }
-  auto* texts = handed_texts_of(made.value);
+  auto* texts = handed_texts_of(made.value, type);
   auto* secrets = value_under(&made.value, "secrets");
   if (!texts || !secrets)
     return std::nullopt;

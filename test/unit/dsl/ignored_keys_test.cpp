@@ -24,6 +24,17 @@ std::string max_age_of(const std::string& yaml) {
 
 } // namespace
 
+TEST_CASE("a secret in the env of a job with a job template is a secret") {
+  const auto request = dsl::read_workflow(
+    "workflow: {id: w, jobs: [job: {id: a, type: report, env: {KEY: {secret: db/key}}}]}",
+    [](auto, auto) { return std::optional{model::step_type::shell}; });
+  REQUIRE(request);
+  const auto& step = request->workflow.steps.at(0);
+  REQUIRE(step.secrets);
+  CHECK(step.secrets->find("KEY")->secret == "db/key");
+  CHECK_FALSE(step.params.value_or(model::param_map{}).contains("env"));
+}
+
 TEST_CASE("an age in place of a retention map is its max_age") {
   CHECK(max_age_of(workflow_with("retention: forever")) == "forever");
   for (const auto* keys : {"retention: 400d", "retention: {age: 400d}", "retention: {days: 400}"}) {
