@@ -16,7 +16,7 @@ target_compile_options(tutti_engine_world PRIVATE -include test/support/printing
 # A node that speaks the protocol before the newest one, as an earlier release does.
 add_executable(tuttid-earlier ${PROJECT_SOURCE_DIR}/tools/node/main.cpp)
 target_link_libraries(tuttid-earlier PRIVATE tutti_actors)
-target_compile_definitions(tuttid-earlier PRIVATE TUTTI_PROTOCOL_MAX=3)
+target_compile_definitions(tuttid-earlier PRIVATE TUTTI_PROTOCOL_MAX=4)
 
 # Test sources are found by folder; each folder is one program. WITH names more sources; see tutti_test for the rest.
 function(tutti_test_folder name label folder)

@@ -13,8 +13,8 @@ namespace tutti::actors {
 
 namespace {
 
-/// Version 2 may hold the rows, timers and messages of protocol 3, version 3 those of protocol 4.
-constexpr std::int64_t layout_version = 3;
+/// From 2 on, version N may hold the rows, timers and messages of protocol N + 1.
+constexpr std::int64_t layout_version = 4;
 
 struct format {
   std::int64_t version = 0;

@@ -6,6 +6,7 @@
 #include "runtime/model/decimals.hpp"
 #include "runtime/params/bracketed.hpp"
 #include "runtime/params/coerce.hpp"
+#include "runtime/params/default_functions.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
 #include "runtime/params/interval_dates.hpp"
@@ -540,12 +541,16 @@ result<value> evaluation::call(std::string_view function, const std::vector<std:
     return instance_field(*around_.instance, args[0], around_.step != nullptr);
   if (function == "getFromStep" && args.size() == 1 && around_.step)
     return step_field(*around_.step, args[0]);
-  auto of_state = args.size() == 2
-                  && (args[1] == "MAESTRO_STEP_STATUS" || args[1] == "MAESTRO_STEP_END_TIME");
-  if (function == "getFromStep" && args.size() == 2 && around_.step && !of_state) {
+  const auto has_default = function == step_or_default && args.size() == 3;
+  if ((has_default || (function == "getFromStep" && args.size() == 2)) && around_.step) {
+    if (args[1] == "MAESTRO_STEP_STATUS" || args[1] == "MAESTRO_STEP_END_TIME")
+      return ask_host("getFromStep", {args[0], args[1]});
     const auto* found = upstream_param(args[0], args[1]);
     if (found && found->evaluated_result)
       return read_output(*found, args[1], args[0]);
+    // The default does not stand in for a step that is not upstream, or is misspelled.
+    if (has_default && upstream_param(args[0], "step_id") != nullptr)
+      return value{args[2]};
     return kind::refuse(kind::internal, "Cannot find the param " + bracketed(args[1]) + " of step "
                                           + bracketed(args[0])
                                           + " among the completed steps before step "

@@ -2,6 +2,7 @@
 
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/settings.hpp"
+#include "runtime/params/default_functions.hpp"
 #include "runtime/params/interpolate.hpp"
 #include "runtime/params/iso_dates.hpp"
 
@@ -64,10 +65,13 @@ void add_expression_references(std::string_view text, reference_set& out) {
     const auto end = std::min(text.find_first_not_of(identifier_chars, at), text.size());
     const auto word = text.substr(at, end - at);
     const auto is_quoted = at > 0 && (text[at - 1] == '\'' || text[at - 1] == '"');
-    if (word == "getFromStep")
+    const auto name = without_default(word);
+    if (name == "getFromStep")
       add_step_call(text.substr(end), out);
     else if (!is_quoted || word.find(step_separator) == std::string_view::npos)
-      add_name(word, out);
+      add_name(name, out);
+    if (name != word)
+      out.emplace(word);
     if (word == "params")
       add_indexed_param(text.substr(end), out);
     at = text.find_first_of(identifier_chars, end);

@@ -2,6 +2,7 @@
 
 #include "runtime/params/bracketed.hpp"
 #include "runtime/params/coerce.hpp"
+#include "runtime/params/default_functions.hpp"
 #include "runtime/params/kinds.hpp"
 
 #include <algorithm>
@@ -121,6 +122,19 @@ value doubles_of(const std::vector<const param*>& items) {
   return value{std::move(out)};
 }
 
+bool has_collections(const std::vector<const param*>& items) {
+  using enum param_type;
+  return has_type(items, {string_map, string_array, long_array, double_array, boolean_array, map});
+}
+
+value array_of_items(const std::vector<const param*>& items, param_type first) {
+  if (first == param_type::text)
+    return array_of<std::string>(items);
+  if (first == param_type::boolean)
+    return array_of<bool>(items);
+  return has_type(items, {param_type::decimal}) ? doubles_of(items) : array_of<std::int64_t>(items);
+}
+
 /// One value an iteration; those without a value give an empty text, 0, 0.0 or false.
 result<value> from_foreach(const run_answers& in, const arguments& args) {
   constexpr std::string_view name = "getFromForeach";
@@ -133,14 +147,38 @@ result<value> from_foreach(const run_answers& in, const arguments& args) {
   if (typed == items->end())
     return no_answer(name, "no iteration of " + bracketed(args[0]) + " has a step "
                              + bracketed(args[1]) + " with a param " + bracketed(args[2]));
-  using enum param_type;
-  if (has_type(*items, {string_map, string_array, long_array, double_array, boolean_array, map}))
-    return json_texts_of(*items);
-  if ((*typed)->type == text)
-    return array_of<std::string>(*items);
-  if ((*typed)->type == boolean)
-    return array_of<bool>(*items);
-  return has_type(*items, {decimal}) ? doubles_of(*items) : array_of<std::int64_t>(*items);
+  return has_collections(*items) ? json_texts_of(*items) : array_of_items(*items, (*typed)->type);
+}
+
+/// `text` as an item beside those of an array of this type; without a result if it is none.
+param default_item(const std::string& text, param_type type) {
+  const auto is_number = type == param_type::integer || type == param_type::decimal;
+  param out;
+  out.type = !is_number ? type : parse_long(text) ? param_type::integer : param_type::decimal;
+  if (auto item = coerce("default", out.type, value{text}))
+    out.evaluated_result = *std::move(item);
+  return out;
+}
+
+/// The default is JSON text if the other items are.
+result<value> from_foreach_or_default(const run_answers& in, const arguments& args) {
+  auto items = in.in_foreach ? in.in_foreach(args[0], args[1], args[2]) : std::nullopt;
+  if (!items || std::ranges::find(*items, nullptr) == items->end())
+    return from_foreach(in, args);
+  const auto typed = std::ranges::find_if(*items, [](const auto* x) { return x != nullptr; });
+  if (typed == items->end() || has_collections(*items)) {
+    std::vector<std::string> texts;
+    for (const auto* item : *items)
+      texts.push_back(item != nullptr ? to_json_text(*item->evaluated_result) : args[3]);
+    return value{std::move(texts)};
+  }
+  const auto fallback = default_item(args[3], (*typed)->type);
+  if (!fallback.evaluated_result)
+    return no_answer(foreach_or_default, "the default " + bracketed(args[3]) + " is no "
+                                           + std::string{type_name(*(*typed)->evaluated_result)}
+                                           + ", like the other values of " + bracketed(args[2]));
+  std::ranges::replace(*items, nullptr, &fallback);
+  return array_of_items(*items, (*typed)->type);
 }
 
 result<value> from_subworkflow(const run_answers& in, const arguments& args) {
@@ -193,6 +231,7 @@ constexpr function functions[] = {
   {"getFromSignalDependency", 2, true, from_dependency},
   {"getFromStep", 2, true, from_step_state},
   {"getFromForeach", 3, true, from_foreach},
+  {foreach_or_default, 4, true, from_foreach_or_default},
   {"getFromSubworkflow", 3, true, from_subworkflow},
 };
 

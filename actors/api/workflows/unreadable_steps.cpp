@@ -111,7 +111,8 @@ private:
 
   void check_calls(const model::step& reader, const std::string& part,
                    std::string_view expression) {
-    for (const std::string function : {"getFromForeach", "getFromSubworkflow", "getFromWhile"})
+    for (const std::string function : {"getFromForeach", "getFromSubworkflow", "getFromWhile",
+                                       "getFromForeachOrDefault", "getFromSubworkflowOrDefault"})
       for (const auto& id : literal_first_arguments(expression, function))
         if (const auto* source = other_step(reader, id))
           report(reader, part, problem_at_own_level(locations_.at(reader.id), *source, function));

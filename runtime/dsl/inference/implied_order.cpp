@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
 #include "runtime/model/step_types/settings.hpp"
+#include "runtime/params/default_functions.hpp"
 
 #include <algorithm>
 #include <set>
@@ -74,8 +75,9 @@ private:
       const auto token = rest.substr(0, expression_token_end(text, at) - at);
       if (token == "?" || token == "if" || token == "for" || token == "while")
         return;
-      if (token == "getFromStep" || token == "getFromForeach" || token == "getFromSubworkflow"
-          || token == "getFromWhile")
+      if (const auto name = params::without_default(token);
+          name == "getFromStep" || name == "getFromForeach" || name == "getFromSubworkflow"
+          || name == "getFromWhile")
         called.insert(first_of_several_arguments(rest.substr(token.size())));
       else if (reference_letters.find(token.front()) != std::string_view::npos)
         names.push_back(token);

@@ -17,6 +17,8 @@ inline constexpr std::uint64_t signals_protocol = 2;
 inline constexpr std::uint64_t retention_protocol = 3;
 /// The messages, tables and stored fields that are new since 0.2.0.
 inline constexpr std::uint64_t protocol_4 = 4;
+/// What is new since 0.3.0.
+inline constexpr std::uint64_t protocol_5 = 5;
 
 struct surroundings;
 

@@ -6,6 +6,8 @@
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/setting_protocol.hpp"
+#include "runtime/params/default_functions.hpp"
 #include "runtime/params/interval_dates.hpp"
 #include "runtime/params/references.hpp"
 
@@ -28,20 +30,23 @@ bool has_failure_rules(const std::vector<model::step>& steps) {
   });
 }
 
-std::uint64_t protocol_of_type(model::step_type id) {
+std::uint64_t protocol_of_type(model::step_type id, const std::optional<model::param_map>& params) {
   const auto* type = model::step_types::find(id);
-  return type ? type->min_protocol : 1;
+  if (!type)
+    return 1;
+  return std::max(type->min_protocol,
+                  params ? model::step_types::protocol_of_params(*type, *params) : 1);
 }
 
 std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
   std::uint64_t protocol = 1;
   for (const auto& step : steps)
-    protocol = std::max(
-      {protocol, protocol_of_type(step.type), step.steps ? protocol_of_steps(*step.steps) : 1});
+    protocol = std::max({protocol, protocol_of_type(step.type, step.params),
+                         step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }
 
-/// The protocol that the step types of a definition or a job template require.
+/// The protocol that the step types and settings of a definition or a job template require.
 std::uint64_t protocol_of_types(const message& request) {
   if (const auto* push = std::get_if<push_definition>(&request))
     return protocol_of_steps(push->request.workflow.steps);
@@ -50,7 +55,8 @@ std::uint64_t protocol_of_types(const message& request) {
     return 1;
   // All releases can store a template for any of the older types.
   const auto id = put->what.definition->step_type.value_or(model::step_type::noop);
-  return model::step_types::has_exact_name(id) ? protocol_of_type(id) : 1;
+  return model::step_types::has_exact_name(id) ? protocol_of_type(id, put->what.definition->params)
+                                               : 1;
 }
 
 /// Older nodes would run a hook at the start, drop secrets, stop a loop early, or restart with the
@@ -114,14 +120,14 @@ bool runs_in_gaps(const message& x) {
 }
 
 /// An older leader would fail the step for an unknown function.
-bool calls_get_from_while(const message& x) {
+bool calls_function(const message& x, std::string_view function) {
   const auto* push = std::get_if<push_definition>(&x);
   if (!push)
     return false;
   const auto& steps = push->request.workflow.steps;
-  return std::any_of(steps.begin(), steps.end(), [](const model::step& step) {
-    return params::step_references(step).contains("getFromWhile")
-           || params::body_references(step).contains("getFromWhile");
+  return std::any_of(steps.begin(), steps.end(), [name = std::string{function}](const auto& step) {
+    return params::step_references(step).contains(name)
+           || params::body_references(step).contains(name);
   });
 }
 
@@ -173,13 +179,17 @@ bool has_start_on(const message& request) {
 
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
+  if (std::ranges::any_of(params::default_functions,
+                          [&](auto function) { return calls_function(x, function); }))
+    return protocol_5;
   if (const auto* push = std::get_if<push_definition>(&x);
       push && has_loop_rows(push->request.workflow.steps))
     return protocol_4;
   if (const auto* push = std::get_if<push_definition>(&x);
       push && needs_pipeline_settings(push->request.workflow))
     return protocol_4;
-  if (sets_allowed_params(x) || calls_get_from_while(x) || is_newer_action(x) || has_start_on(x))
+  if (sets_allowed_params(x) || calls_function(x, "getFromWhile") || is_newer_action(x)
+      || has_start_on(x))
     return protocol_4;
   if (const auto* push = std::get_if<push_definition>(&x);
       push

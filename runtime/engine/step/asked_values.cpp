@@ -7,6 +7,7 @@
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/step/state.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/iterations.hpp"
 #include "runtime/params/masked.hpp"
 
@@ -52,6 +53,7 @@ result<latest_run> latest_of(const std::string& inline_id, std::int64_t iteratio
 
 /// Marks an answer in its `meta`. Stored; older nodes take it for a missing value.
 constexpr auto gap_key = "gap";
+constexpr auto null_key = "null";
 
 /// Whether a failure has kept the step from having a result.
 result<bool> step_is_gap(entity_id step, const latest_run& latest, const row_reader& reader) {
@@ -99,6 +101,21 @@ result<model::param> loop_param_of(const entity_id& step, const std::string& nam
   return out;
 }
 
+/// Whether the step is a query that has run: each reports `row_count`.
+result<bool> has_query_result(const entity_id& step, const compiled_workflow& body,
+                              const row_reader& reader) {
+  const auto at = body.position(step.step_id);
+  const auto* type = at == compiled_workflow::npos
+                       ? nullptr
+                       : model::step_types::find(body.workflow.steps[at].type);
+  if (type == nullptr || type->map != "sql")
+    return false;
+  const auto count = value_of_step(step, step.step_id, "row_count", reader);
+  if (!count)
+    return count.error();
+  return count->evaluated_result.has_value();
+}
+
 } // namespace
 
 result<std::int64_t> run_with_values(const entity_id& step, const row_reader& reader) {
@@ -125,6 +142,10 @@ result<std::int64_t> run_with_values(const entity_id& step, const row_reader& re
 
 bool is_gap(const model::param& value) {
   return value.meta.contains(gap_key);
+}
+
+bool is_null_result(const model::param& value) {
+  return value.meta.contains(null_key);
 }
 
 result<model::param> value_of_step(const entity_id& run, const std::string& step_id,
@@ -183,6 +204,13 @@ values_of_part(const std::string& inline_id, std::uint64_t ended,
     if (!value->evaluated_result && step.run_id != run
         && loops.at(step.run_id)->body->position(step.step_id) == compiled_workflow::npos)
       value->meta.set(gap_key, "true");
+    const auto is_null = value->evaluated_result
+                           ? result<bool>{false}
+                           : has_query_result(step, *loops.at(step.run_id)->body, reader);
+    if (!is_null)
+      return is_null.error();
+    if (*is_null)
+      value->meta.set(null_key, "true");
     out.push_back(std::move(*value));
   }
   return out;

@@ -34,4 +34,7 @@ envelope told(const ask_values& what, std::vector<model::param> values);
 /// failure.
 bool is_gap(const model::param& value);
 
+/// Whether an answer stands for an output that a SQL step has left out, as it does for a NULL.
+bool is_null_result(const model::param& value);
+
 } // namespace tutti::engine

@@ -9,6 +9,7 @@
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/step/asked_values.hpp"
 #include "runtime/model/access/param_origin.hpp"
+#include "runtime/params/default_functions.hpp"
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/masked.hpp"
 
@@ -43,6 +44,28 @@ std::vector<const model::param*> all_answers(const step_memory& mem, std::int64_
         out.push_back(x.evaluated_result ? &x : nullptr);
   }
   return out;
+}
+
+/// The first iteration that is no gap and has answered with a NULL; 0 if there is none.
+std::int64_t first_null(const step_memory& mem, std::int64_t number) {
+  const auto& question = mem.state.questions.at(static_cast<std::size_t>(number));
+  const auto gaps = gaps_of(mem, question.args[0]);
+  for (const auto& [place, values] : mem.answers) {
+    auto iteration = place.second * chunk_size;
+    if (place.first == number)
+      for (const auto& x : values)
+        if (++iteration; is_null_result(x) && !gaps.contains(iteration))
+          return iteration;
+  }
+  return 0;
+}
+
+error null_in_loop(const step_question& question, std::int64_t iteration) {
+  return kind::refuse(kind::internal,
+                      "getFromForeach: the query of [" + question.args[1] + "] returned NULL or no "
+                        + "column for [" + question.args[2] + "] in iteration "
+                        + std::to_string(iteration) + " of [" + question.args[0]
+                        + "]; use COALESCE, or call params.getFromForeachOrDefault");
 }
 
 std::optional<model::value> value_of(const model::signal_values& all, std::string_view param,
@@ -123,11 +146,16 @@ result<model::value> step_functions::call(std::string_view function,
                                           const std::vector<std::string>& args) {
   origin_ = 0;
   auto below = (function == from_foreach || function == from_subworkflow) && args.size() == 3;
+  const auto has_default = (function == params::foreach_or_default
+                            || function == params::subworkflow_or_default)
+                           && args.size() == 4;
   // Questions name a step below; that of a while has none.
   auto out = function == from_while && args.size() == 2
                ? call_below(function, {args[0], "", args[1]})
-             : below ? call_below(function, args)
-                     : functions_.call(function, args);
+             : has_default ? call_below(params::without_default(function),
+                                        {args[0], args[1], args[2]}, &args[3])
+             : below       ? call_below(function, args)
+                           : functions_.call(function, args);
   if (broken_)
     return *broken_;
   return out;
@@ -169,12 +197,14 @@ std::optional<step_functions::ended_step> step_functions::ended_in_rows(const st
 
 // -- loops and subworkflows -----------------------------------------------------------------------
 
+// NOLINTNEXTLINE(misc-no-recursion): see `answered`
 result<model::value> step_functions::call_below(std::string_view function,
-                                                const std::vector<std::string>& args) {
+                                                const std::vector<std::string>& args,
+                                                const std::string* fallback) {
   auto& asked = mem_.state.questions;
   for (std::size_t i = 0; i < asked.size(); ++i)
     if (asked[i].function == function && asked[i].args == args)
-      return answered(i);
+      return answered(i, fallback);
   if (!may_ask_)
     return kind::refuse(kind::validation,
                         "The function params." + std::string{function}
@@ -194,7 +224,8 @@ result<model::value> step_functions::call_below(std::string_view function,
   return error{ec::unavailable, "waits for values of [" + args[0] + "]"};
 }
 
-result<model::value> step_functions::answered(std::size_t number) {
+// NOLINTNEXTLINE(misc-no-recursion): once, without a fallback
+result<model::value> step_functions::answered(std::size_t number, const std::string* fallback) {
   auto& question = mem_.state.questions[number];
   if (question.total > around_.options->params_max_chars)
     return error{
@@ -208,6 +239,15 @@ result<model::value> step_functions::answered(std::size_t number) {
     return kind::refuse(kind::internal, "getFromForeach: no iteration of [" + question.args[0]
                                           + "] has a step [" + question.args[1]
                                           + "] that succeeded");
+  if (const auto at = first_null(mem_, static_cast<std::int64_t>(number)); at != 0 && !fallback)
+    return null_in_loop(question, at);
+  // Each step that has run has a `step_id`. The default must not hide a misspelled step, or a run
+  // that retention has removed.
+  if (fallback && question.total > 0 && std::ranges::count(values, nullptr) == std::ssize(values)) {
+    auto has_run = call_below(question.function, {question.args[0], question.args[1], "step_id"});
+    if (!has_run || question.function == from_subworkflow)
+      return has_run ? model::value{*fallback} : std::move(has_run);
+  }
   for (const auto* x : values)
     if (auto ok = x ? params::check_not_masked(*x, question.args[2], question.args[1]) : unit{};
         !ok)
@@ -222,6 +262,9 @@ result<model::value> step_functions::answered(std::size_t number) {
     answers_.in_foreach = [&](auto...) { return std::optional{values}; };
   if (question.found && !values.empty())
     answers_.in_subworkflow = [&](auto...) { return values.front(); };
+  if (fallback && question.function == from_foreach)
+    return functions_.call(params::foreach_or_default,
+                           {question.args[0], question.args[1], question.args[2], *fallback});
   return functions_.call(question.function, question.args);
 }
 

@@ -45,8 +45,10 @@ private:
 
   std::optional<ended_step> ended(std::string_view step);
   std::optional<ended_step> ended_in_rows(const std::string& step);
-  result<model::value> call_below(std::string_view function, const std::vector<std::string>& args);
-  result<model::value> answered(std::size_t number);
+  /// `args` are the three of a question. `fallback` stands in for an output that a step lacks.
+  result<model::value> call_below(std::string_view function, const std::vector<std::string>& args,
+                                  const std::string* fallback = nullptr);
+  result<model::value> answered(std::size_t number, const std::string* fallback);
   result<model::value> while_value(const step_question& question, const model::param* answer);
 
   const step_memory& mem_;

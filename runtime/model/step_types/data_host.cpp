@@ -2,6 +2,7 @@
 
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/model/step_types/setting_protocol.hpp"
 
 #include <algorithm>
 
@@ -98,6 +99,10 @@ result<process_command> data_host_command(const command_inputs& inputs, std::str
   for (const auto name : drivers)
     names.append(names.empty() ? "" : ",").append(name);
   process_command command{.python = python_launch{.entry = std::string{entry}, .warm = true}};
+  // Executors are upgraded apart from the members. The host of 0.3.0 would ignore the newer
+  // settings, and replace a whole table instead of `where`. Without this function it fails instead.
+  if (protocol_of_settings(*find(inputs.definition.type), inputs.settings) >= settings_protocol_5)
+    command.python->entry += "_requires_tutti_0_4";
   command.env.set(std::string{drivers_variable}, std::move(names));
   return command;
 }

@@ -1,7 +1,9 @@
+#include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/protocol/message_protocol.hpp"
 #include "runtime/engine/run/entity.hpp"
 #include "runtime/engine/workflow/entity.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "test/support/engine_world.hpp"
 
 using namespace tutti;
@@ -113,4 +115,44 @@ TEST_CASE("a definition with a step condition or a data interval waits for nodes
   job.params = model::param_map{
     {"day", model::make_param(model::value{std::string{"$DATA_INTERVAL_START_DATE_ISO"}})}};
   CHECK(protocol_with_job() == protocol_4);
+}
+
+TEST_CASE("settings and functions that are new since 0.3.0 wait for nodes that know them") {
+  const auto protocol_with = [](const std::string& keys) {
+    auto request = dsl::read_workflow("workflow: {id: w, jobs: [job: {id: a, " + keys + "}]}");
+    REQUIRE_MESSAGE(request, keys);
+    push_definition push;
+    push.request = std::move(*request);
+    return protocol_of(push);
+  };
+  const std::string copy = "copy: {to: {connection: c, table: t}, from: {path: a.csv";
+  CHECK(protocol_with(copy + "}, mode: replace}") == protocol_4);
+  CHECK(protocol_with(copy + "}, mode: replace, where: 'day = :day'}") == protocol_5);
+  CHECK(protocol_with(copy + ", exact: true}, mode: replace}") == protocol_5);
+  CHECK(protocol_with("sql: {connection: c, query: q}") == protocol_4);
+  CHECK(protocol_with("sql: {connection: c, query: q, expect: no_rows}") == protocol_5);
+  CHECK(protocol_with("dbt: {project: p, profiles_dir: d, target: prod}") == protocol_4);
+  CHECK(protocol_with("dbt: {project: p, connection: c, target: prod}") == protocol_5);
+  CHECK(protocol_with(R"~(type: noop, '!x': "params.getFromStepOrDefault('b', 'x', '')")~")
+        == protocol_5);
+}
+
+namespace {
+
+template <class... Message>
+std::vector<message_traits> all_traits(const std::variant<Message...>*) {
+  return {Message::traits...};
+}
+
+} // namespace
+
+TEST_CASE("a message or step type that is new since 0.3.0 does not claim a released protocol") {
+  auto is_new = false;
+  for (const auto& traits : all_traits(static_cast<const message*>(nullptr))) {
+    CHECK_MESSAGE((traits.protocol > protocol_4) == is_new, traits.name);
+    is_new = is_new || traits.name == deadlines_checked::traits.name;
+  }
+  constexpr model::step_type last_released_type{19};
+  for (const auto& type : model::step_types::all())
+    CHECK_MESSAGE((type.min_protocol > protocol_4) == (type.id > last_released_type), type.name);
 }

@@ -3,6 +3,7 @@
 #include "runtime/base/relative_path.hpp"
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/setting_protocol.hpp"
 
 namespace tutti::model::step_types::copy {
 
@@ -115,7 +116,8 @@ std::vector<param_spec> location_entries() {
     {.name = "decimal", .help = "The decimal separator", .choices = {".", ","}},
     {.name = "exact",
      .type = param_type::boolean,
-     .help = "Whether CSV cells are kept exactly, with their spaces, empty strings and NULLs"},
+     .help = "Whether CSV cells are kept exactly, with their spaces, empty strings and NULLs",
+     .min_protocol = settings_protocol_5},
   };
 }
 
@@ -125,11 +127,16 @@ std::vector<param_spec> source_entries() {
                  {query_setting(false), bind_params_setting(), references_setting()});
   entries.insert(
     entries.end(),
-    {{.name = "quote", .help = "The quote character of a CSV file, or `none`"},
-     {.name = "escape", .help = "The character that escapes a quote in a CSV file, such as `\\`"},
+    {{.name = "quote",
+      .help = "The quote character of a CSV file, or `none`",
+      .min_protocol = settings_protocol_5},
+     {.name = "escape",
+      .help = "The character that escapes a quote in a CSV file, such as `\\`",
+      .min_protocol = settings_protocol_5},
      {.name = "pad_rows",
       .type = param_type::boolean,
-      .help = "Whether the missing fields of a short CSV row are NULL"},
+      .help = "Whether the missing fields of a short CSV row are NULL",
+      .min_protocol = settings_protocol_5},
      {.name = "date_format", .help = "The format of dates, such as `DD/MM/YYYY`, or `serial`"},
      {.name = "timezone", .help = "The time zone of timestamps that have no UTC offset"},
      {.name = "header_row",
@@ -157,7 +164,8 @@ std::vector<param_spec> target_entries() {
   entries.push_back({.name = "partition_by",
                      .type = param_type::string_array,
                      .help = "Writes Parquet files into a subdirectory of `path` for each value of "
-                             "these columns"});
+                             "these columns",
+                     .min_protocol = settings_protocol_5});
   return entries;
 }
 
@@ -170,6 +178,12 @@ std::vector<param_spec> cursor_entries() {
      .type = param_type::boolean,
      .help = "Whether the load ignores the stored value and starts again"},
   };
+}
+
+param_spec where_params_setting() {
+  auto setting = bind_params_setting();
+  setting.min_protocol = settings_protocol_5;
+  return setting;
 }
 
 std::vector<param_spec> entries() {
@@ -192,19 +206,23 @@ std::vector<param_spec> entries() {
      .help = "For `merge`: the target columns that identify a row"},
     {.name = "where",
      .help = "For `replace`: a SQL condition for the rows to replace, such as `day = :day`",
-     .verbatim = true},
-    bind_params_setting(),
+     .verbatim = true,
+     .min_protocol = settings_protocol_5},
+    where_params_setting(),
     {.name = "cursor",
      .type = param_type::map,
      .help = "Copies only the rows that are new since the last load",
      .in_form = false,
-     .entries = cursor_entries()},
+     .entries = cursor_entries(),
+     .min_protocol = settings_protocol_5},
     {.name = "new_columns",
      .help = "What happens to a source column that the target lacks. Default: `fail`",
-     .choices = {"fail", "add", "ignore"}},
+     .choices = {"fail", "add", "ignore"},
+     .min_protocol = settings_protocol_5},
     {.name = "column_names",
      .help = "How source columns are named in the target. Default: `keep`",
-     .choices = {"keep", "lower", "snake_case"}},
+     .choices = {"keep", "lower", "snake_case"},
+     .min_protocol = settings_protocol_5},
     {.name = "columns",
      .type = param_type::string_map,
      .help = "The type of a source column, or `skip`"},

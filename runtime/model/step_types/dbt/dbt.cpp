@@ -1,6 +1,7 @@
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/literal_settings.hpp"
+#include "runtime/model/step_types/setting_protocol.hpp"
 
 namespace tutti::model::step_types::dbt {
 
@@ -31,6 +32,13 @@ status validate(const step& definition) {
   return settings ? check_combination(*settings, definition.sub_type.has_value()) : status{unit{}};
 }
 
+std::uint64_t protocol_of_values(const value_map& settings) {
+  const auto* command = settings.find("command");
+  const auto is_new = (command != nullptr && *command == value{std::string{"source freshness"}})
+                      || (settings.contains("connection") && settings.contains("target"));
+  return is_new ? settings_protocol_5 : 1;
+}
+
 result<process_command> make_command(const command_inputs& inputs) {
   if (const auto checked = check_combination(inputs.settings, false); !checked)
     return checked.error();
@@ -51,20 +59,27 @@ std::vector<param_spec> entries() {
     {.name = "allow_empty",
      .type = param_type::boolean,
      .help = "Whether a selector may match nothing",
-     .in_form = false},
-    {.name = "macro", .help = "The macro that `run-operation` calls", .in_form = false},
+     .in_form = false,
+     .min_protocol = settings_protocol_5},
+    {.name = "macro",
+     .help = "The macro that `run-operation` calls",
+     .in_form = false,
+     .min_protocol = settings_protocol_5},
     {.name = "args",
      .type = param_type::map,
      .help = "The arguments of the macro",
-     .in_form = false},
+     .in_form = false,
+     .min_protocol = settings_protocol_5},
     {.name = "flags",
      .type = param_type::string_array,
      .help = "More command-line arguments, such as `[--selector, nightly]`",
-     .in_form = false},
+     .in_form = false,
+     .min_protocol = settings_protocol_5},
     {.name = "resume",
      .type = param_type::boolean,
      .help = "Whether a retry or restart continues with `dbt retry`. Default: true",
-     .in_form = false},
+     .in_form = false,
+     .min_protocol = settings_protocol_5},
     {.name = "vars", .type = param_type::map, .help = "Project variables"},
     {.name = "full_refresh",
      .type = param_type::boolean,
@@ -107,7 +122,8 @@ descriptor describe() {
           .example = R"(dbt: {project: /srv/shop, connection: dwh, select: "tag:daily"})",
           .validate = validate,
           .make_command = make_command,
-          .graceful_stop_ms = 30'000};
+          .graceful_stop_ms = 30'000,
+          .protocol_of_values = protocol_of_values};
 }
 
 } // namespace tutti::model::step_types::dbt

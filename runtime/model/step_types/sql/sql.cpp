@@ -1,6 +1,7 @@
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/literal_settings.hpp"
+#include "runtime/model/step_types/setting_protocol.hpp"
 
 namespace tutti::model::step_types::sql {
 
@@ -44,7 +45,8 @@ param_spec expect_setting() {
                   "`true`, or a map of bounds",
           .in_form = false,
           .entries = {bound("min", "The smallest number that passes"),
-                      bound("max", "The largest number that passes")}};
+                      bound("max", "The largest number that passes")},
+          .min_protocol = settings_protocol_5};
 }
 
 result<process_command> make_command(const command_inputs& inputs) {
@@ -75,7 +77,8 @@ std::vector<param_spec> entries() {
           {.name = "severity",
            .help = "Whether a failed check fails the step (`error`, the default) or only warns",
            .choices = {"error", "warn"},
-           .in_form = false},
+           .in_form = false,
+           .min_protocol = settings_protocol_5},
           references_setting()};
 }
 
