@@ -10,7 +10,6 @@ import subprocess
 import urllib.request
 
 import pytest
-import skips
 from harness import PATIENCE, ROOT, eventually, free_address
 
 PYTHON = ROOT / "build/spark/bin/python"
@@ -57,7 +56,7 @@ class Servers:
 
     def __init__(self, folder):
         if not shutil.which("javac"):
-            skips.unsupported("Spark needs a JDK")
+            pytest.skip("no JDK is installed; run tools/dev/setup --tests")
         if not SPARK_SUBMIT.exists():
             pytest.skip("Spark is not installed; run tools/dev/setup --tests")
         self.folder = folder

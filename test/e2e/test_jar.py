@@ -5,7 +5,6 @@ import shutil
 import subprocess
 
 import pytest
-import skips
 from harness import eventually
 
 FAKE_JAVA = """#!/usr/bin/env python3
@@ -90,7 +89,7 @@ def test_a_stop_signals_only_the_jvm(node, tmp_path):
 
 def test_a_real_jar_runs(node, tmp_path):
     if not shutil.which("javac"):
-        skips.unsupported("needs a JDK")
+        pytest.skip("no JDK is installed; run tools/dev/setup --tests")
     (tmp_path / "Main.java").write_text(MAIN)
     subprocess.run(["javac", "Main.java"], cwd=tmp_path, check=True)
     subprocess.run(["jar", "cfe", "app.jar", "Main", "Main.class"], cwd=tmp_path, check=True)
