@@ -130,6 +130,14 @@ def test_a_parent_does_not_import_in_the_directory_of_an_attempt(server, call, c
     assert (run.shown(0)["files"], run.shown(0)["imported_in_attempt"]) == (["file"], False)
 
 
+def test_each_attempt_has_the_directories_that_an_import_has_created(node, call, code):
+    (code / "prepares.py").write_text("import os\nDIRECTORIES = ['logs/tool', os.path.expanduser('~/.tool')]\n"
+                                      "for path in DIRECTORIES:\n    os.makedirs(path, 0o700)\n")
+    step = call("use_prepared_directories", python={"preload": ["prepares"]})
+    run = Run(node, step, step).wait()
+    assert run.shown(0)["modes"] == run.shown(1)["modes"] == [0o700, 0o700]
+
+
 def test_a_parent_imports_in_the_directory_that_the_step_has_chosen(node, call, code, tmp_path):
     (code / "remembers.py").write_text(REMEMBERS)
     run = Run(node, call("use_imported_directory", python={"preload": ["remembers"]}, working_dir=str(tmp_path)))

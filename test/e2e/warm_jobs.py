@@ -136,3 +136,11 @@ def use_imported_directory():
 
     pathlib.Path(remembers.DIRECTORY, "file").touch()
     show(files=sorted(os.listdir(".")), imported_in_attempt=os.path.realpath(".") == remembers.REAL_DIRECTORY)
+
+
+def use_prepared_directories():
+    import prepares
+
+    for path in prepares.DIRECTORIES:
+        pathlib.Path(path, "file").touch(exist_ok=False)
+    show(modes=[os.stat(path).st_mode & 0o777 for path in prepares.DIRECTORIES])

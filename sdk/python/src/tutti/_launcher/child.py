@@ -41,12 +41,14 @@ class Template:
         self._mark_size = len(os.environb.pop(_MARK))
         self._variables = dict(os.environb)
         self._relative_paths: dict[int, str] = {}
+        self._directories: dict[str, int] = {}
         self._numpy_state = 0
         self._sigterm_handler: Any = signal.SIG_DFL
         _libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
-    def capture(self) -> None:
-        """Called after the imports."""
+    def capture(self, directories: dict[str, int]) -> None:
+        """Called after the imports. Each job gets the `directories` that they have created, with these modes."""
+        self._directories = directories
         self._sigterm_handler = signal.getsignal(signal.SIGTERM) or signal.SIG_DFL
         entries = os.environ["PYTHONPATH"].split(":") if os.environ.get("PYTHONPATH") else []
         relative = {os.path.abspath(entry): entry for entry in entries if not os.path.isabs(entry)}
@@ -84,6 +86,9 @@ class Template:
             _libc.syscall(int(keyctl), _KEYCTL_JOIN_SESSION_KEYRING, 0)
         self._set_variables(variables)
         os.chdir(directory)
+        for path, mode in self._directories.items():
+            with contextlib.suppress(OSError):  # An input may have that name.
+                os.mkdir(path, mode)
         # Python has resolved a relative PYTHONPATH against the directory of the imports.
         for index, entry in self._relative_paths.items():
             sys.path_importer_cache.pop(sys.path[index], None)

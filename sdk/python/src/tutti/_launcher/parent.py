@@ -23,7 +23,7 @@ import socket
 from types import FrameType
 
 from . import child
-from .preload import empty_directory, reported_directory
+from .preload import created_directories, empty_directory, reported_directory
 
 
 def serve(entry: str, preload: list[str]) -> None:
@@ -33,10 +33,10 @@ def serve(entry: str, preload: list[str]) -> None:
     # Not set if the step has chosen a working directory, which all attempts of this parent then share.
     attempt_directory = os.environ.pop("TUTTI_PRELOAD_CWD", None)
     template = child.Template(entry)
-    with empty_directory() if attempt_directory else contextlib.nullcontext():
+    with empty_directory() if attempt_directory else contextlib.nullcontext() as import_directory:
         with reported_directory(attempt_directory) if attempt_directory else contextlib.nullcontext():
             _import_modules(entry, preload)
-        template.capture()
+        template.capture(created_directories(import_directory) if import_directory else {})
     os.chdir("/")
     parent = _Parent(channel, template)
     # A collection in a child would otherwise write to, and so copy, the pages of all these objects.

@@ -7,9 +7,11 @@ import os
 import sys
 from collections.abc import Iterator
 
+_DIRECTORIES_MAX = 256
+
 
 @contextlib.contextmanager
-def empty_directory() -> Iterator[None]:
+def empty_directory() -> Iterator[str]:
     """Changes to an empty directory that is deleted afterwards. It is writable, because HOME may point to it."""
     relative = {os.path.abspath(entry): entry for entry in os.environ.get("PYTHONPATH", "").split(":") if not os.path.isabs(entry)}
     directory = os.path.abspath(f".tutti-preload-{os.getpid()}")
@@ -18,7 +20,7 @@ def empty_directory() -> Iterator[None]:
     if os.environ.get("PYTHONPATH"):
         sys.path[:] = [os.path.abspath(relative[path]) if path in relative else path for path in sys.path]
     try:
-        yield
+        yield directory
     finally:
         os.chdir("/")
         _remove_tree(directory)
@@ -40,6 +42,17 @@ def reported_directory(path: str) -> Iterator[None]:
     finally:
         os.getcwd = real_getcwd
         directory = None  # A module may have kept the function.
+
+
+def created_directories(root: str) -> dict[str, int]:
+    """The modes of the directories that imports have created below `root`, by relative path. A parent precedes its children."""
+    found: dict[str, int] = {}
+    for path, _, _ in os.walk(root):
+        if len(found) == _DIRECTORIES_MAX:
+            break
+        if path != root:
+            found[os.path.relpath(path, root)] = os.stat(path).st_mode & 0o777
+    return found
 
 
 def _remove_tree(directory: str) -> None:
