@@ -56,6 +56,12 @@ def test_an_interpreter_that_cannot_run_is_named_with_the_cause(node, spaced_bas
     assert "Permission denied" in Step(node, "true", interpreter=str(spaced_bash)).end
 
 
+@pytest.mark.parametrize("shell", ["bash -s", "/usr/bin/env sh -es", "python3 -"])
+def test_an_interpreter_that_would_ignore_the_script_is_rejected(node, shell):
+    done = node.tutti("push", node.file(definition("ignored", [job("false")], defaults={"shell": shell})), code=None)
+    assert "would read the standard input" in done.stderr
+
+
 def test_options_apply_in_a_sandbox(start_node):
     need_namespaces()
     node = start_node("--shards", 1, "--run-as", "ana=41001", "--podman", "none")

@@ -1,13 +1,35 @@
+#include "runtime/base/command_words.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+
+#include <algorithm>
 
 namespace tutti::model::step_types::shell {
 
 namespace {
 
+/// `bash -s` and `python3 -` read the empty standard input, and succeed without running the script.
+bool reads_standard_input(const std::string& interpreter) {
+  const auto words = command_words(interpreter);
+  const auto is_shell = std::ranges::any_of(words, [](const std::string& word) {
+    const auto name = word.substr(word.rfind('/') + 1);
+    return name == "sh" || name == "bash" || name == "dash" || name == "ksh" || name == "zsh";
+  });
+  return std::ranges::any_of(words, [&](const std::string& word) {
+    return is_shell ? word.starts_with('-') && !word.starts_with("--")
+                        && word.find('s') != std::string::npos
+                    : word == "-";
+  });
+}
+
 status validate(const step& definition) {
   const auto has = [&](std::string_view name) {
     return definition.params && definition.params->contains(name);
   };
+  const auto* param = has("script") ? definition.params->find("interpreter") : nullptr;
+  if (const auto* text = param && param->literal ? param->literal->as<std::string>() : nullptr;
+      text && reads_standard_input(*text))
+    return bad_request("its interpreter [" + *text + "] would read the standard input, but gets "
+                       + "the script as a file; remove the option -s or -");
   // A job template may supply them.
   if (definition.sub_type || has("command") != has("script"))
     return unit{};
