@@ -25,6 +25,7 @@ jobs:
       options: --privileged --init
     env:
       CCACHE_DIR: /var/cache/ccache
+      TUTTI_STRICT_SKIPS: "1"
       PARTS: ${{ inputs.parts }}
     steps:
       - name: Install Git
@@ -34,7 +35,7 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          # The rolling upgrade builds the previous release.
+          # Some tests read the sources of earlier releases.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v4

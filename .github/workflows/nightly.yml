@@ -18,7 +18,8 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "parts=$(tools/nightly --list | grep -v '^build-' | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
+        # The part `upgrade` needs the history checker, which is not in the repository.
+        run: echo "parts=$(tools/nightly --list | grep -vE '^(build-|upgrade$)' | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
 
   # These jobs fill the compiler caches that the other parts build from.
   build:
@@ -26,7 +27,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { cache: release, parts: build-release build-previous }
+          - { cache: release, parts: build-release }
           - { cache: asan, parts: build-asan build-asan-tests }
     uses: ./.github/workflows/nightly-parts.yml
     with:

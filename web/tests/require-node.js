@@ -6,5 +6,5 @@ if (major < 20 || (major === 20 && minor < 19)) {
     `The tests and the lint of the web UI need Node.js 20.19 or newer; found ${process.versions.node}.`,
   );
   // CTest reports this code as a skipped test.
-  process.exit(77);
+  process.exit(process.env.TUTTI_STRICT_SKIPS ? 1 : 77);
 }
