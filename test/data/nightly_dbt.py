@@ -1,5 +1,8 @@
 """The cases of Dbt steps that start dbt many times."""
 
+import datetime
+import json
+
 from harness import eventually
 from test_dbt_commands import finish, shop  # noqa: F401
 
@@ -52,16 +55,61 @@ def test_a_retry_builds_everything_in_a_database_that_was_deleted(shop, node):  
     assert finish(node, "dbt-temporary")["runtime_state"]["status"] == "SUCCEEDED"
 
 
-def test_a_restart_does_not_build_a_model_that_fails_its_unit_test(shop, node):  # noqa: F811
-    shop.write("models/broken.sql", "select 1 as n")
-    shop.write("models/tests.yml", "unit_tests: [{name: is_two, model: broken, given: [], expect: {rows: [{n: 2}]}}]")
+def test_a_restart_runs_a_unit_test_before_its_model_and_keeps_finished_models(shop, node):  # noqa: F811
+    def restart(run):
+        node.tutti("restart", "dbt-unit", 1)
+        return {(model["name"], model["status"]) for model in finish(node, "dbt-unit", run)["artifacts"]["tutti_data"]["models"]}
+
+    shop.write("models/total.sql", "select 1 as n from {{ ref('broken') }}")
+    shop.write("models/tests.yml", json.dumps({
+        "models": [{"name": "total", "columns": [{"name": "n", "data_tests": ["unique"]}]}],
+        "unit_tests": [{"name": "is_two", "model": "total", "given": [{"input": "ref('broken')", "rows": [{"day": 1}]}],
+                        "expect": {"rows": [{"n": 2}]}}]}))
     shop.push(node, "dbt-unit")
     node.tutti("run", "dbt-unit", "--detach")
     finish(node, "dbt-unit")
-    node.tutti("restart", "dbt-unit", 1)
-    first = finish(node, "dbt-unit", 2)["artifacts"]["tutti_data"]["models"][0]
-    assert (first["type"], first["status"]) == ("unit_test", "fail")
-    assert shop.query("show tables") == [("days",)]
+    shop.write("models/broken.sql", "select day from {{ ref('days') }}")
+    assert {("total.is_two", "fail"), ("total", "skipped")} <= restart(2)
+    assert shop.query("show tables") == [("broken",), ("days",)]
+    shop.write("models/total.sql", "select 2 as n from {{ ref('broken') }}")
+    assert {("total.is_two", "pass"), ("unique_total_n", "pass"), ("days", "success")} <= restart(3)
+    assert shop.query("from total, days") == [(2, 1)]
+
+
+def test_a_unit_test_does_not_keep_a_restart_from_the_failed_batches(shop, node):  # noqa: F811
+    shop.query("create table raw as select current_date - range::int as day, if(range = 3, 'x', '1') as n from range(5)")
+    shop.write("models/broken.sql", "{{ config(materialized='incremental', incremental_strategy='microbatch', event_time='day', batch_size='day', "
+                                    f"begin='{datetime.date.today() - datetime.timedelta(5)}') }}}} select day, n::int as n from raw "
+                                    "{% if model.batch %} where day = '{{ model.batch.event_time_start.date() }}' {% endif %}")
+    shop.write("models/total.sql", "select count(*) as n from {{ ref('broken') }}")
+    shop.write("models/tests.yml", "unit_tests: [{name: none, model: total, given: [{input: ref('broken'), rows: []}], expect: {rows: [{n: 0}]}}]")
+    shop.push(node, "dbt-batches")
+    node.tutti("run", "dbt-batches", "--detach")
+    finish(node, "dbt-batches")
+    shop.query("update raw set n = '1'")
+    node.tutti("restart", "dbt-batches", 1)
+    assert finish(node, "dbt-batches", 2)["params"]["passed"]["evaluated_result"] == 4
+    assert shop.query("from total, days") == [(5, 1)]
+
+
+def test_a_restart_rebuilds_the_models_of_a_changed_environment_or_connection(shop, node):  # noqa: F811
+    def restart(run):
+        node.tutti("restart", "dbt-moved", 1)
+        finish(node, "dbt-moved", run)
+
+    shop.write("models/rates.sql", "select '{{ env_var('RATE') }}' as rate")
+    node.tutti("secret", "set", "dbt/rate", "--file", node.file("seven-percent", "rate"))
+    shop.push(node, "dbt-moved", env={"RATE": {"secret": "dbt/rate"}})
+    node.tutti("run", "dbt-moved", "--detach")
+    finish(node, "dbt-moved")
+    node.tutti("secret", "set", "dbt/rate", "--file", node.file("nineteen-percent", "rate"))
+    restart(2)
+    assert shop.query("from rates, days") == [("nineteen-percent", 1)]
+    shop.directory /= "moved"  # The file has the same name, and so have the relations.
+    shop.directory.mkdir()
+    node.ok("POST", "/connections", {"connection": {"name": "dbt-shop", "url": f"duckdb:///{shop.directory}/shop.duckdb"}})
+    restart(3)
+    assert shop.query("from rates, days") == [("nineteen-percent", 1)]
 
 
 def test_a_restart_rebuilds_the_models_of_a_changed_variable_or_source(shop, node):  # noqa: F811

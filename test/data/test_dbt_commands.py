@@ -34,9 +34,9 @@ class Shop:
         settings = {name: value for name, value in {"command": "build", **self.settings, **settings}.items() if value is not None}
         return Host(self.directory, "tutti._data.dbt.step:main", {"dbt": settings}, {"TUTTI_CONNECTION": connection}).start().wait(600)
 
-    def push(self, node, name, errors=0, **settings):
+    def push(self, node, name, errors=0, env=None, **settings):
         node.ok("POST", "/connections", {"connection": {"name": "dbt-shop", "url": self.url}})
-        job = {"id": "work", "retry": {"errors": errors, "backoff": "1s"}, "dbt": self.settings | settings}
+        job = {"id": "work", "retry": {"errors": errors, "backoff": "1s"}, "dbt": self.settings | settings} | ({"env": env} if env else {})
         node.push("workflow: " + json.dumps({"id": name, "owner": "ana", "jobs": [{"job": job}]}))
 
 

@@ -1,8 +1,11 @@
 """When a Dbt step must not continue with `dbt retry`. nightly_dbt.py has the same cases with the real dbt."""
 
-import duckdb
+import json
 
-from tutti._data.dbt import progress
+import duckdb
+import pytest
+
+from tutti._data.dbt import fingerprints, progress
 
 
 def obstacle(directory, database, **args):
@@ -20,7 +23,38 @@ def test_finished_models_must_be_within_reach_of_the_next_attempt(tmp_path):
     assert "deleted" in obstacle(tmp_path, "shop")
 
 
-def test_a_unit_test_that_failed_or_changed_must_run_before_its_model():
-    test = "unit_test.shop.days.is_two"
-    results = [{test: {"status": status}} for status in ("pass", "skipped", "fail")] + [{}]
-    assert [progress.doubtful_unit_test(["model.shop.days", test], valid) for valid in results] == [None, None, "is_two", "is_two"]
+def model(code, **fields):
+    return {"raw_code": code, "depends_on": {"macros": ["macro.shop.rate"] if "rate()" in code else []}, **fields}
+
+
+@pytest.mark.parametrize(("node", "reads_it"), [
+    (model("select {{ env_var('RATE', 7) }}"), True), (model("select {{ rate() }}"), True), (model("select {{ var('rate') }}"), True),
+    (model("select {{ env_var('RA' ~ 'TE') }}"), True), (model("", unrendered_config={"post-hook": ['{{ env_var("RATE") }}']}), True),
+    (model("select {{ env_var('OTHER') }}"), False), (model("select 1"), False)])
+def test_a_fingerprint_has_the_variables_that_the_node_reads(node, reads_it, monkeypatch):
+    manifest = {"nodes": {"model.shop.a": node}, "macros": {"macro.shop.rate": {"macro_sql": "{{ env_var('RATE') }}"}},
+                "project_vars": "vars:\n  rate: \"{{ env_var('RATE') }}\"", "step_vars": ""}
+    found = [fingerprints.of_node("model.shop.a", manifest)]
+    for name in ("TUTTI_STEP_UUID", "RATE"):
+        monkeypatch.setenv(name, "19")
+        found.append(fingerprints.of_node("model.shop.a", manifest))
+    assert (found[0] == found[1], found[1] != found[2]) == (True, reads_it)
+
+
+def test_the_destination_is_the_database_and_not_the_login(tmp_path, monkeypatch):
+    def of_connection(url, **options):
+        (tmp_path / "connection").write_text(json.dumps({"name": "dwh", "kind": "postgresql", "url": f"postgresql://{url}", "options": options}))
+        monkeypatch.setenv("TUTTI_CONNECTION", str(tmp_path / "connection"))
+        return fingerprints.of_destination({"connection": "dwh"}, str(tmp_path))
+
+    def of_profile(entries, **variables):
+        (tmp_path / "profiles.yml").write_text(f"shop:\n  outputs:\n    prod: {{{entries}, host: \"{{{{ env_var('HOST') }}}}\"}}\n")
+        for name, value in ({"HOST": "a", "PASSWORD": "a"} | variables).items():
+            monkeypatch.setenv(name, value)
+        return fingerprints.of_destination({}, str(tmp_path))
+
+    assert of_connection("ana@a/shop", password="old") == of_connection("bo@a:5432/shop", password="new")
+    assert len({of_connection("ana@a/shop"), of_connection("ana@b/shop"), of_connection("ana@a/test"), of_connection("ana@a/shop", port=1)}) == 4
+    login = "password: \"{{ env_var('PASSWORD') }}\""
+    assert of_profile(f"{login}, threads: 1") == of_profile(f"{login}, threads: 4", PASSWORD="b")
+    assert len({of_profile("pass: a, port: 1"), of_profile("pass: a, port: 2"), of_profile("pass: a, port: 1", HOST="b")}) == 3

@@ -51,6 +51,14 @@ def retry_arguments(settings: Mapping[str, Any]) -> list[str]:
     return [word for name, words in _flags(settings) if name in _RETRY_FLAGS for word in words]
 
 
+def selecting(settings: Mapping[str, Any], nodes: list[Mapping[str, Any]]) -> dict[str, Any]:
+    """The settings with these nodes of the manifest as their selection. A selector can also match a directory of the same name."""
+    flags = [word for name, words in _flags(settings) if name not in ("--selector", "--indirect-selection") for word in words]
+    select = " ".join(f"fqn:{'.'.join(node['fqn'])},resource_type:{node['resource_type']}" for node in nodes)
+    others = {name: value for name, value in settings.items() if name != "exclude"}
+    return others | {"select": select, "flags": [*flags, "--indirect-selection=empty"]}
+
+
 def has_selection(settings: Mapping[str, Any]) -> bool:
     return "select" in settings or "exclude" in settings or any(name == "--selector" for name, _ in _flags(settings))
 

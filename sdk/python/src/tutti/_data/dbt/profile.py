@@ -41,6 +41,11 @@ def namespace_of(connection: Connection) -> str:
     return f"postgres://{output['host']}:{output['port']}"
 
 
+def database_of(connection: Connection) -> list[str]:
+    """Equal for connections to the same database."""
+    return [namespace_of(connection), "" if connection.kind == "duckdb" else _postgresql(connection)["dbname"]]
+
+
 def _with_variables(name: str, value: Any, variables: dict[str, str]) -> Any:
     """Strings go through variables: dbt would render them as Jinja, and they may be secrets."""
     if isinstance(value, dict):

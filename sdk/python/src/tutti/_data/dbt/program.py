@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from tutti._data import connection
-from tutti._data.dbt import arguments
+from tutti._data.dbt import arguments, fingerprints
 from tutti._data.dbt.profile import DEFAULT_TARGET, PROFILE_NAME, write_profile
 from tutti._data.dbt.project import prepare_project, variables_text
 from tutti._data.dbt.run_results import read_json
@@ -69,14 +69,15 @@ class Dbt:
         return _failure(code, re.split(r"^\d\d:\d\d:\d\d +", "\n".join(self._last_lines), flags=re.MULTILINE)[-1])
 
     def manifest(self) -> dict[str, Any]:
-        """That of the last command, with the additional field `project_vars`. Empty if dbt has written none."""
+        """That of the last command, with the additional fields `project_vars`, `step_vars` and `destination`. Empty if dbt has written none."""
         manifest = read_json(os.path.join(self.target_path, "manifest.json"))
-        return manifest and manifest | {"project_vars": self._project_vars}
+        return manifest and manifest | {"project_vars": self._project_vars, "step_vars": self.vars_text,
+                                        "destination": fingerprints.of_destination(self._settings, self.project)}
 
-    def select(self) -> Selection:
+    def select(self, settings: Mapping[str, Any]) -> Selection:
         """Runs no node, and leaves `manifest.json` in the target directory."""
         lines: list[str] = []
-        code = self.run("list", *arguments.selection_arguments(self._settings), "--output=json", "--output-keys=unique_id", "--log-format=json",
+        code = self.run("list", *arguments.selection_arguments(settings), "--output=json", "--output-keys=unique_id", "--log-format=json",
                         "--log-level=info", "--no-quiet", echo=False, lines=lines)
         selection = Selection([], [])
         message = ""

@@ -1,20 +1,19 @@
 """Keeps the results of a failed attempt in the blob store, so that the next attempt can continue on any node.
 
 The step's external ID names the blob and the run that stored it. The blob is `run_results.json` without messages and SQL, which may contain
-secrets, and with a fingerprint of the code of each node.
+secrets, and with fingerprints of the database and of each node.
 """
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
 import pathlib
-import re
 from collections.abc import Mapping
 from typing import Any
 
 from tutti._data import external_id
+from tutti._data.dbt import fingerprints
 from tutti._data.dbt.run_results import has_succeeded, read_json
 from tutti._data.errors import DataError
 from tutti._runtime.server import StepServer
@@ -72,12 +71,13 @@ def _is_duckdb_file(path: pathlib.Path) -> bool:
 
 def save(document: Json, results: list[Json], manifest: Json, restart: Mapping[str, Any]) -> None:
     """`document` is dbt's latest `run_results.json`. `results` also has what earlier attempts have finished."""
-    kept = [{name: result.get(name) for name in _KEPT_FIELDS} | {"fingerprint": _fingerprint(result["unique_id"], manifest)} for result in results]
+    kept = [{name: result.get(name) for name in _KEPT_FIELDS} | {"fingerprint": fingerprints.of_node(result["unique_id"], manifest)}
+            for result in results]
     args = document["args"] | {"vars": {}, "invocation_command": ""}
     server = StepServer()
     try:
         with open(path := server.new_path("progress"), "w", encoding="utf-8") as file:
-            json.dump({"metadata": document["metadata"] | {"env": {}}, "args": args, "results": kept}, file)
+            json.dump({"metadata": document["metadata"] | {"env": {}}, "args": args, "results": kept, "destination": manifest["destination"]}, file)
         external_id.report(json.dumps({"run_id": restart["run_id"], "blob": server.put(path)}), wait=False)
     except (TuttiError, OSError) as error:
         print(f"warning: cannot store dbt's results, so a retry repeats the nodes that this attempt has finished: {error}", flush=True)
@@ -85,20 +85,24 @@ def save(document: Json, results: list[Json], manifest: Json, restart: Mapping[s
 
 def still_valid(earlier: Json, selected: list[str], manifest: Json) -> dict[str, Json]:
     """The earlier results of the selected nodes, by ID. Left out are nodes whose code has changed since, and all that depend on them."""
-    pending = [result["unique_id"] for result in earlier["results"] if result["fingerprint"] != _fingerprint(result["unique_id"], manifest)]
+    results = {result["unique_id"]: result for result in earlier["results"]}
+    pending = [node_id for node_id, result in results.items() if result["fingerprint"] != fingerprints.of_node(node_id, manifest)]
+    if earlier["args"]["which"] == "build":
+        # A build runs a unit test only together with its model.
+        untested = (tested_model(node_id, manifest) for node_id in selected if node_id.startswith("unit_test.")
+                    and (node_id in pending or node_id not in results or not has_succeeded(results[node_id])))
+        pending += [node_id for node_id in untested if node_id in results and has_succeeded(results[node_id])]
     outdated = set(pending)
     while pending:
         children = set(manifest.get("child_map", {}).get(pending.pop(), ())) - outdated
         outdated |= children
         pending += children
     valid = set(selected) - outdated
-    return {result["unique_id"]: result for result in earlier["results"] if result["unique_id"] in valid}
+    return {node_id: result for node_id, result in results.items() if node_id in valid}
 
 
-def doubtful_unit_test(selected: list[str], valid: dict[str, Json]) -> str | None:
-    """One that has failed, or is new or changed. Unlike `dbt build`, `dbt retry` builds a model and its descendants whatever its unit tests say."""
-    return next((node_id.rpartition(".")[2] for node_id in selected
-                 if node_id.startswith("unit_test.") and (node_id not in valid or valid[node_id]["status"] in ("fail", "error"))), None)
+def tested_model(unit_test_id: str, manifest: Json) -> str:
+    return str(manifest["unit_tests"][unit_test_id]["depends_on"]["nodes"][0])
 
 
 def nodes_to_run(command: str, selected: list[str], manifest: Json) -> list[str]:
@@ -118,19 +122,3 @@ def write_state(directory: str, earlier: Json, valid: dict[str, Json], selected:
     os.makedirs(directory)
     with open(os.path.join(directory, "run_results.json"), "w", encoding="utf-8") as file:
         json.dump({"metadata": earlier["metadata"], "args": earlier["args"] | {"vars": vars_text or {}}, "results": results, "elapsed_time": 0}, file)
-
-
-def _fingerprint(node_id: str, manifest: Json) -> str:
-    """Of the node's file, its configuration, and the macros, ephemeral models, sources and variables that become part of its SQL."""
-    parts: dict[str, Any] = {}
-    pending = [node_id]
-    while pending:
-        if (key := pending.pop()) in parts:
-            continue
-        node: Json = next((manifest[group][key] for group in ("nodes", "macros", "unit_tests", "sources") if key in manifest.get(group, {})), {})
-        if key == node_id or key.startswith(("macro.", "source.")) or node.get("config", {}).get("materialized") == "ephemeral":
-            parts[key] = [node.get(name) for name in ("checksum", "unrendered_config", "macro_sql", "relation_name")]
-            if re.search(r"\bvar\s*\(", node.get("raw_code") or node.get("macro_sql") or ""):
-                parts["vars"] = manifest["project_vars"]
-            pending += [*node.get("depends_on", {}).get("macros", ()), *node.get("depends_on", {}).get("nodes", ())]
-    return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()[:16]

@@ -20,6 +20,7 @@ from tutti._data.programs import attach
 
 # These compare with an earlier state, so that no match is an ordinary result.
 _STATE_SELECTOR = re.compile(r"(^|[,+@])(state|result|source_status):")
+_SELECTION_CHARACTERS_MAX = 500_000  # It has to fit on a command line.
 _FIRST_RUN = {"run_id": 1, "continues": False}
 
 
@@ -36,15 +37,20 @@ def main(params: dict[str, Any]) -> None:
         earlier = progress.load(restart) if resumes else {}
         if is_inside(dbt.project, scratch) and needs_packages(dbt.project) and (code := dbt.run("deps")):
             raise dbt.failure(code)
-        state = os.path.join(scratch, "earlier")
-        finished = _prepare_retry(dbt, settings, earlier, state) if earlier else []
-        if finished:
-            words = ["retry", f"--state={state}", *arguments.retry_arguments(settings)]
-        elif not earlier and _required_selectors(settings) and len(settings["select"].split()) > 1:
-            _check_selectors(settings, dbt.select().unmatched)
+        commands: list[list[str]] = [words]
+        finished: list[Json] = []
+        if earlier:
+            commands, finished = _continuation(dbt, settings, earlier, os.path.join(scratch, "earlier")) or (commands, [])
+        elif _required_selectors(settings) and len(settings["select"].split()) > 1:
+            _check_selectors(settings, dbt.select(settings).unmatched)
         code = 1
         try:
-            code = dbt.run(*words, with_vars=not finished or _survives_repr(settings.get("vars")))
+            for words in commands:
+                if code := dbt.run(*words, with_vars=words[0] != "retry" or _survives_repr(settings.get("vars"))):
+                    break
+                if words is not commands[-1]:
+                    finished += run_results.read_json(os.path.join(dbt.target_path, "run_results.json"))["results"]
+                    code = 1
         finally:
             nodes = _publish(dbt, settings, finished, restart if resumes and code != 0 else None)
     return _conclude(dbt, settings, nodes, code)
@@ -67,26 +73,46 @@ def _survives_repr(value: Any) -> bool:
     return value is not None and "\\" not in repr(value) and not (isinstance(value, float) and "e" in repr(value))
 
 
-def _prepare_retry(dbt: Dbt, settings: Mapping[str, Any], earlier: Json, directory: str) -> list[Json]:
-    """Returns the earlier results that still count. Without any, the whole selection has to run."""
-    selection = dbt.select()
+def _continuation(dbt: Dbt, settings: Mapping[str, Any], earlier: Json, directory: str) -> tuple[list[list[str]], list[Json]] | None:
+    """The commands for the remaining nodes, and the earlier results that still count. None if the whole selection has to run."""
+    selection = dbt.select(settings)
     _check_selectors(settings, selection.unmatched)
     manifest = dbt.manifest()
+    if earlier.get("destination") != manifest["destination"]:
+        print("The connection or the profile has changed since the earlier attempt, so the step runs all selected nodes.", flush=True)
+        return None
     selected = progress.nodes_to_run(settings["command"], selection.node_ids, manifest)
     valid = progress.still_valid(earlier, selected, manifest)
-    done = sum(map(run_results.has_succeeded, valid.values()))
-    if not valid or done == len(selected):
+    remaining = [node_id for node_id in selected if node_id not in valid or not run_results.has_succeeded(valid[node_id])]
+    if not valid or not remaining:
         # If only a hook has failed, `dbt retry` would succeed without running it.
         print("No node is left for dbt retry to continue with, so the step runs all selected nodes.", flush=True)
-        return []
-    if settings["command"] == "build" and (test := progress.doubtful_unit_test(selected, valid)):
-        print(f"dbt retry would build a model before its unit test {test}, so the step runs all selected nodes.", flush=True)
-        return []
-    progress.write_state(directory, earlier, valid, selected, dbt.vars_text)
-    print(f"Earlier attempts have finished {done} of {len(selected)} nodes. Continuing with dbt retry.", flush=True)
+        return None
+    retried, built = remaining, []
+    tested = {progress.tested_model(node_id, manifest) for node_id in remaining if node_id.startswith("unit_test.")}
+    if tested and settings["command"] == "build":
+        # `dbt retry` would build a model before its unit tests, but only it knows which batches of a microbatch model have failed.
+        retried = [node_id for node_id in remaining if (valid.get(node_id, {}).get("batch_results") or {}).get("successful")]
+        # A tested model may be ephemeral, and is then not among the remaining nodes.
+        built = _build_arguments(dbt, settings, {*remaining, *tested.intersection(selection.node_ids)} - set(retried), manifest)
+        if not built:
+            print("dbt cannot select only the remaining nodes and their unit tests, so the step runs all selected nodes.", flush=True)
+            return None
+    progress.write_state(directory, earlier, valid, retried, dbt.vars_text)
+    commands = list(filter(None, [retried and ["retry", f"--state={directory}", *arguments.retry_arguments(settings)], built]))
+    print(f"Earlier attempts have finished {len(selected) - len(remaining)} of {len(selected)} nodes. "
+          f"Continuing with dbt {' and dbt '.join(words[0] for words in commands)}.", flush=True)
     # A microbatch model keeps its finished batches until dbt reports it again.
-    return [result if run_results.has_succeeded(result) or result.get("batch_results") else result | {"status": "skipped"}
-            for result in valid.values()]
+    return commands, [result if run_results.has_succeeded(result) or result.get("batch_results") else result | {"status": "skipped"}
+                      for result in valid.values()]
+
+
+def _build_arguments(dbt: Dbt, settings: Mapping[str, Any], node_ids: set[str], manifest: Json) -> list[str]:
+    """Empty unless they select exactly these nodes."""
+    nodes = manifest["nodes"] | manifest["unit_tests"] | manifest.get("functions", {})
+    narrowed = arguments.selecting(settings, [nodes[node_id] for node_id in sorted(node_ids)])
+    is_expressible = len(narrowed["select"]) <= _SELECTION_CHARACTERS_MAX and len(narrowed["select"].split()) == len(node_ids)
+    return arguments.command_arguments(narrowed) if is_expressible and set(dbt.select(narrowed).node_ids) == node_ids else []
 
 
 def _publish(dbt: Dbt, settings: Mapping[str, Any], earlier: list[Json], restart: Mapping[str, Any] | None) -> list[run_results.NodeResult]:

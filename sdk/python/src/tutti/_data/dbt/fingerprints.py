@@ -1,0 +1,83 @@
+"""Digests of what decides the result of a node, by which the next attempt knows whether that result still counts."""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import json
+import os
+import pathlib
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from tutti._data import connection
+from tutti._data.dbt.profile import database_of
+
+Json = dict[str, Any]
+
+_CODE_FIELDS = ("checksum", "unrendered_config", "macro_sql", "relation_name", "test_metadata")
+_SOURCE_FIELDS = ("meta", "source_meta", "external")  # An adapter may take the location of the data from these.
+# The name is empty if the project computes it.
+_ENV_VAR = re.compile(r"""\benv_var\s*\(\s*(?:['"]([^'"]+)['"]\s*[,)])?""")
+_OF_ONE_ATTEMPT = re.compile(r"TUTTI_|OPENLINEAGE_|DBT_ENV_SECRET_|(HOME|PWD|TMPDIR|TRACEPARENT|step_attempt_id|step_instance_uuid|workflow_run_id)$")
+# The entries of a profile that do not say where its tables are.
+_LOGIN_OR_TUNING = re.compile(r"""["']?\b(?:\w*(?:pass|secret|token|private_key|access_key|timeout|retries)\w*|threads|user)["']?[ \t]*:[ \t]*"""
+                              r"""(?:"[^"\n]*"|'[^'\n]*'|[^,}\n]*)|(?<!\S)#.*""")
+
+
+def of_node(node_id: str, manifest: Json) -> str:
+    """Of the node's file, its configuration, and the macros, ephemeral models, sources and variables that become part of its SQL."""
+    parts: dict[str, Any] = {}
+    texts: list[str] = []
+    pending = [node_id]
+    while pending:
+        if (key := pending.pop()) in parts:
+            continue
+        node: Json = next((manifest[group][key] for group in ("nodes", "macros", "unit_tests", "sources") if key in manifest.get(group, {})), {})
+        if key == node_id or key.startswith(("macro.", "source.")) or node.get("config", {}).get("materialized") == "ephemeral":
+            parts[key] = [node.get(name) for name in _CODE_FIELDS + (_SOURCE_FIELDS if key.startswith("source.") else ())]
+            texts += _strings([node.get("raw_code"), parts[key]])
+            pending += [*node.get("depends_on", {}).get("macros", ()), *node.get("depends_on", {}).get("nodes", ())]
+    code = "\n".join(texts)
+    if re.search(r"\bvar\s*\(", code):
+        parts["vars"] = manifest["project_vars"]
+        code += manifest["project_vars"] + manifest["step_vars"]
+    return _digest([parts, _environment(code)])
+
+
+def of_destination(settings: Mapping[str, Any], project: str) -> str:
+    """Of the database that the models are built in. A new password does not change it."""
+    if "connection" in settings:
+        return _digest([database_of(connection.load()), settings.get("target")])
+    explicit = settings.get("profiles_dir") or os.environ.get("DBT_PROFILES_DIR")
+    files = [pathlib.Path(project, directory, "profiles.yml") for directory in ([explicit] if explicit else [".", os.path.expanduser("~/.dbt")])]
+    text = next((file.read_text(encoding="utf-8-sig", errors="replace") for file in files if file.is_file()), "")
+    text = _LOGIN_OR_TUNING.sub("", text)
+    choice = [settings.get("target"), os.environ.get("DBT_TARGET"), os.environ.get("DBT_PROFILE")]
+    return _slow_digest(json.dumps([text.split(), choice, _environment(text)]))
+
+
+def _strings(value: Any) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    for item in value.values() if isinstance(value, dict) else value if isinstance(value, list) else ():
+        yield from _strings(item)
+
+
+def _environment(code: str) -> str:
+    """A digest of the variables that the code reads."""
+    names = set(_ENV_VAR.findall(code))
+    if "" in names:
+        names |= {name for name in os.environ if not _OF_ONE_ATTEMPT.match(name)}
+    return _slow_digest(json.dumps({name: os.environ.get(name) for name in sorted(names)})) if names else ""
+
+
+def _digest(value: Any) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]
+
+
+@functools.cache
+def _slow_digest(text: str) -> str:
+    """For text that may contain a secret, which is then expensive to guess from the stored digest."""
+    return hashlib.pbkdf2_hmac("sha256", text.encode(), b"tutti dbt", 50_000).hex()[:16]
