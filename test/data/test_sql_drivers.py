@@ -159,6 +159,35 @@ def test_a_transaction_that_the_query_leaves_open_is_rejected(step):
     assert step.value("select count(*) as v from t") == 2
 
 
+@pytest.mark.parametrize(("kind", "start"), [
+    ("mariadb", "set autocommit = 0"), ("mariadb", "set @mode = 'off'; set @@session.autocommit = @mode"),
+    ("mariadb", "/*!40101 set autocommit=0 */"), ("sqlite", "savepoint a"), ("postgresql", "begin; commit and chain")])
+def test_a_transaction_that_starts_without_begin_must_end_too(step, start):
+    for write in ("delete from t; select 1 as v", "delete from t returning n"):
+        error = step.failure(f"{start}; {write}", transaction=False)
+        assert ("Add COMMIT" in str(error), error.tutti_retryable) == (True, False)
+    step(f"{start}; select n from t", transaction=False)
+    step(f"{start}; delete from t where n = 1; commit; select n from t", transaction=False)
+    assert step.value("select count(*) as v from t") == 2
+
+
+@pytest.mark.parametrize("kind", ["mariadb"])
+@pytest.mark.parametrize("driver_knows", [True, False])
+def test_an_implicit_commit_ends_a_transaction(step, driver_knows, monkeypatch):
+    if not driver_knows:  # As through SQLAlchemy.
+        monkeypatch.setattr("tutti._data.drivers.mysql.Driver.in_transaction", lambda _: None)
+    for number, end in enumerate(("set autocommit = 1", "analyze table t", "begin; select n from t"), start=1):
+        step(f"set autocommit = 0; delete from t where n = {number}; {end}", transaction=False)
+    assert "statement 2" in str(step.failure("SET AUTOCOMMIT=0; insert into t values (4, 'd')", transaction=False))
+    assert step.value("select count(*) as v from t") == 0
+
+
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_procedure_must_end_its_transaction(step):
+    step("create or replace procedure empty_t() begin start transaction; delete from t; end")
+    assert "Add COMMIT" in str(step.failure("call empty_t()", transaction=False))
+
+
 @ALL_KINDS
 def test_a_null_is_a_result_without_an_output(step):
     assert step("select max(n) as last_id, count(*) as c from t where n > 9", result="row") == {"row_count": ("LONG", 1), "c": ("LONG", 0)}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 from typing import Any
 
-from tutti._data import blocks, connection, datasets, drivers, expectation, external_id, results, scanner, stop, table_names, transaction
+from tutti._data import connection, datasets, drivers, expectation, external_id, own_transactions, results, scanner, stop, table_names, transaction
 from tutti._data.binding import Bindings
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
@@ -32,13 +32,13 @@ def main(params: dict[str, Any]) -> None:
     dialect = drivers.dialect_of(target)
     statements = read_statements(settings["query"], dialect)
     if settings["transaction"]:
-        _reject_transaction_control(statements)
+        own_transactions.reject_all(statements)
     bindings = Bindings(params, settings.get("params"))
     for statement in statements:
         for name in statement.names:
             bindings[name]  # A missing param fails the step before anything runs.
     if not settings["transaction"]:
-        _reject_uncommitted_writes(statements, bindings, commits_implicitly=dialect.procedural)
+        own_transactions.reject_unfinished(statements, bindings, commits_implicitly=dialect.procedural)
     read_only = all(statement.is_read_only for statement in statements)
     with drivers.connect(target, read_only=read_only) as database:
         return transaction.run_once(database, lambda: _run(database, statements, bindings, params, check), read_only=read_only,
@@ -56,35 +56,6 @@ def read_statements(query: Any, dialect: scanner.Dialect) -> list[Statement]:
     if not statements:
         raise DataError("the query has no statement")
     return statements
-
-
-def _starts_transaction(statement: Statement) -> bool:
-    return statement.words[:2] == ["start", "transaction"] or blocks.starts_transaction([token.text.lower() for token in statement.tokens])
-
-
-def _ends_transaction(statement: Statement) -> bool:
-    keyword, *rest = statement.words or [""]
-    return keyword in ("commit", "end", "abort") or (keyword == "rollback" and "to" not in rest) or [keyword, *rest[:1]] == ["prepare", "transaction"]
-
-
-def _reject_transaction_control(statements: list[Statement]) -> None:
-    for statement in statements:
-        if _starts_transaction(statement) or _ends_transaction(statement):
-            raise DataError(f"the query has a {statement.words[0].upper()} statement, but the step runs in a transaction of its own. Remove "
-                            "the statement, or set transaction: false")
-
-
-def _reject_uncommitted_writes(statements: list[Statement], bindings: Bindings, *, commits_implicitly: bool) -> None:
-    """The database would discard them when the step disconnects. With `commits_implicitly`, any other statement may end a transaction."""
-    for index, statement in reversed(list(enumerate(statements))):
-        if _starts_transaction(statement) and not statement.is_compound:
-            if "commit" not in statement.words and table_names.tables_of(statements[index:], lambda name: bindings[name]).writes:
-                raise DataError(f"statement {index + 1} starts a transaction that the query does not end, so its changes would be lost. "
-                                "Add COMMIT or ROLLBACK")
-            return
-        may_commit = commits_implicitly and ("commit" in statement.words or not (statement.changes_only_rows or statement.is_read_only))
-        if may_commit or _ends_transaction(statement):
-            return
 
 
 class _Guard:
@@ -122,6 +93,7 @@ def _written_tables(statement: Statement, bindings: Bindings) -> list[table_name
 def _run(database: Database, statements: list[Statement], bindings: Bindings, params: dict[str, Any], check: Expectation | None) -> Report:
     settings = params["sql"]
     guard = _Guard(database, bindings, atomic=settings["transaction"])
+    watch = None if settings["transaction"] else own_transactions.Watch(database)
     for number, statement in enumerate(statements, start=1):
         place = f"statement {number} of {len(statements)}"
         try:
@@ -134,11 +106,15 @@ def _run(database: Database, statements: list[Statement], bindings: Bindings, pa
                     mode = "none" if check and check.wants_no_rows else settings["result"]
                     report = results.collect(check.watch(result) if check else result, mode=mode, max_rows=settings["max_rows"], reserved=params)
                     count = report.data["row_count"]
+                if watch:
+                    watch.after(number, statement)
         except DataError as error:
             if len(statements) > 1:
                 error.args = (f"{place}: {error}",)
             raise
         print(f"{place}: {statement.keyword.upper()}, {count:,} {'row' if count == 1 else 'rows'}", flush=True)
+    if watch:
+        watch.conclude()
     report.data["connection"] = database.connection.name
     if check:
         check.conclude(report)

@@ -85,6 +85,10 @@ class Database(abc.ABC):
         """False if the database reports changes that it could not undo. Most drivers leave the rollback to `close`."""
         return True
 
+    def in_transaction(self) -> bool | None:
+        """None if the driver cannot tell."""
+        return None
+
     def is_transactional(self, table: str) -> bool:
         """Whether a rollback undoes changes to the rows of `table` or `schema.table`. May run a query."""
         return self.capabilities.transactions

@@ -28,6 +28,7 @@ _COLUMN_TYPES = {0: ("decimal", "decimal"), 1: ("integer", "tinyint"), 2: ("inte
                  245: ("string", "json"), 246: ("decimal", "decimal")}
 _BINARY_CHARACTER_SET = 63
 _UNSIGNED_FLAG = 32
+_IN_TRANSACTION_FLAG = 1
 
 # Shutdown, killed connection, server gone, connection lost, and an idle session that was closed.
 _LOST_CODES = frozenset({1053, 1927, 2006, 2013, 2055, 4031})
@@ -56,6 +57,7 @@ class Driver(Database):
         self.namespace = f"{connection.kind.partition('+')[0]}://{location}"
         self._session_id = self.native.thread_id()
         self._cursor: Any = None  # while the statement has results that were not read
+        self._has_returned_rows = False
         self._engines = Engines(self)
 
     def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
@@ -63,11 +65,12 @@ class Driver(Database):
         self._finish_statement()
         cursor = self.native.cursor(pymysql.cursors.SSCursor)
         cursor.execute(_PLACEHOLDER.sub(lambda match: self.native.escape(values[int(match[1]) - 1]), text) if values else text)
+        self._has_returned_rows = False
         while cursor.description is None:
             changed = cursor.rowcount
             if not cursor.nextset():
                 return Result(changed=changed)
-        self._cursor = cursor
+        self._cursor, self._has_returned_rows = cursor, True
         # The public description has neither the character set nor the sign.
         return Result([_column(field) for field in cursor._result.fields], self._rows(cursor))
 
@@ -121,6 +124,12 @@ class Driver(Database):
         self._abandon_statement()
         self.execute("ROLLBACK")
         return all(code != _INCOMPLETE_ROLLBACK for _, code, _ in list(self.execute("SHOW WARNINGS").rows))
+
+    def in_transaction(self) -> bool:
+        self._finish_statement()
+        if self._has_returned_rows:  # The driver ignores the status at the end of a result.
+            self.native.ping(reconnect=False)
+        return bool(self.native.server_status & _IN_TRANSACTION_FLAG)
 
     def is_transactional(self, table: str) -> bool:
         return Engines(self).obstacle_in([tuple(table.split("."))]) is None

@@ -178,6 +178,9 @@ class Driver(Database):
         user, database, version = self.one_row("select current_user::text, current_database()::text, current_setting('server_version')")
         return f"logged in to the database {database} as {user} (PostgreSQL {version})"
 
+    def in_transaction(self) -> bool:
+        return bool(self.native.info.transaction_status == psycopg.pq.TransactionStatus.INTRANS)
+
     def tag_session(self, tag: str, *, atomic: bool) -> bool:
         # SET takes no snapshot, so SET TRANSACTION can follow. Behind a connection pooler, the backend is ours only in the transaction.
         scope = "LOCAL" if atomic else "SESSION"

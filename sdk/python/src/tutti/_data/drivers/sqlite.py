@@ -65,6 +65,9 @@ class Driver(Database):
         # A transaction that reads first cannot wait for another writer.
         self.execute("BEGIN" if read_only else "BEGIN IMMEDIATE")
 
+    def in_transaction(self) -> bool:
+        return bool(self.native.in_transaction)
+
     def placeholder(self, number: int) -> str:
         return f"?{number}"
 
