@@ -22,7 +22,7 @@ def second_digits(arrow_type: object) -> int | None:
     return _SECOND_DIGITS.get(getattr(arrow_type, "unit", ""))
 
 
-def check(array: Array, column: Column, *, may_round: bool) -> None:
+def check(array: Array, column: Column, *, may_round: bool, float_advice: str = "to accept that, set the type float in copy.columns") -> None:
     """`may_round` says that the step declares the numbers as floats."""
     if column.not_null and array.null_count:
         reject(array, pc.is_null(array), "the cell is empty, but the column is a key or does not allow NULL")
@@ -42,7 +42,7 @@ def check(array: Array, column: Column, *, may_round: bool) -> None:
     if column.fraction_digits is not None:
         _check_fractions(array, column.fraction_digits)
     if column.float_bits and not may_round:
-        _check_floats(array, column.float_bits, holds_integers=column.type == "decimal")
+        _check_floats(array, column.float_bits, float_advice, holds_integers=column.type == "decimal")
 
 
 def _decimal_type(column: Column) -> object:
@@ -95,12 +95,12 @@ def _check_fractions(array: Array, digits: int) -> None:
                f"has more than the column's {digits} decimal places; round it in the source, or use a column that keeps them")
 
 
-def _check_floats(array: Array, bits: int, *, holds_integers: bool) -> None:
+def _check_floats(array: Array, bits: int, advice: str, *, holds_integers: bool) -> None:
     kind = pa.float32() if bits == 32 else pa.float64()
     if pa.types.is_floating(array.type) and array.type.bit_width <= bits:
         return
     text = to_text(array)
     for value in number_text.doubtful_floats(text, kind).to_pylist():
         if not number_text.survives_as_float(value, bits) and not (holds_integers and number_text.is_int64(value)):
-            problem = f"would be rounded, because the column stores {bits}-bit floats; to accept that, set the type float in copy.columns"
+            problem = f"would be rounded, because the column stores {bits}-bit floats; {advice}"
             raise BadCell.at(text, pc.index(text, value).as_py(), problem)

@@ -10,31 +10,20 @@ from typing import Any, ClassVar
 import pyarrow.compute as pc
 
 from tutti._data.copy.arrays import JsonNumber, data_bytes, joined, json_text, mapped
-from tutti._data.copy.databases.table import STAGING, Table, integer_range
-from tutti._data.copy.rows import Array, Batch, Column, Rows, quoted, text
+from tutti._data.copy.cells import BadCell
+from tutti._data.copy.databases import postgresql_checks
+from tutti._data.copy.databases.postgresql_types import NAME_BYTES_MAX, Catalog, Type, column_of
+from tutti._data.copy.databases.table import STAGING, Table
+from tutti._data.copy.rows import Array, Batch, Column, Rows, text
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 
-_NAME_BYTES_MAX = 63
-_TYPES = {"bool": "boolean", "int2": "integer", "int4": "integer", "int8": "integer", "float4": "float", "float8": "float", "numeric": "decimal",
-          "date": "date", "timestamp": "timestamp", "timestamptz": "timestamptz", "time": "time", "json": "json", "jsonb": "json", "bytea": "binary"}
 _ESCAPES = {"\\": r"\\", "\t": r"\t", "\n": r"\n", "\r": r"\r"}
 _COLUMNS_QUERY = """
-    SELECT a.attname::text, coalesce(e.typname || '[]', b.typname::text), greatest(a.atttypmod, t.typtypmod), a.attnotnull,
-           a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL, coalesce(to_jsonb(a) ->> 'attgenerated', '') <> ''
-    FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid)
-         LEFT JOIN pg_type e ON e.oid = b.typelem AND b.typcategory = 'A'
+    SELECT a.attname::text, a.atttypid, a.atttypmod, a.attnotnull, a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL,
+           coalesce(to_jsonb(a) ->> 'attgenerated', '') <> ''
+    FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
     WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum"""
-# The columns whose type lists fields, such as INTERVAL DAY TO MINUTE. The upper half of the modifier has a bit for each field.
-_INTERVALS_QUERY = """
-    SELECT a.attname::text, format_type(b.oid, modifier)
-    FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid JOIN pg_type b ON b.oid = coalesce(nullif(t.typbasetype, 0), t.oid),
-         greatest(a.atttypmod, t.typtypmod) AS modifier
-    WHERE a.attrelid = $1::regclass AND b.typname IN ('interval', '_interval') AND modifier >> 16 NOT IN (-1, 32767)"""
-# Whole numbers without a unit count the column's own fields.
-_CUT_INTERVAL_QUERY = """
-    SELECT min(position) FROM json_array_elements_text($1::text::json) WITH ORDINALITY AS cells (cell, position)
-    WHERE CASE WHEN cell !~ '^[-+0-9 {{}}",]*$' OR cell ~ '[0-9]-' THEN cell::{whole}::text <> cell::{whole}::{declared}::text END"""
 _DEPENDENTS_QUERY = """
     WITH RECURSIVE parts (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN parts ON inhparent = id)
     SELECT conrelid::regclass::text FROM pg_constraint
@@ -44,29 +33,6 @@ _SEQUENCES_QUERY = """
            has_sequence_privilege(seqrelid, 'UPDATE') AND has_sequence_privilege(seqrelid, 'SELECT, USAGE')
     FROM pg_attribute JOIN pg_sequence ON seqrelid = pg_get_serial_sequence($1, attname)::regclass
     WHERE attrelid = $2::regclass AND attnum > 0 AND NOT attisdropped AND seqincrement > 0"""
-
-
-def column_of(name: str, native: str, modifier: int) -> Column:
-    """`modifier` is -1 if the type has none."""
-    element = native.removesuffix("[]")
-    limits: dict[str, Any] = {}
-    if element in ("int2", "int4"):
-        limits = {"integer_range": integer_range(8 * int(element[3]))}
-    elif element in ("float4", "float8"):
-        limits = {"float_bits": 8 * int(element[5])}
-    elif element in ("varchar", "bpchar") and modifier >= 0:
-        limits = {"max_length": modifier - 4, "padded_length": modifier - 4 if element == "bpchar" else None}
-    elif element in ("char", "name"):
-        limits = {"max_length": 1 if element == "char" else _NAME_BYTES_MAX}
-    elif element == "numeric" and modifier >= 0:
-        limits = {"precision": (modifier - 4) >> 16, "scale": (((modifier - 4) & 0x7FF) ^ 1024) - 1024}
-    elif element in ("timestamp", "timestamptz", "time", "timetz", "interval"):
-        limits = {"fraction_digits": min(modifier & 0xFFFF, 6)}
-    elif element == "money":
-        limits = {"fraction_digits": 2}
-    if element != native:
-        limits = {"fraction_digits": max(0, limits["scale"]) if "scale" in limits else limits.get("fraction_digits")}
-    return Column(name, _TYPES.get(native, "text"), native_type=native, has_unique_keys=native == "jsonb" or element != native, **limits)
 
 
 def find_table(database: Database, name: str) -> str | None:
@@ -81,6 +47,11 @@ class PostgresTable(Table):
                        "timestamp": "timestamp", "timestamptz": "timestamptz", "time": "time", "json": "jsonb", "binary": "bytea"}
     INSERT_OPTIONS = "OVERRIDING SYSTEM VALUE"
 
+    def __init__(self, database: Database, name: str) -> None:
+        super().__init__(database, name)
+        self._catalog = Catalog(database)
+        self._types: dict[str, Type] = {}
+
     def columns(self) -> list[Column] | None:
         found = find_table(self.database, self.name)
         if found is None:
@@ -90,8 +61,12 @@ class PostgresTable(Table):
             if (found := find_table(self.database, self.name)) is None:
                 return None
         self.quoted_name = found
-        return [dataclasses.replace(column_of(name, native, modifier), not_null=not_null, has_default=has_default, is_generated=is_generated)
-                for name, native, modifier, not_null, has_default, is_generated in list(self.database.execute(_COLUMNS_QUERY, [found]).rows)]
+        columns = []
+        for name, oid, modifier, not_null, has_default, is_generated in list(self.database.execute(_COLUMNS_QUERY, [found]).rows):
+            own = self._types[name] = self._catalog.type_of(oid, modifier)
+            columns.append(dataclasses.replace(column_of(name, own.name, own.modifier), not_null=not_null, has_default=has_default,
+                                               is_generated=is_generated, is_interval=own.name == "interval"))
+        return columns
 
     def lock(self) -> None:
         self.database.execute(f"LOCK TABLE {self.quoted_name} IN SHARE ROW EXCLUSIVE MODE")
@@ -137,25 +112,21 @@ class PostgresTable(Table):
             if translated is None or translated.tutti_retryable:
                 raise
             raise _with_position(translated, getattr(getattr(error, "diag", None), "context", None) or "", rows) from None
-        if any(column.native_type.startswith("interval") for column in rows.columns):
-            self._check_intervals(rows)
-
-    def _check_intervals(self, rows: Rows) -> None:
-        """The server drops the fields that a column lacks. This follows COPY, which names the row of an invalid value."""
-        types = {row[0]: row[1] for row in self.database.execute(_INTERVALS_QUERY, [self.quoted_name]).rows}
+        # This follows COPY, which names the row of an invalid value.
         for index, column in enumerate(rows.columns):
-            for batch in rows.batches() if column.name in types else ():
-                cells = text(rows, batch, index)
-                literals = mapped(cells, _array_literal) if column.native_type.endswith("[]") else cells
-                query = _CUT_INTERVAL_QUERY.format(whole=column.native_type, declared=types[column.name])
-                if position := self.database.one_row(query, [json.dumps(literals.to_pylist())])[0]:
-                    problem = f"{quoted(cells[position - 1].as_py())} would be cut to the fields of {types[column.name]}; round it in the source"
-                    raise rows.cell_error(batch.row_numbers[position - 1], column.name, problem)
+            if column.name in self._types and postgresql_checks.is_needed(self._types[column.name]):
+                self._check_parts(rows, index)
+
+    def _check_parts(self, rows: Rows, index: int) -> None:
+        name = rows.columns[index].name
+        for batch in rows.batches():
+            try:
+                postgresql_checks.check(self.database, self._types[name], _literals(rows, batch, index).to_pylist())
+            except BadCell as error:
+                raise rows.cell_error(batch.row_numbers[error.position], name, str(error)) from None
 
     def _field(self, rows: Rows, batch: Batch, index: int) -> Array:
-        array, column = text(rows, batch, index), rows.columns[index]
-        if column.native_type.endswith("[]"):
-            array = mapped(array, _array_literal)
+        array, column = _literals(rows, batch, index), rows.columns[index]
         if column.type in ("text", "json", "binary"):
             data = data_bytes(array)
             if b"\0" in data:
@@ -168,8 +139,13 @@ class PostgresTable(Table):
 
 
 def _check_name(name: str) -> None:
-    if len(name.encode()) > _NAME_BYTES_MAX:
-        raise DataError(f'PostgreSQL would cut the name "{name}" to {_NAME_BYTES_MAX} bytes; shorten it, for example in copy.rename')
+    if len(name.encode()) > NAME_BYTES_MAX:
+        raise DataError(f'PostgreSQL would cut the name "{name}" to {NAME_BYTES_MAX} bytes; shorten it, for example in copy.rename')
+
+
+def _literals(rows: Rows, batch: Batch, index: int) -> Array:
+    cells = text(rows, batch, index)
+    return mapped(cells, _array_literal) if rows.columns[index].native_type.endswith("[]") else cells
 
 
 def _array_literal(cell: str) -> str:

@@ -14,7 +14,7 @@ import pyarrow.csv
 from tutti._data import drivers
 from tutti._data.binding import Bindings, bind
 from tutti._data.copy.arrays import to_type
-from tutti._data.copy.databases.postgresql import column_of
+from tutti._data.copy.databases.postgresql_types import column_of
 from tutti._data.copy.databases.query import Parts, Query
 from tutti._data.copy.rows import BATCH_BYTES, Array, Column, arrow_type_of
 from tutti._data.drivers.base import Database

@@ -1,0 +1,112 @@
+"""PostgreSQL's types and their limits, also inside domains, arrays, ranges and composite types."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from tutti._data.copy.databases.table import integer_range
+from tutti._data.copy.rows import Column
+from tutti._data.drivers.base import Database
+
+NAME_BYTES_MAX = 63
+_TYPES = {"bool": "boolean", "int2": "integer", "int4": "integer", "int8": "integer", "float4": "float", "float8": "float", "numeric": "decimal",
+          "date": "date", "timestamp": "timestamp", "timestamptz": "timestamptz", "time": "time", "json": "json", "jsonb": "json", "bytea": "binary"}
+# Multiranges exist since version 14.
+_TYPE_QUERY = """
+    SELECT typname::text, typtype::text, typcategory::text, typbasetype, typtypmod, typelem, typrelid,
+           (SELECT rngsubtype FROM pg_range r WHERE t.oid = rngtypid),
+           (SELECT rngtypid FROM pg_range r WHERE t.oid::text = to_jsonb(r) ->> 'rngmultitypid')
+    FROM pg_type t WHERE oid = $1::oid"""
+_FIELDS_QUERY = "SELECT atttypid, atttypmod FROM pg_attribute WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"
+
+_ESCAPED = r'"(?:[^"\\]|\\.)*"|\\.'
+_ELEMENT = re.compile(rf'(?:{_ESCAPED}|[^{{}},"\\])+', re.DOTALL)
+_FIELD = re.compile(rf'((?:{_ESCAPED}|[^,"\\])*),', re.DOTALL)
+_RANGE = re.compile(rf'[\[(](?:{_ESCAPED}|[^\])"\\])*[\])]', re.DOTALL)
+_NUMBER = re.compile(r"[-+.\d][-+.\deE]*")
+
+
+def column_of(name: str, native: str, modifier: int) -> Column:
+    """`modifier` is -1 if the type has none."""
+    limits: dict[str, Any] = {}
+    if native in ("int2", "int4"):
+        limits = {"integer_range": integer_range(8 * int(native[3]))}
+    elif native in ("float4", "float8"):
+        limits = {"float_bits": 8 * int(native[5])}
+    elif native in ("varchar", "bpchar") and modifier >= 0:
+        limits = {"max_length": modifier - 4, "padded_length": modifier - 4 if native == "bpchar" else None}
+    elif native in ("char", "name"):
+        limits = {"max_length": 1 if native == "char" else NAME_BYTES_MAX}
+    elif native == "numeric" and modifier >= 0:
+        limits = {"precision": (modifier - 4) >> 16, "scale": (((modifier - 4) & 0x7FF) ^ 1024) - 1024}
+    elif native in ("timestamp", "timestamptz", "time", "timetz", "interval"):
+        limits = {"fraction_digits": min(modifier & 0xFFFF, 6)}
+    elif native == "money":
+        limits = {"fraction_digits": 2}
+    return Column(name, _TYPES.get(native, "text"), native_type=native, has_unique_keys=native == "jsonb" or native.endswith("[]"), **limits)
+
+
+@dataclasses.dataclass(frozen=True)
+class Type:
+    """A domain is its base type."""
+
+    name: str
+    modifier: int = -1
+    kind: str = ""  # array, range, multirange, composite or geometric, if it has parts
+    parts: tuple[Type, ...] = ()
+
+    def scalar_types(self) -> set[Type]:
+        return {scalar for part in self.parts for scalar in part.scalar_types()} if self.kind else {self}
+
+    def scalars(self, literal: str) -> Iterator[tuple[Type, str]]:
+        """The values inside a literal that the server has accepted, without NULLs."""
+        if not self.kind:
+            yield self, literal
+            return
+        for index, item in enumerate(_items(self.kind, literal)):
+            if item is not None:
+                yield from self.parts[index % len(self.parts)].scalars(item)
+
+
+def _items(kind: str, literal: str) -> list[str | None]:
+    if kind == "array":
+        elements = (element.strip() for element in _ELEMENT.findall(literal, literal.find("{")))
+        return [_unquoted(element) for element in elements if element and element.upper() != "NULL"]
+    if kind in ("multirange", "geometric"):
+        return list((_RANGE if kind == "multirange" else _NUMBER).findall(literal))
+    if literal.strip().lower() in ("empty", "()"):
+        return []
+    return [_unquoted(field) if field else None for field in _FIELD.findall(literal.strip()[1:-1] + ",")]
+
+
+def _unquoted(item: str) -> str:
+    if '"' not in item and "\\" not in item:
+        return item
+    # Two quoted strings in a row have a quote between them.
+    return re.sub(r'\\(.)|"((?:[^"\\]|\\.|"")*)"',
+                  lambda match: match[1] or re.sub(r'\\(.)|"(")', r"\1\2", match[2], flags=re.DOTALL), item, flags=re.DOTALL)
+
+
+class Catalog:
+    def __init__(self, database: Database) -> None:
+        self._database = database
+        self._rows: dict[int, Any] = {}
+
+    def type_of(self, oid: int, modifier: int = -1) -> Type:
+        if oid not in self._rows:
+            self._rows[oid] = self._database.one_row(_TYPE_QUERY, [oid])
+        name, kind, category, base, base_modifier, element, relation, bound, single_range = self._rows[oid]
+        if kind == "d":
+            return self.type_of(base, base_modifier)
+        if category == "A" and name not in ("int2vector", "oidvector"):
+            part = self.type_of(element, modifier)
+            return Type(f"{part.name}[]", kind="array", parts=(part,))
+        if kind == "c":
+            fields = list(self._database.execute(_FIELDS_QUERY, [relation]).rows)
+            return Type(name, kind="composite", parts=tuple(self.type_of(*field) for field in fields))
+        if kind in ("r", "m"):
+            return Type(name, kind="range" if bound else "multirange", parts=(self.type_of(bound or single_range),))
+        return Type(name, kind="geometric", parts=(Type("float8"),)) if category == "G" else Type(name, modifier)

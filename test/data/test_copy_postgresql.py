@@ -1,0 +1,52 @@
+"""The limits of the types inside PostgreSQL's domains, arrays, ranges and composite types."""
+
+import json
+import random
+
+from native_values import PIECES
+
+from tutti._data import drivers
+from tutti._data.connection import Connection
+from tutti._data.copy.databases.postgresql_types import Catalog
+
+DEFINITIONS = """
+    create domain amount as numeric(4, 1); create domain price as amount; create domain prices as price[]; create domain day_count as interval day;
+    create domain age as day_count; create type item as (name text, price price, at timestamp(0)); create type realrange as range (subtype = real)"""
+# A value that fits, and one that the server would alter.
+CASES = {
+    "real[]": ("[[0.1, null], [16777216, \"NaN\"]]", "[0.1, 16777217.25]"), "float4[]": ("[0:1]={ +1e3, -Infinity}", "{1.2e-45}"),
+    "float8[]": ("[0.30000000000000004]", "[9007199254740993]"), "numeric(4, 1)[]": ("[1e2, 1.50]", "[1e-2]"), "numeric(3, -1)[]": ("[20]", "[15]"),
+    "varchar(2)[]": ('["a,", "{}"]', '["ab "]'), "date[]": ('["2026-01-01 00:00:00", "infinity"]', '["2026-01-01 00:30"]'),
+    "timestamp[]": ('["2026-01-01 10:00:00.5"]', '["2026-01-01 10:00:00+02"]'), "jsonb[]": ('[{"a": 1}]', r'{"{\"a\": 1, \"a\": 2}"}'),
+    "price": ("1.5", "1.25"), "prices": ("[1.5]", "[1.25]"), "age": ("3 days", "36 hours"), "age[]": ("[3]", '["36 hours"]'),
+    "item": ('("1.25,""",1.5,)', "(a,1.25,)"), "item[]": ('["(,,2026-01-01)"]', '["(,,\\"2026-01-01 10:00:00.5\\")"]'),
+    "realrange": ("empty", "[1,16777217.25)"), "tsrange": ("[2026-01-01,)", '(,"2026-01-01 10:00:00.1234567"]'),
+    "datemultirange": ("{[2026-01-01,2026-01-02), (2026-02-01,)}", "{[2026-01-01,2026-01-02), [2026-02-01 10:00,)}"),
+    "point": ("(0.1,-2e3)", "(1,9007199254740993)"),
+}
+
+
+def test_nothing_inside_a_value_is_rounded_or_cut(copy, postgres):
+    postgres.psql(f"{DEFINITIONS}; create table parts ({', '.join(f'c{index} {native}' for index, native in enumerate(CASES))})")
+    target = {"connection": postgres.connection(), "table": "parts"}
+    fitting = json.dumps({f"c{index}": value for index, (value, _) in enumerate(CASES.values())})
+    for index, (_, value) in enumerate(CASES.values()):
+        source = copy.file(f"{fitting}\n{json.dumps({f'c{index}': value})}", "in.jsonl")
+        assert f'line 2, column "c{index}"' in copy.error(source, target, mode="append")
+    copy(copy.file(fitting, "in.jsonl"), target, mode="append")
+    copy(target, target, mode="append")
+    first, second = postgres.psql("table parts").split("\n")
+    assert first == second
+
+
+def test_the_values_inside_a_literal_are_those_that_the_server_was_given(postgres):
+    postgres.psql("create type labeled as (label text, tags text[]); create type textrange as range (subtype = text)")
+    generator = random.Random(0)
+    with drivers.connect(Connection(**postgres.connection())) as database:
+        catalog = Catalog(database)
+        for _ in range(100):
+            texts = ["".join(generator.choices([*PIECES, "}", "(", ")", "]"], k=generator.randrange(4))) for _ in range(3)]
+            for value in ("array[($1, array[$2, null, $3])::labeled, (null, null)::labeled]",
+                          "array[textrange($1, null), textrange(null, $2), textrange($3, $3, '[]')]"):
+                oid, literal = database.one_row(f"select pg_typeof({value})::oid, {value}::text", texts)
+                assert [text for _, text in catalog.type_of(oid).scalars(literal)][:3] == texts
