@@ -114,6 +114,21 @@ def test_a_cursor_belongs_to_one_source(copy, database, table, monkeypatch):
     assert database.rows(table) == ["5", "6"]
 
 
+def test_a_renamed_table_is_not_appended_again(copy, database, table):
+    create(database, table)
+    settings = {"mode": "append", "cursor": {"column": "id"}}
+    copy(database.place(table), database.place(f"{table}_copy"), **settings)
+    database.run(f"alter table {table}_copy rename to {table}_target")
+    target = database.place(f"{table}_target")
+    assert f"{table}_copy may be its former name" in copy.error(database.place(table), target, **settings)
+    database.run(f"update tutti_cursors set target_table = '{table}_target' where target_table = '{table}_copy';"
+                 f"alter table {table} rename to {table}_source; insert into {table}_source values (3, 3, 'c')")
+    name = f"{database.connection['name']}:{table}"
+    assert f'"{name}"' in copy.error(database.place(f"{table}_source"), target, **settings)
+    copy(database.place(f"{table}_source"), target, mode="append", cursor={"column": "id", "name": name})
+    assert database.rows(f"{table}_target") == [*OLD, "3|3|c"]
+
+
 def test_new_columns(copy, database, table):
     target, source = create(database, table), copy.file("id,Zip Code,total\n3,01067,19.99\n")
     assert "copy.new_columns" in copy.error(source, target, mode="append")

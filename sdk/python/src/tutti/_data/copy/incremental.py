@@ -38,15 +38,18 @@ class Increment:
         self._settings = settings
         self._cursor = cursor
         self._name = cursor.name or _default_name(settings)
-        positions, table_exists = _look_up(target)
+        positions, table_exists = _look_up(target, self._name, checks_renaming=settings.mode == "append" and not cursor.reset)
         self._stored = next((position for position in positions if position.cursor_name == self._name), None)
         self._before = self._stored if table_exists and not cursor.reset else None
         if self._stored and not table_exists:
             print(f"the table {target.table} does not exist, so its cursor starts again")
         if self._before and find_name(cursor.column, [self._before.column_name]) is None:
             raise DataError(f'the cursor {self._name} is on the column "{self._before.column_name}"; set copy.cursor.reset for one run to change it')
-        if positions and table_exists and not (self._stored or cursor.name or cursor.reset or settings.source.table):
-            raise DataError(f'the table {target.table} has the cursor "{positions[0].cursor_name}", but the source of this step is another one. Set '
+        # A merge of another table repeats no row, but a path or a query may differ only in a date.
+        may_start = self._stored or cursor.name or cursor.reset or (settings.source.table and settings.mode == "merge")
+        if positions and table_exists and not may_start:
+            names = " and ".join(f'"{position.cursor_name}"' for position in positions[:10])
+            raise DataError(f"the table {target.table} has the cursor {names}, but the source of this step is another one. Set "
                             "copy.cursor.name to that name to continue from it, or to a new name to start again")
         self.value = self._before.cursor_value if self._before else cursor.start
 
@@ -191,7 +194,7 @@ def _default_name(settings: Settings) -> str:
     return name if len(name) <= 200 else f"{name[:187]}-{hashlib.sha256(name.encode()).hexdigest()[:12]}"
 
 
-def _look_up(target: Location) -> tuple[list[Position], bool]:
+def _look_up(target: Location, name: str, *, checks_renaming: bool) -> tuple[list[Position], bool]:
     """The cursors of the target, and whether it exists."""
     link = connection.load(target.connection_variable)
     if link.kind in ("duckdb", "sqlite") and not os.path.exists(database_file.path_of(link)):
@@ -199,4 +202,9 @@ def _look_up(target: Location) -> tuple[list[Position], bool]:
     with drivers.connect(link, read_only=True) as database:
         database.begin(read_only=True)
         table = open_table(database, target.table)
-        return CursorStore(database, target.table).positions(), table.columns() is not None
+        store = CursorStore(database, target.table)
+        positions, exists = store.positions(), table.columns() is not None
+        if checks_renaming and exists and not positions and (former := store.former_name(name)):
+            raise DataError(f"the table {target.table} has rows but no cursor, and {former} may be its former name. To continue, change "
+                            "target_table in tutti_cursors. To start again, set copy.cursor.reset for one run")
+        return positions, exists

@@ -41,6 +41,18 @@ class CursorStore:
         query = f"SELECT {', '.join(Position._fields)} FROM {self._table.quoted_name} WHERE target_table = {self._database.placeholder(1)}"
         return [Position(*row) for row in self._database.execute(query, [self._target]).rows]
 
+    def former_name(self, cursor_name: str) -> str | None:
+        """If the target has rows: a name that has such a cursor, and either has no table or differs only in letter case."""
+        database, prefix = self._database, self._table.name.removesuffix(TABLE)
+        if self._table.columns() is None:
+            return None
+        query = f"SELECT target_table FROM {self._table.quoted_name} WHERE cursor_name = {database.placeholder(1)}"
+        for (name,) in list(database.execute(query, [cursor_name]).rows):
+            if name.lower() == self._target.lower() or open_table(database, prefix + name).columns() is None:
+                target = open_table(database, prefix + self._target)
+                return name if target.columns() and database.one_row(f"SELECT count(*) FROM {target.quoted_name}")[0] else None
+        return None
+
     def create(self) -> None:
         if not self._database.is_transactional(self._table.name.removesuffix(TABLE) + self._target):
             raise DataError(f"copy.cursor needs a transaction, but a rollback may not undo changes to {self._target}")
