@@ -133,6 +133,34 @@ def test_directories_as_spark_writes_them(copy):
     assert "Delta" in copy.error({"path": "text"}, preview=True)
 
 
+def test_the_files_of_a_hudi_or_iceberg_table_are_neither_read_nor_replaced(copy, at):
+    for name in ("hudi/2026/01/a.parquet", "hudi/day=1/a.parquet", "ice/data/0101/day=1/a.parquet", "plain/data/a.parquet"):
+        copy(copy.file("id\n1\n"), at(name))
+    for name in ("hudi/.hoodie/hoodie.properties", "ice/metadata/00001-a.metadata.json", "plain/metadata/notes.json"):
+        copy({"path": "in.csv"}, at(name, format="csv"))
+    for path in ("hudi", "hudi/2026/01", "h*/day=1/*.parquet", "ice", "ice/data", "ice/data/0101/day=1", "i*/**/*.parquet"):
+        assert ("Hudi" if path[0] == "h" else "Iceberg") in copy.error(at(path), preview=True)
+    for path, kind in (("hudi", "Hudi"), ("ice/data/0101", "Iceberg")):
+        assert kind in copy.error(copy.file(DAYS), at(path, partition_by=["day"]))
+    assert ids(copy, at("plain/data")) == [1]
+
+
+@pytest.mark.parametrize("is_remote", [False, True])
+def test_a_file_is_read_once_whatever_links_lead_to_it(copy, sftp, is_remote):
+    root = sftp.root / "links" if is_remote else copy.directory / "links"
+    source = {"connection": sftp.connection(), "path": "links/in"} if is_remote else {"path": "links/in"}
+    write(root, {"in/day=1/a.csv": "id\n1\n", "in/day=2/a.csv": "id\n2\n", "other/b.csv": "id\n3\n", "content": "id\n4\n"})
+    links = {"current": "day=2", "a.csv": "day=1/a.csv", "day=1/up": "..", "day=2/up": "..", "day=1/next": "../day=2", "day=2/previous": "../day=1",
+             "x": "../other", "y": "../other", "c.csv": "../content", "d.csv": "../content"}
+    for name, target in links.items():
+        (root / "in" / name).symlink_to(target)
+    assert "another partition" in copy.error(source, preview=True)
+    for name in ("day=1/next", "day=2/previous"):
+        (root / "in" / name).unlink()
+    assert [(record["id"], record["day"]) for record in copy.records(source)] == [(4, None), (4, None), (1, 1), (2, 2), (3, None)]
+    assert ids(copy, source | {"path": "links/in/cur*/*.csv"}) == [2]
+
+
 def test_files_without_a_header_lose_no_first_row(copy):
     write(copy.directory, {"in/1.csv": "ana,rome\nbo,oslo\n", "in/2.csv": "cy,bern\ndi,riga\n"})
     assert "from.header_row" in copy.error({"path": "in"}, preview=True)

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import pyarrow as pa
 
-from tutti._data.copy import files, partitions, settings, storage
+from tutti._data.copy import files, partitions, settings, storage, table_formats
 from tutti._data.copy.arrays import mapped, to_text
 from tutti._data.copy.rows import FILE_ROWS, Array, Batch, Column, Rows, find_name, limited
 from tutti._data.copy.settings import Location
@@ -62,8 +62,7 @@ def _list(store: storage.Store, location: Location) -> tuple[str, list[str]]:
     depth = _DEPTH_MAX if pattern.depth is None else pattern.depth
     for relative in store.walk(directory, depth, text.partition("*")[0].partition("/")[0]):
         components = relative.split("/")
-        if "_delta_log" in components:
-            raise _delta_error(name)
+        table_formats.reject_log_file(name, relative)
         if "_temporary" in components:
             raise _unfinished_error(name)
         is_hidden = any(partitions.is_hidden(part) and part[0] not in (own[:1] for own in text.split("/")) for part in components)
@@ -76,21 +75,32 @@ def _list(store: storage.Store, location: Location) -> tuple[str, list[str]]:
         hint = ". A relative path must be a file of the step's input_files or bundle" if is_relative else ""
         problem = "matches no file" if is_glob else "has no files" if not location.connection and os.path.isdir(directory) else "does not exist"
         raise DataError(f"{name} {problem}{hint}", retryable=not is_relative)
-    # The listing leaves out what is beside a glob, or above a partition.
+    # The listing leaves out what is beside a glob.
     if is_glob and any(store.walk(posixpath.join(directory, "_temporary"), _DEPTH_MAX)):
         raise _unfinished_error(name)
-    parents = {posixpath.dirname(posixpath.join(directory, relative)) for relative in names if relative.endswith(".parquet")}
-    if any(any(store.walk(posixpath.join(root, "_delta_log"), 0)) for root in set(map(_table_directory, parents))):
-        raise _delta_error(name)
-    return directory, sorted(names)
+    parquet = (relative for relative in names if relative.endswith(".parquet") or location.format == "parquet")
+    table_formats.reject_tables_around(store, name, (posixpath.dirname(posixpath.join(directory, relative)) for relative in parquet))
+    return directory, _without_aliases(store, directory, sorted(names))
 
 
-def _table_directory(path: str) -> str:
-    return _table_directory(posixpath.dirname(path)) if "=" in posixpath.basename(path) else path
-
-
-def _delta_error(name: str) -> DataError:
-    return DataError(f"{name} is a Delta table, whose files include deleted rows; read it with a Spark step or a query")
+def _without_aliases(store: storage.Store, directory: str, names: list[str]) -> list[str]:
+    """Symbolic links can give a file several names. Links to the same file elsewhere all count, as a store of contents makes such links."""
+    root = store.real_path(directory)
+    parents = {parent: store.real_path(posixpath.join(directory, parent)) for parent in set(map(posixpath.dirname, names))}
+    entries = {name: posixpath.join(parents[posixpath.dirname(name)], posixpath.basename(name)) for name in names}
+    kept: dict[str, str] = {}
+    for name in sorted(names, key=lambda name: entries[name] != posixpath.join(root, name)):
+        kept.setdefault(entries[name], name)
+    originals = {name: kept.get(store.real_path(posixpath.join(directory, name)), kept[entries[name]]) for name in names}
+    aliases = [name for name in names if originals[name] != name]
+    for name in aliases:
+        if not partitions.values_in(name).items() <= partitions.values_in(originals[name]).items():
+            raise DataError(f"{store.describe(posixpath.join(directory, name))[0]} is the file {originals[name]} through a symbolic link, but "
+                            "is in another partition; remove the link, or select one of them with a glob")
+    if aliases:
+        print(f"{aliases[0]} is {originals[aliases[0]]} through a symbolic link, so it is read once"
+              + (f". The same applies to {len(aliases) - 1:,} more" if len(aliases) > 1 else ""))
+    return [name for name in names if originals[name] == name]
 
 
 def _unfinished_error(name: str) -> DataError:

@@ -21,7 +21,7 @@ import pyarrow.compute as pc
 
 from tutti._data import drivers, external_id, stop
 from tutti._data.connection import Connection
-from tutti._data.copy import conversion, storage, where
+from tutti._data.copy import conversion, storage, table_formats, where
 from tutti._data.copy.arrays import to_text
 from tutti._data.copy.formats import parquet_file
 from tutti._data.copy.rows import Batch, Column, Rows, arrow_type_of, cast, find_name
@@ -116,6 +116,7 @@ def cancel(location: Location) -> None:
 
 def _existing(store: storage.Store, location: Location) -> dict[str, Values]:
     """The partition of each file. Only files that belong to the data set may be replaced."""
+    table_formats.reject_tables_around(store, store.describe(location.path)[0], [location.path])
     found = {}
     for relative in store.walk(location.path, len(location.partition_by) + 1):
         if any(map(is_hidden, relative.split("/"))) and "_delta_log" not in relative:

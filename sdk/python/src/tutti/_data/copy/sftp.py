@@ -12,7 +12,7 @@ import posixpath
 import re
 import tempfile
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tutti._data import stop
@@ -60,6 +60,7 @@ class SftpStore:
     def __init__(self, link: Connection) -> None:
         link.check_options("host_key", "password", "private_key", "passphrase")
         self._connection = link
+        self._real_paths: dict[str, str] = {}
         self._paramiko = require("paramiko", "sftp")
         logging.getLogger("paramiko").setLevel(logging.CRITICAL)  # It would print a traceback for each error that it raises.
         url = urllib.parse.urlsplit(link.url)
@@ -109,17 +110,34 @@ class SftpStore:
     def describe(self, path: str) -> tuple[str, Dataset]:
         return self._namespace + self.absolute(path), Dataset(self._namespace, self.absolute(path))
 
-    def walk(self, directory: str, depth: int, prefix: str = "") -> Iterator[str]:
+    def walk(self, directory: str, depth: int, prefix: str = "", above: Sequence[str] = ()) -> Iterator[str]:
         stop.check()
+        absolute = self.absolute(directory)
         with self.translated_errors(f"list {self.describe(directory)[0]}"):
-            entries = self.system.ls(self.absolute(directory), detail=True) if self.info(self.absolute(directory)) else []
-            entries = [self.info(entry["name"]) or entry if entry["type"] == "link" else entry for entry in entries]
+            if (self.info(absolute) or {}).get("type") != "directory":
+                return
+            if not above:
+                self._real_paths[absolute] = self.system.ftp.normalize(absolute)
+            entries = self.system.ls(absolute, detail=True)
+            for index, entry in enumerate(entries):
+                if entry["type"] == "link" and (target := self.info(entry["name"])):
+                    self._real_paths[entry["name"]] = self.system.ftp.normalize(entry["name"])
+                    entries[index] = target
+        visited = [*above, self.real_path(directory)]
         for entry in entries:
-            name = posixpath.basename(entry["name"])
+            path = posixpath.join(directory, name := posixpath.basename(entry["name"]))
             if entry["type"] != "directory":
                 yield name
-            elif depth and name.startswith(prefix):
-                yield from (f"{name}/{below}" for below in self.walk(posixpath.join(directory, name), depth - 1))
+            elif depth and name.startswith(prefix) and self.real_path(path) not in visited:
+                yield from (f"{name}/{below}" for below in self.walk(path, depth - 1, above=visited))
+
+    def real_path(self, path: str) -> str:
+        known = self.absolute(path)
+        rest: list[str] = []
+        while known not in self._real_paths and posixpath.basename(known):
+            known, name = posixpath.split(known)
+            rest.insert(0, name)
+        return posixpath.join(self._real_paths.get(known, known), *rest)
 
 
 class SftpFile:

@@ -8,7 +8,7 @@ import fcntl
 import os
 import shutil
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, Protocol
 
 from tutti._data import connection, database_file, s3, stop
@@ -47,6 +47,9 @@ class Store(Protocol):
     def walk(self, directory: str, depth: int, prefix: str = "") -> Iterator[str]:
         """The relative paths of the files up to `depth` directories below. It may leave out those that do not start with `prefix`."""
 
+    def real_path(self, path: str) -> str:
+        """Without the symbolic links that `walk` has met. Only for comparing paths."""
+
 
 class LocalStore:
     def __init__(self, location: Location) -> None:
@@ -64,15 +67,19 @@ class LocalStore:
         database_file.check_persistent(os.path.realpath(path), f"copy.{self._location.side}.path")
         return path, Dataset("file", os.path.realpath(path) if os.path.isabs(path) else path)
 
-    def walk(self, directory: str, depth: int, prefix: str = "") -> Iterator[str]:
+    def walk(self, directory: str, depth: int, prefix: str = "", above: Sequence[str] = ()) -> Iterator[str]:
         if not os.path.isdir(directory or "."):
             return
+        visited = [*above, self.real_path(directory)]
         with os.scandir(directory or ".") as entries:
             for entry in (entry for entry in entries if entry.name.startswith(prefix)):
                 if not entry.is_dir():
                     yield entry.name
-                elif depth:
-                    yield from (f"{entry.name}/{name}" for name in self.walk(entry.path, depth - 1))
+                elif depth and self.real_path(entry.path) not in visited:  # A link can lead back.
+                    yield from (f"{entry.name}/{name}" for name in self.walk(entry.path, depth - 1, above=visited))
+
+    def real_path(self, path: str) -> str:
+        return os.path.realpath(path)
 
 
 class LocalFile:
@@ -158,6 +165,9 @@ class S3Store:
                 stop.check()
                 names = (entry["Key"].removeprefix(root) for entry in page.get("Contents", ()))
                 yield from (name for name in names if name and not name.endswith(("/", "_$folder$")) and name.count("/") <= depth)
+
+    def real_path(self, path: str) -> str:
+        return path
 
 
 class S3File:
