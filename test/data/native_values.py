@@ -94,7 +94,7 @@ TYPES = {
         "": listed("text", "1", "'a'", "1.5"), "int": listed("text", "1", "'n/a'"),
     },
     "duckdb": DUCKDB_AND_PARQUET | {
-        "hugeint": integers(120), "interval": listed("text", "'1 year 3 days'", "'-90 minutes'"), "timetz": listed("text", "'10:00:00+05:30'"),
+        "hugeint": integers(120), "interval": listed("text", "'1 year 3 days'", "'-1 month 9 hours'"), "timetz": listed("text", "'10:00:00+05:30'"),
         "bit": listed("text", "'011'"), "enum('a', 'b')": listed("text", "'a'", "'b'"), "timestamp_s": moments(DATE + " %H:%M:%S"),
         "date ": moments(DATE, "0044-03-15 (BC)"), "time ": moments(TIME, "24:00:00"), "map(varchar, integer)": listed("json", "map {'a': 1}"),
         "map(varchar, decimal(30, 20))": listed("json", "map {'a': 0.12345678901234567891}"),

@@ -63,6 +63,26 @@ def test_values_that_python_lacks_reach_a_file(copy, request, tmp_path, mariadb)
         assert (tmp_path / "out.csv").read_text() == expected
 
 
+def test_intervals_keep_their_released_spelling_and_return_to_a_database(copy, postgres, pg, request, tmp_path):
+    duck = client_of("duckdb", request, tmp_path)
+    values = ["26 hours", "-90 minutes", "1 day -0.25 seconds", "0 days", "1 year 3 days"]
+    duck.run(f"create table spans as select unnest({values})::interval as i; create table twin (i interval)")
+    assert [record["i"] for record in copy.records(duck.place("spans"))] == ["PT93600S", "-PT5400S", "PT86399.75S", "PT0S", "1 year 3 days"]
+    copy(duck.place("spans"), duck.place("twin"), mode="replace")
+    assert duck.rows("twin", "i::text") == duck.rows("spans", "i::text")
+    copy({"path": "records.jsonl"}, duck.place("twin"), mode="replace")
+    assert duck.run("from spans except from twin") == ""
+
+    durations = [datetime.timedelta(hours=26), datetime.timedelta(seconds=1.5), datetime.timedelta(days=2), datetime.timedelta(hours=-1)]
+    pyarrow.parquet.write_table(pa.table({"i": durations}), "in.parquet")
+    postgres.psql("create table durations (i interval)")
+    for path in ("records.jsonl", "in.parquet"):
+        copy({"path": path}, pg("durations"), mode="append")
+    assert postgres.psql("table durations").split("\n") == [
+        "26:00:00", "-01:30:00", "23:59:59.75", "00:00:00", "1 year 3 days", "1 day 02:00:00", "00:00:01.5", "2 days", "-01:00:00"]
+    assert [record["i"] for record in copy.records({"path": "in.parquet"})] == [*map(str, durations[:3]), "-01:00:00"]
+
+
 def test_a_preview_abandons_a_long_query_and_a_late_error_fails_the_step(copy, pg, mariadb):
     duck = {"name": "duck", "kind": "duckdb", "url": "duckdb://", "options": {}}
     for link, rows in ((pg("t")["connection"], "generate_series(1, 30000) t(seq)"), (duck, "generate_series(1, 30000) t(seq)"),

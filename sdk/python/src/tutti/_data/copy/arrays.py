@@ -102,6 +102,18 @@ def _clock_text(ticks: int, unit: str) -> str:
     return f"{'-' * (ticks < 0)}{seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02}{digits}"
 
 
+def _duration_text(ticks: int, unit: str) -> str:
+    """As Python writes it, except that minus one hour is not `-1 day, 23:00:00`."""
+    if ticks < 0:
+        return _clock_text(ticks, unit)
+    days, rest = divmod(ticks, 86_400 * _UNITS_PER_SECOND[unit])
+    return (f"{days} day{'s' * (days > 1)}, " if days else "") + _clock_text(rest, unit).removeprefix("0")
+
+
+def duration_text(duration: datetime.timedelta) -> str:
+    return _duration_text(duration // datetime.timedelta(microseconds=1), "us")
+
+
 def _unusual_moment(ticks: int, arrow_type: Any) -> str:
     """As PostgreSQL writes it. DuckDB represents infinity by the largest number."""
     if abs(ticks) == 2**(arrow_type.bit_width - 1) - 1:
@@ -116,7 +128,9 @@ def _unusual_moment(ticks: int, arrow_type: Any) -> str:
 
 def _temporal_text(array: Array) -> Array:
     kind = array.type
-    if _types.is_duration(kind) or (_types.is_time(kind) and not is_ordinary(array)):
+    if _types.is_duration(kind):
+        return mapped(_ticks(array), lambda ticks: _duration_text(ticks, kind.unit))
+    if _types.is_time(kind) and not is_ordinary(array):
         return mapped(_ticks(array), lambda ticks: _clock_text(ticks, kind.unit))
     if not is_ordinary(array):
         return mapped(_ticks(array), lambda ticks: _unusual_moment(ticks, kind))

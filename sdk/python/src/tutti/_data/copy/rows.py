@@ -44,6 +44,7 @@ class Column:
     precision: int | None = None
     scale: int | None = None
     is_stored_as_text: bool = False  # Whether the arrays have the source's own spelling of a typed value.
+    is_interval: bool = False  # A target's column of that type, or one that DuckDB has spelled. See `intervals.py`.
     # What a target demands of the values.
     not_null: bool = False
     has_default: bool = False

@@ -13,9 +13,8 @@ from typing import Any
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tutti._data import results
 from tutti._data.copy import limits
-from tutti._data.copy.arrays import joined, mapped, strings, to_text, to_type
+from tutti._data.copy.arrays import duration_text, joined, mapped, strings, to_text, to_type
 from tutti._data.copy.cells import BadCell
 from tutti._data.copy.databases.query import Query, transposed
 from tutti._data.copy.databases.sqlite import column_of
@@ -82,7 +81,7 @@ def _cells(values: tuple[Any, ...], seen: set[type]) -> Array:
         return strings(values)
     if types == {float} or (types == {int} and max(map(abs, filter(None, values)), default=0) < 2**63):
         return joined(TYPED, to_text(pa.array(values)))
-    return strings([results.to_text(value) if isinstance(value, datetime.timedelta) else cell_of(value) for value in values])
+    return strings([TYPED + duration_text(value) if isinstance(value, datetime.timedelta) else cell_of(value) for value in values])
 
 
 def _typed(cells: Array, column: Column) -> Array:

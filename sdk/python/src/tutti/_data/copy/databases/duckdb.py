@@ -47,7 +47,7 @@ def column_of(name: str, native: str) -> Column:
         limits = dict(zip(("type", "fraction_digits"), _FRACTIONS[native], strict=True))
     elif match := re.fullmatch(r"DECIMAL\((\d+),(\d+)\)", native):
         limits = {"type": "decimal", "precision": int(match[1]), "scale": int(match[2])}
-    return Column(name, native_type=native, **limits)
+    return Column(name, native_type=native, is_interval=native == "INTERVAL", **limits)
 
 
 class DuckTable(Table):

@@ -45,7 +45,8 @@ def _column(name: str, native: str) -> Column:
         return Column(name, "integer", native_type=native)
     column = column_of(name, native)
     arrow_type: Any = {"TIMESTAMP_NS": pa.timestamp("ns"), "TIME_NS": pa.time64("ns")}.get(native)
-    return Column(name, "json" if is_nested(native) else column.type, arrow_type, column.precision, column.scale, native_type=native)
+    return Column(name, "json" if is_nested(native) else column.type, arrow_type, column.precision, column.scale, native_type=native,
+                  is_interval=column.is_interval)
 
 
 def _expression(name: str, column: Column) -> str:

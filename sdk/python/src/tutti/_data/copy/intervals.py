@@ -1,0 +1,40 @@
+"""The spellings of intervals. They are text, and which one is right depends on where they go."""
+
+from __future__ import annotations
+
+import decimal
+import re
+
+import pyarrow.compute as pc
+
+from tutti._data.copy.arrays import Array, mapped
+
+_DAYS_AND_TIME = re.compile(r"(?:(-?\d+) days?)? ?(?:(-?)(\d+):(\d\d):([\d.]+))?")
+_SECONDS = re.compile(r"(-?)PT(\d+)(\.\d+)?S")
+
+
+def as_seconds(array: Array) -> Array:
+    """DuckDB's intervals as ISO 8601 durations, such as `PT90S`. A month has no fixed length, so intervals with months stay as they are."""
+
+    def respelled(text: str) -> str:
+        if not (match := _DAYS_AND_TIME.fullmatch(text)):
+            return text
+        days, sign, hours, minutes, seconds = match.groups("")
+        time = int(hours or 0) * 3600 + int(minutes or 0) * 60 + decimal.Decimal(seconds or 0)
+        total = int(days or 0) * 86_400 + (-time if sign else time)
+        return f"{'-' * (total < 0)}PT{abs(total).normalize():f}S"
+
+    return mapped(array, respelled)
+
+
+def for_database(array: Array) -> Array:
+    """Rewrites the spellings in files that PostgreSQL or DuckDB would not accept."""
+
+    def respelled(text: str) -> str:
+        if not (match := _SECONDS.fullmatch(text)):
+            return text
+        minutes, seconds = divmod(int(match[2]), 60)
+        return f"{match[1]}{minutes // 60:02}:{minutes % 60:02}:{seconds:02}{match[3] or ''}"
+
+    array = pc.replace_substring_regex(array, r"^(\d+ days?), ", r"\1 ")
+    return mapped(array, respelled) if pc.any(pc.match_substring(array, "PT")).as_py() else array
