@@ -71,3 +71,19 @@ def test_a_file_is_checked_again_only_if_it_or_something_that_it_includes_has_ch
     for _ in range(2):
         assert "runtime/user.cpp:4:10: error: use nullptr" in checkout.lint().stdout
     assert "other.cpp" not in unit.read_text()
+
+
+def test_the_analysis_checks_a_caller_again_after_a_change_in_another_file(checkout):
+    checkout.write("runtime/caller.cpp", "void finish(const int* value);\n\nint read_back() {\n  const auto* value = new int{1};\n"
+                   "  finish(value);\n  const auto copy = *value;\n  delete value;\n  return copy;\n}\n")
+    checkout.write("runtime/finish.cpp", "void finish(const int*) {}\n")
+    assert checkout.lint("--analyze").returncode == 0
+    checkout.write("runtime/finish.cpp", "void finish(const int* value) {\n  delete value;\n}\n")
+    assert "runtime/caller.cpp:6:" in checkout.lint("--analyze").stdout
+
+
+def test_a_check_of_one_file_does_not_hide_a_finding_in_a_template_that_it_uses(checkout):
+    checkout.write("runtime/ratio.hpp", "#pragma once\n\ntemplate <class T>\ndouble half(T x) {\n  return x / 2 * 1.5;\n}\n")
+    checkout.write("runtime/user.cpp", '#include "runtime/ratio.hpp"\n\ndouble use() {\n  return half(3);\n}\n')
+    checkout.lint("--only", "runtime/user.cpp")
+    assert "runtime/ratio.hpp:5:" in checkout.lint().stdout

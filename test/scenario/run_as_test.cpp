@@ -42,7 +42,7 @@ TEST_CASE("no pod is made for an account that its owner may not name") {
 }
 
 TEST_CASE("rules that could be misread are refused") {
-  for (const std::string text :
+  for (const std::string_view text :
        {"ana", "ana=", "=5", "a*=5", "a=5 b=6", "a=5,a=6", "a=4294967296", "a=5:", "a=x:5", "a=5/",
         "a=5/Big", "a=/x", "*=00", "*=5:0", "*=5|root"}) {
     CAPTURE(text);

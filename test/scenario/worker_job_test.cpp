@@ -31,19 +31,19 @@ public:
   worker_order offer() const { return offers.at(offers.size() - 1); }
 
   report_verdict report(const worker_order& of, report_status as,
-                        std::optional<std::string> external_id = {}) {
+                        const std::optional<std::string>& external_id = {}) {
     const auto got = ask(of.job.step, worker_report{.type = of.type,
                                                     .fence = of.job.fence,
                                                     .status = as,
                                                     .worker = "w",
                                                     .lease_ms = lease_ms,
-                                                    .external_id = std::move(external_id)});
+                                                    .external_id = external_id});
     REQUIRE(got.has_value());
     return std::get<worker_receipt>(*got).verdict;
   }
 
-  bool accepts(report_status as, std::optional<std::string> external_id = {}) {
-    return report(offer(), as, std::move(external_id)) == report_verdict::accepted;
+  bool accepts(report_status as, const std::optional<std::string>& external_id = {}) {
+    return report(offer(), as, external_id) == report_verdict::accepted;
   }
 
   void restart_in_latest_version() {

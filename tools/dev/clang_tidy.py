@@ -1,7 +1,8 @@
 """Runs clang-tidy on the files that have changed since they last passed.
 
 A pass is an empty file in $TUTTI_LINT_CACHE (default ~/.cache/tutti/lint), named by the digest of everything that decides the
-result: the file, the project's files that it includes, the rules, the flags and the version of clang-tidy. Clones share the cache."""
+result: the file, the project's files that it includes, the rules, the flags, this script and the version of clang-tidy. Clones share
+the cache."""
 
 import dataclasses
 import functools
@@ -16,7 +17,8 @@ from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-PROGRAM = "clang-tidy-14"
+# Older versions also match their rules in system headers, which takes most of their time.
+PROGRAM = "clang-tidy-22"
 INCLUDE_DIRECTORIES = (".", "sdk/cpp/include")
 CACHE = pathlib.Path(os.environ.get("TUTTI_LINT_CACHE") or pathlib.Path.home() / ".cache/tutti/lint")
 UNUSED_DAYS_MAX = 30
@@ -28,11 +30,12 @@ HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
 class Mode:
     unit_prefix: str
     checks: str
+    crosses_files: bool = False  # a finding may depend on the other files of the unit
 
 
 LINT = Mode("lint_", "-clang-analyzer-*")
 # Clang analyzes the functions of included .cpp files only if the name of the main file contains "UnifiedSource".
-ANALYSIS = Mode("UnifiedSource_", "-*,clang-analyzer-*")
+ANALYSIS = Mode("UnifiedSource_", "-*,clang-analyzer-*", crosses_files=True)
 
 
 def grouped(files: list[str], key: Callable[[str], str]) -> dict[str, list[str]]:
@@ -100,22 +103,23 @@ def remove_unused_entries() -> None:
             entry.unlink(missing_ok=True)
 
 
-def check(files: list[str], build: pathlib.Path, mode: Mode) -> str:
-    """Returns the findings."""
+def check(files: list[str], only: str, build: pathlib.Path, mode: Mode) -> str:
+    """Returns the findings for the files whose path starts with a match of `only`."""
     flags = compiler_flags(build)
     version = subprocess.run([PROGRAM, "--version"], capture_output=True, text=True, check=True).stdout.split("Host CPU")[0]
-    settings = json.dumps([version, mode.checks, flags, pathlib.Path(".clang-tidy").read_text()])
+    settings = json.dumps([version, mode.checks, flags, pathlib.Path(".clang-tidy").read_text(), pathlib.Path(__file__).read_text()])
     entries = {name: cache_entry(name, settings) for name in files}
     CACHE.mkdir(parents=True, exist_ok=True)
 
     def check_unit(directory: str, names: list[str]) -> str:
-        changed = [x for x in names if not entries[x].exists()]
+        requested = [x for x in names if re.match(only, x)]
+        changed = [x for x in requested if not entries[x].exists()]
         # A template of a header is checked where it is instantiated, so the headers always take part.
-        selected = [x for x in names if x in changed or x.endswith(".hpp")]
+        selected = [x for x in names if x in changed or x.endswith(".hpp") or mode.crosses_files]
         unit = build / "lint" / f"{mode.unit_prefix}{directory.replace('/', '_')}.cpp"
         found = run(unit, selected, mode, flags) if changed else ""
         if not found:
-            for name in names:
+            for name in requested:
                 entries[name].touch()
         return found
 

@@ -75,14 +75,15 @@ def main() -> int:
     files = new_files()
     if files is None:
         print("skipped: this is not a git checkout, so the source files cannot be listed")
-        return 77
+        return 1 if os.environ.get("TUTTI_STRICT_SKIPS") else 77
     os.nice(19)  # Tests that wait for real time run beside this one.
+    all_cpp = [x for x in files if x.endswith((".cpp", ".hpp"))]
     files = [x for x in files if re.match(args.only, x)]
     cpp = [x for x in files if x.endswith((".cpp", ".hpp"))]
     python = [] if args.analyze else [x for x in files if is_python(x)]
     if not cpp + python:
         parser.error(f"no file to check starts with {args.only!r}")
-    found = clang_tidy.check(cpp, args.build, clang_tidy.ANALYSIS if args.analyze else clang_tidy.LINT)
+    found = clang_tidy.check(all_cpp, args.only, args.build, clang_tidy.ANALYSIS if args.analyze else clang_tidy.LINT)
     if not args.analyze:
         found += "".join(check_format(cpp) + lint_python(python, args.build))
     print(found or f"nothing found in {len(cpp)} files of C++ and {len(python)} of Python")

@@ -186,7 +186,8 @@ private:
     constexpr std::size_t word_bits = 64;
     const auto key = engine::rows::definition(state.workflow_id, state.internal_id,
                                               copies.version_id);
-    const auto count = std::min<std::size_t>(shards_, copies.shards.size() * word_bits);
+    const auto count
+      = static_cast<shard_no>(std::min<std::size_t>(shards_, copies.shards.size() * word_bits));
     for (shard_no shard = 0; shard < count; ++shard) {
       if (((copies.shards[shard / word_bits] >> (shard % word_bits)) & 1U) == 0)
         continue;

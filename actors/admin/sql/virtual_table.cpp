@@ -11,6 +11,7 @@ namespace tutti::sql {
 namespace {
 
 struct connected_table : sqlite3_vtab {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): the braces zero the base
   explicit connected_table(const bound_table& to) : sqlite3_vtab{}, bound(to) {}
 
   bound_table bound;

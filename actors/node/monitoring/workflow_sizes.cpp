@@ -71,6 +71,7 @@ public:
 
   std::vector<workflow_size> largest(std::size_t wanted) const {
     std::vector<workflow_size> out;
+    out.reserve(owners_.size());
     for (const auto& [prefix, x] : owners_)
       out.push_back({prefix, x.bytes});
     // A workflow has up to three owners: itself, its foreach loops and its while loops.

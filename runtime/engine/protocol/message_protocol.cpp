@@ -179,9 +179,6 @@ bool has_start_on(const message& request) {
 
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
-  if (std::ranges::any_of(params::default_functions,
-                          [&](auto function) { return calls_function(x, function); }))
-    return protocol_5;
   if (const auto* push = std::get_if<push_definition>(&x);
       push && has_loop_rows(push->request.workflow.steps))
     return protocol_4;
@@ -222,10 +219,16 @@ std::uint64_t protocol_of_content(const message& x) {
            : 1;
 }
 
+std::uint64_t protocol_of_functions(const message& x) {
+  const auto is_called = [&](auto function) { return calls_function(x, function); };
+  return std::ranges::any_of(params::default_functions, is_called) ? protocol_5 : 1;
+}
+
 } // namespace
 
 std::uint64_t protocol_of(const message& x) {
-  return std::max({traits_of(x).protocol, protocol_of_content(x), protocol_of_types(x)});
+  return std::max({traits_of(x).protocol, protocol_of_content(x), protocol_of_types(x),
+                   protocol_of_functions(x)});
 }
 
 } // namespace tutti::engine

@@ -16,7 +16,7 @@ bool is_empty_value(const model::value& x, bool blanks_count) {
   if (const auto* texts = x.as<std::vector<std::string>>())
     return texts->empty();
   if (const auto* numbers = x.as<model::int_seq>())
-    return numbers->size() == 0;
+    return numbers->empty();
   if (const auto* numbers = x.as<std::vector<double>>())
     return numbers->empty();
   if (const auto* flags = x.as<std::vector<bool>>())

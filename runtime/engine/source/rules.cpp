@@ -99,7 +99,7 @@ status store_source_findings(source_state& source, const commit_source& request,
       out.rows.push_back({rows::source_unreadable(signal, number), model::encode(one)});
   }
   if (request.cursor)
-    out.rows.push_back({rows::source_cursor(signal), *request.cursor});
+    out.rows.push_back({rows::source_cursor(signal), request.cursor});
   return unit{};
 }
 

@@ -33,7 +33,7 @@ process_fields process_fields_of(step_state& state) {
 /// Calls `action` with an executor of this kind.
 template <class Action>
 auto with_executor(executor_kind kind, step_attempt attempt, step_state& state, Action action) {
-  const auto call = [&](auto executor) { return action(executor); };
+  const auto call = [&](auto&& executor) { return action(executor); };
   switch (kind) {
     case executor_kind::timer:
       return call(sleep_executor{attempt});

@@ -22,7 +22,7 @@ struct two_workers : caf::actor_system_config {
 };
 
 template <class Function>
-caf::actor spawn_once(caf::actor_system& system, Function on_mail) {
+caf::actor spawn_once(caf::actor_system& system, const Function& on_mail) {
   return system.spawn<caf::lazy_init>([on_mail](caf::event_based_actor* self) -> caf::behavior {
     return {[self, on_mail](int) {
       on_mail(self);

@@ -204,10 +204,11 @@ private:
     for (const auto& sink : list_.sinks)
       if (const auto cursor = cursor_of(shard, sink.id); !cursor || cursor->missed != 0)
         violation(fmt::format("sink {} has missed events of shard {}", sink.id, shard));
-    const auto scanned = engine::scan_events(reader().rows(shard), 0, [&](auto seq, auto, auto) {
-      violation(fmt::format("entry {} of shard {} is kept after its delivery", seq, shard));
-      return false;
-    });
+    const auto scanned
+      = engine::scan_events(reader().rows(shard), 0, [&](auto seq, auto, const auto&) {
+          violation(fmt::format("entry {} of shard {} is kept after its delivery", seq, shard));
+          return false;
+        });
     if (!scanned)
       violation(scanned.error().message);
   }
