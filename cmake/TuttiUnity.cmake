@@ -9,7 +9,11 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 # Small units compile faster after a change to one file.
 # The compiler needs 4 GB for a typical large unit, so they are the default only if two fit in memory.
 cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
-math(EXPR compile_jobs "(${memory_mb} + 500) / 4000")
+set(unit_mb 4000)
+if(TUTTI_SANITIZE)
+  set(unit_mb 8000)
+endif()
+math(EXPR compile_jobs "(${memory_mb} + 500) / ${unit_mb}")
 set(large_units_fit OFF)
 if(compile_jobs GREATER_EQUAL 2)
   set(large_units_fit ON)
