@@ -198,8 +198,9 @@ def test_a_null_is_a_result_without_an_output(step):
 @pytest.mark.parametrize("kind", ["sqlite"])
 def test_a_loop_does_not_replace_a_null(step):
     in_loop = {"loop_index": 1, "cursor": 3}
-    assert "enclosing loop" in str(step.failure("select max(n) as total from t where n > 9", in_loop, result="row"))
-    assert "enclosing loop" in str(step.failure("select s as cursor from t", in_loop))
+    assert step("select max(n) as total from t where n > 9", in_loop, result="row") == {"row_count": ("LONG", 1)}
+    assert "enclosing loop" in str(step.failure("select null as total", in_loop | {"spark": {}}, result="row"))
+    assert "keep its value" in str(step.failure("select s as cursor from t", in_loop))
     assert step("select s from t", in_loop) == {"row_count": ("LONG", 3)}
 
 

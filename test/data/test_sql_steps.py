@@ -62,6 +62,34 @@ def test_rows_feed_a_loop_and_a_preview(node, postgres, dwh):
     assert attempt(node, "sql-rows")["artifacts"]["tutti_data"]["preview"]["rows"] == [["it's $1", "1"], ["${", "2"]]
 
 
+def test_a_null_reaches_later_steps_only_as_a_default(node):
+    def query(name, column):
+        return f"{{id: {name}, sql: {{connection: sql-memory, result: row, query: 'select {column}'}}}}"
+
+    def step(name):
+        return node.get(f"/workflows/sql-null/instances/1/runs/1/steps/{name}/attempts/latest")
+
+    store_connection(node, "sql-memory", "sqlite:///:memory:")
+    node.tutti("run", node.file(f"""workflow:
+  id: sql-null
+  owner: ana
+  jobs:
+    - job: {query("newest", "null as last_id")}
+    - foreach: {{id: each, loop_params: {{n: [1, 2]}}, jobs: [{{job: {query("sum", "nullif(:n, 2) as total")}}}]}}
+    - while: {{id: pages, loop_params: {{page: 1}}, condition: loop_index < 3, jobs: [{{job: {query("next", "null as page")}}}]}}
+    - job:
+        id: lenient
+        type: noop
+        "!last<string>": params.getFromStepOrDefault('newest', 'last_id', 'none')
+        "!totals<array<long>>": params.getFromForeachOrDefault('each', 'sum', 'total', '-1')
+    - job: {{id: strict, type: noop, "!totals<array<long>>": "params.getFromForeach('each', 'sum', 'total')"}}
+  dag: {{newest: [each], each: [lenient], lenient: [strict, pages]}}
+"""), code=1)
+    assert [step("lenient")["params"][name]["evaluated_result"] for name in ("last", "totals")] == ["none", [1, -1]]
+    assert "returned NULL" in json.dumps(step("strict"))
+    assert step("pages")["runtime_state"]["status"] == "FATALLY_FAILED"
+
+
 def test_duckdb_steps_start_warm_and_paste_only_with_references(node, tmp_path):
     store_connection(node, "sql-duck", f"duckdb:///{tmp_path}/shop.duckdb")
     node.run(workflow("sql-create", "sql: {connection: sql-duck, query: 'create table t as select range as n from range(200000)'}"))

@@ -154,11 +154,16 @@ def _leave_out(name: str, row_number: int, mode: str, params: Mapping[str, Any])
     if name in params.get("tutti_step_params", ()) or name in _ENGINE_PARAMS or name == "row_count":
         raise DataError(f"the column {name} is NULL in row {row_number}, so later steps would get the step's param of that name instead. "
                         "Use COALESCE, or rename the column with AS")
-    # A while loop would keep its old value, and getFromForeach fills a missing value with 0, false or an empty string.
-    if "loop_index" in params and (mode == "row" or name in params):
-        raise DataError(f"the column {name} is NULL in row {row_number}, which the enclosing loop would replace by another value. Use "
-                        "COALESCE, or set result: none. In Python, declare the field as optional")
-    print(f"The column {name} is NULL in row {row_number}, so the step has no output {name}. Use COALESCE if a later step needs it.")
+    # A while loop would keep its old value. The params do not say which of them are the loop's.
+    if "loop_index" in params and name in params:
+        raise DataError(f"the column {name} is NULL in row {row_number}, and the loop or workflow has a param of that name, which would keep "
+                        "its value. Use COALESCE, or rename the column with AS. In Python, declare the field as optional")
+    # getFromForeach recognizes the NULL of a SQL step only.
+    if "loop_index" in params and "spark" in params and mode == "row":
+        raise DataError(f"the column {name} is NULL, which the enclosing loop would replace by another value. Use COALESCE, or set result: none. "
+                        "In Python, declare the field as optional")
+    print(f"The column {name} is NULL in row {row_number}, so the step has no output {name}. If a later step needs it, use COALESCE or "
+          "params.getFromStepOrDefault.")
 
 
 def _inferred_type(values: Sequence[Any]) -> str:
