@@ -79,6 +79,16 @@ def test_a_member_of_a_workspace_gets_its_siblings_and_the_lock(node, tmp_path):
     assert not [name for name in bundle_of(export(tmp_path, "packages/app/flow.py")).namelist() if "other" in name]
 
 
+def test_a_member_of_a_workspace_with_a_stale_lock_gets_the_python_of_the_node(node, tmp_path):
+    write(tmp_path, {"pyproject.toml": '[tool.uv.workspace]\nmembers = ["packages/*"]\n', "packages/app/pyproject.toml": project("app"),
+                     "packages/app/flow.py": FLOW.format(1, "stale_member")})
+    lock(tmp_path)
+    write(tmp_path, {"packages/added/pyproject.toml": project("added")})
+    said = cli(node, tmp_path, "run", "packages/app/flow.py")
+    assert "Steps run with the node's Python" in said
+    assert f"warning: the steps do not get the packages of {tmp_path / 'uv.lock'}. Run `uv lock`" in said
+
+
 def test_an_import_that_the_lock_lacks_is_reported_at_the_push_and_in_the_step(node, tmp_path):
     head = "import yaml\ntry:\n    import optional\nexcept ImportError:\n    pass\ndef later():\n    import helper, absent"
     write(tmp_path, {"pyproject.toml": project("p"), "flow.py": head + FLOW.format(1, "unlocked"), "helper.py": ""})

@@ -14,7 +14,7 @@ from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
 from tutti._project.environment import describe_environment
 from tutti._project.imports import scan_imports
 from tutti._project.layout import find_root, import_directories, list_files
-from tutti._project.lock import LOCK_NAME, Lock, find_lock
+from tutti._project.lock import LOCK_NAME, Lock, UnusableWorkspaceLock, find_lock
 from tutti._project.metadata import metadata_files
 from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._project.workspace import Workspace, find_workspace, source_directory
@@ -103,7 +103,16 @@ def _images(compiled: Compiled) -> list[str | None]:
 
 class _Bundler:
     def __init__(self) -> None:
-        self._locks: dict[tuple[str, str | None], Lock | None] = {}
+        self._locks: dict[tuple[str, str | None], tuple[Lock | None, list[str]]] = {}
+
+    def _lock(self, root: str, path: str | None, workspace: Workspace | None) -> tuple[Lock | None, list[str]]:
+        """The lock, and warnings."""
+        if (root, path) not in self._locks:
+            try:
+                self._locks[root, path] = find_lock(root, path, workspace), []
+            except UnusableWorkspaceLock as error:
+                self._locks[root, path] = None, [str(error)]
+        return self._locks[root, path]
 
     def link(self, compiled: Compiled) -> Exported:
         code, workflow = compiled.code, compiled.workflow
@@ -125,18 +134,17 @@ class _Bundler:
         generated = {f"{LIBRARY_DIRECTORY}/{name}": content for name, content in library.items()}
         siblings = [workspace.bundled_name(source_directory(member)) for member in workspace.siblings] if workspace else []
         generated[IMPORT_PATHS_FILE] = "\n".join([_import_paths(root, path, files), *siblings]).encode()
-        if (root, path) not in self._locks:
-            self._locks[root, path] = find_lock(root, path, workspace)
-        if lock := self._locks[root, path]:
+        lock, lock_warnings = self._lock(root, path, workspace)
+        if lock:
             generated[LOCK_NAME] = lock.content
         outside = _workspace_files(workspace, imports.files - files, lock) if workspace else {}
         # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
         bundle = build_bundle(root, files, generated, whole_project=path is not None, outside=outside)
         code.link(root, bundle.sha256, imports.preload)
         if not code.python_settings:
-            return Exported(compiled, bundle)
+            return Exported(compiled, bundle, [f"warning: {warning}" for warning in lock_warnings])
         environment, warnings = describe_environment(lock, imports.required, roots, _images(compiled))
-        return Exported(compiled, bundle, [environment, *(f"warning: {warning}" for warning in warnings)])
+        return Exported(compiled, bundle, [environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)])
 
 
 def export(workflows: list[Workflow[..., Any]]) -> list[Exported]:

@@ -29,6 +29,10 @@ class Lock(NamedTuple):
     local_packages: dict[str, str]
 
 
+class UnusableWorkspaceLock(TuttiError):
+    """Release 0.3.0 did not read the lock of a workspace, so this must not fail a push."""
+
+
 def script_metadata(path: str) -> str | None:
     """The inline metadata block of a script (PEP 723)."""
     with open(path, encoding="utf-8-sig", errors="replace") as file:
@@ -71,7 +75,11 @@ def _export_script(root: str, path: str, metadata: str) -> bytes:
 
 def _export_member(root: str, workspace: Workspace) -> Lock:
     """The members are shipped as source files, so that nodes need not build them."""
-    text = _uv_export(workspace.root, "--locked", "--no-emit-workspace", "--no-dev", "--package", project_table(root)["name"]).decode()
+    try:
+        text = _uv_export(workspace.root, "--locked", "--no-emit-workspace", "--no-dev", "--package", project_table(root)["name"]).decode()
+    except TuttiError as error:
+        raise UnusableWorkspaceLock(f"the steps do not get the packages of {os.path.join(workspace.root, 'uv.lock')}. "
+                                    f"Run `uv lock`, and push again. Cause: {' '.join(str(error).split())}") from None
     files = {}
 
     def relocate(match: re.Match[str]) -> str:
