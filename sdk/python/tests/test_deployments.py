@@ -6,6 +6,7 @@ import control_flow
 import features
 import handlers
 import pytest
+import routes
 from harness import PATIENCE, Cluster
 from isolation_harness import need_namespaces
 from login_harness import LoginNode
@@ -20,11 +21,11 @@ def check_workflows(client):
     assert [run.result(PATIENCE) for run in runs] == [control_flow.loops(3), control_flow.parent(), [1, 4]]
 
 
-def test_a_user_with_roles_runs_steps_in_sandboxes(tmp_path):
+def test_a_user_with_roles_runs_steps_in_sandboxes(tmp_path, capsys):
     need_namespaces()
     node = LoginNode(tmp_path, "--shards", 2, "--python", f"{sys.base_prefix}/bin/python3", "--sandbox-read", sys.base_prefix)
     try:
-        for name in ("loops", "parent", "child", "tolerant", "enriching"):
+        for name in ("loops", "parent", "child", "tolerant", "enriching", "passing"):
             node.tutti("role", "grant", "edit", "user:bo", "--on", f"workflow:{name}")
         with tutti.Client(node.url, token=node.token("bo")) as client:
             check_workflows(client)
@@ -32,6 +33,11 @@ def test_a_user_with_roles_runs_steps_in_sandboxes(tmp_path):
                 assert [customer.name for customer in client.start(handlers.enriching, "x" * 20_000).result(PATIENCE)] == ["X" * 20_000] * 2
             with pytest.raises(errors.PermissionDenied):
                 client.push(control_flow.sweep)
+            client.push(routes.passing)
+        node.tutti("role", "grant", "run", "user:cy", "--on", "workflow:passing")
+        with tutti.Client(node.url, token=node.token("cy")) as client:
+            assert client.start("passing", at=routes.PARIS.replace(day=1)).result(PATIENCE).isoformat() == "2026-03-01T00:00:00+01:00"
+        assert "must list tutti_exact_at in access_control.open_params" in capsys.readouterr().err
         with pytest.raises(errors.NotAuthenticated):
             tutti.Client(node.url).get_run("loops")
         with pytest.raises(errors.NotAuthenticated):

@@ -1,17 +1,30 @@
 """Clients, workers and workflows of release 0.3.0 exchange values with those of this version."""
 
+import datetime as dt
 import io
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import zipfile
 
 import boundaries
+import pytest
+import routes
 from boundaries import START
+from dateutil import tz
+from generated_values import generate
 from harness import PATIENCE
 from skips import unsupported
+
+from tutti._values.annotations import schema_of_type
+from tutti._values.codec import Codec
+from tutti._values.exact import write_table
+from tutti._values.params import param_to_tree, to_outputs
+from tutti._values.schema import DATETIME
+from tutti._values.store import BlobStore
 
 SUMMARY = ["2026-03-29T00:00:00+01:00", None, list(range(12)), [1.5, 2.25]]
 RELEASED_PROGRAM = """
@@ -28,6 +41,25 @@ finally:
     stop.set()
 client.push(tutti.workflow(id="released")(boundaries.reporting.function))
 """
+RELEASED_START = """
+import json, sys, routes, tutti
+print(json.dumps(tutti.Client(sys.argv[1]).start(routes.resuming, sys.argv[2]).wait()))
+"""
+RELEASED_ENCODER = """
+import contextlib, json, sys, warnings
+from generated_values import generate
+from tutti._values.annotations import schema_of_type
+from tutti._values.codec import Codec
+from tutti._values.store import BlobStore
+
+warnings.simplefilter("ignore")
+trees = {}
+for seed in range(400):
+    value, annotation = generate(seed)
+    with contextlib.suppress(Exception):
+        trees[seed] = Codec(BlobStore(sys.argv[1])).encode(value, schema_of_type(annotation))
+print(json.dumps(trees))
+"""
 
 
 def test_readers_of_this_version_get_the_exact_form(node):
@@ -35,25 +67,82 @@ def test_readers_of_this_version_get_the_exact_form(node):
     run = node.get_run(boundaries.reporting)
     report = run.result(PATIENCE)
     assert (boundaries.summary(report), report.at.tzinfo, "note" in report.model_fields_set) == (SUMMARY, START.tzinfo, False)
-    plain = json.loads(run.outputs()["result"]["value"])
+    plain = json.loads(run.outputs()["make"]["value"])
     assert (list(plain), plain["at"], len({ref["sha256"] for ref in plain["arrays"]})) == (["at", "note", "arrays", "prices"], SUMMARY[0], 12)
     with node.serving(boundaries.receive):
         assert node.start(boundaries.delegating).result(PATIENCE) == [str(SUMMARY), SUMMARY[0], "Europe/Berlin Europe/Berlin False"]
 
 
-def test_a_released_client_worker_and_workflow(node, tmp_path):
+@pytest.fixture(scope="module")
+def run_released(tmp_path_factory):
+    """Runs a program with the package of release 0.3.0, and returns the JSON that it prints."""
     archive = subprocess.run(["git", "archive", "--format=zip", "c1bb20b7", "src"], cwd=pathlib.Path(__file__).parents[1],
                              capture_output=True, check=False)
     if archive.returncode != 0:
         unsupported("the checkout lacks the commit of release 0.3.0")
-    zipfile.ZipFile(io.BytesIO(archive.stdout)).extractall(tmp_path)
+    zipfile.ZipFile(io.BytesIO(archive.stdout)).extractall(directory := tmp_path_factory.mktemp("released"))
+    variables = os.environ | {"PYTHONPATH": os.pathsep.join([str(directory / "src"), os.path.dirname(boundaries.__file__)])}
+    return lambda program, *arguments: json.loads(subprocess.run([sys.executable, "-c", program, *map(str, arguments)], env=variables,
+                                                                 stdout=subprocess.PIPE, timeout=4 * PATIENCE, check=True).stdout)
+
+
+def without_blobs(tree):
+    if isinstance(tree, dict):
+        return "blob" if "format" in tree else [(key, without_blobs(item)) for key, item in tree.items()]
+    return list(map(without_blobs, tree)) if isinstance(tree, list) else tree
+
+
+def test_the_output_value_has_the_form_of_the_release(run_released, tmp_path):
+    released = run_released(RELEASED_ENCODER, tmp_path)
+    assert len(released) > 300
+    for seed, tree in released.items():
+        value, annotation = generate(int(seed))
+        codec, schema = Codec(BlobStore(str(tmp_path)), trust=True), schema_of_type(annotation)
+        raw = to_outputs(value, schema, codec, inline=False)["value"]["value"]
+        assert without_blobs(param_to_tree(raw, schema, codec)) == without_blobs(tree), seed
+
+
+@pytest.mark.parametrize(("workflow", "arguments"), [(routes.looping, ()), (routes.copying, (START,)), (routes.spilling, ())], ids=str)
+def test_the_exact_form_arrives_on_every_route_and_stays_out_of_values(node, workflow, arguments):
+    with node.serving(routes.echo):
+        run = node.start(workflow, *arguments)
+        assert run.result(PATIENCE) == workflow(*arguments)
+    instance = node.get(f"/workflows/{workflow.id}/instances/{run.instance_id}/runs/1")
+    visible = [instance["params"].get("at"), [outputs.get("value") for outputs in run.outputs().values()]]
+    assert not re.search(r"\[Europe|__tutti_state__", json.dumps(visible))
+
+
+def test_the_table_of_a_default_does_not_apply_to_another_value(node):
+    for value in (routes.PARIS, dt.datetime.fromisoformat(START.isoformat()), dt.datetime(2026, 10, 25, 2, 30, fold=1)):
+        assert repr(node.start(routes.passing, value).result(PATIENCE)) == repr(value)
+    assert repr(node.start(routes.passing).result(PATIENCE)) == repr(START)
+
+
+def test_a_table_from_outside_is_not_trusted_after_the_engine_has_copied_it(node):
+    plain = "2026-01-01T00:00:00-05:00"
+    tree = Codec().encode(dt.datetime(2026, 1, 1, tzinfo=tz.tzstr("EST5EDT")), DATETIME)
+    node.push(routes.passing)
+    run = node.start("passing", at=plain, tutti_exact_at=write_table([(plain, tree)], Codec(), 0))
+    assert (tree["value"]["format"], type(run.result(PATIENCE, trust=True).tzinfo)) == ("pickle", dt.timezone)
+
+
+def test_a_workflow_without_such_values_needs_no_new_function_of_the_server():
+    assert "OrDefault" not in json.dumps(boundaries.pickling.definition())
+    assert "OrDefault" in json.dumps(boundaries.reporting.definition())
+
+
+def test_new_code_restarts_an_instance_of_the_release(node, run_released, tmp_path):
+    assert run_released(RELEASED_START, node.url, tmp_path / "marker") == "FAILED"
+    (tmp_path / "marker").touch()
+    run = node.get_run(routes.resuming).restart(version=node.push(routes.resuming))
+    assert run.result(PATIENCE) == [SUMMARY[0]] * 3 + ["2026-03-30T00:00:00+01:00"] + [SUMMARY[0]] * 2
+
+
+def test_a_released_client_worker_and_workflow(node, run_released):
     node.start(boundaries.reporting, START)
     node.start(boundaries.pickling)
     node.start(boundaries.delegating)
-    path = os.pathsep.join([str(tmp_path / "src"), os.path.dirname(boundaries.__file__)])
-    done = subprocess.run([sys.executable, "-c", RELEASED_PROGRAM, node.url], env=os.environ | {"PYTHONPATH": path}, stdout=subprocess.PIPE,
-                          timeout=4 * PATIENCE, check=True)
-    assert json.loads(done.stdout) == [SUMMARY, "1/3", [str(SUMMARY), SUMMARY[0], "UTC+01:00 UTC+01:00 True"]]
+    assert run_released(RELEASED_PROGRAM, node.url) == [SUMMARY, "1/3", [str(SUMMARY), SUMMARY[0], "UTC+01:00 UTC+01:00 True"]]
     assert node.start("released", at=START).result(PATIENCE)["at"] == START
 
 

@@ -34,7 +34,7 @@ def test_python_steps_get_the_whole_value_and_others_its_plain_form(node):
 
 
 def test_a_constant_keeps_its_attributes_and_an_iteration_downloads_only_its_part(node):
-    assert node.start(step_process.selecting).result(PATIENCE) == ["/data/out", [[0, 1], [30, 0]]]
+    assert node.start(step_process.selecting).result(PATIENCE) == ["/data/out", [[0, 0], [30, 0]]]
 
 
 def test_a_stop_runs_finally_and_log_records_are_shown(node):

@@ -9,7 +9,7 @@ from harness import PATIENCE
 
 from tutti._values.annotations import schema_of_type
 from tutti._values.codec import Codec
-from tutti._values.params import from_param, to_outputs
+from tutti._values.params import from_outputs, to_outputs
 from tutti._values.store import BlobStore
 
 SEEDS = int(os.environ.get("VALUE_SEEDS", "600"))
@@ -23,7 +23,7 @@ def test_generated_values_survive_the_codec(tmp_path):
         schema = schema_of_type(annotation)
         try:
             outputs = json.loads(json.dumps(to_outputs(value, schema, Codec(store, trust=True), inline=False), allow_nan=False))
-            arrived = describe(from_param(outputs["value"]["value"], schema, Codec(store, trust=True)))
+            arrived = describe(from_outputs(outputs, schema, Codec(store, trust=True)))
         except Exception as error:
             arrived = repr(error)
         if arrived != describe(value):

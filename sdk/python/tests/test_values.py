@@ -5,13 +5,16 @@ import dataclasses
 import datetime as dt
 import decimal
 import enum
+import fractions
 import json
 import math
+import os
 import pathlib
 import random
 import threading
 import typing
 import uuid
+import zipfile
 from zoneinfo import ZoneInfo
 
 import numpy as np
@@ -25,7 +28,7 @@ import tutti
 from tutti import errors
 from tutti._values.annotations import schema_of_type
 from tutti._values.codec import TAG, Codec
-from tutti._values.params import from_param, to_outputs
+from tutti._values.params import from_outputs, from_param, to_outputs
 from tutti._values.schema import Schema
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
@@ -83,7 +86,7 @@ def encoded(value, annotation, inline=False):
 
 def round_trip(value, annotation, codec=CODEC):
     schema = Schema.from_json(json.loads(json.dumps(schema_of_type(annotation).to_json())))
-    return from_param(encoded(value, annotation)["value"]["value"], schema, codec)
+    return from_outputs(encoded(value, annotation), schema, codec)
 
 
 @pytest.mark.parametrize(("value", "annotation"), [
@@ -157,7 +160,7 @@ def test_arrays_and_directories(tmp_path):
     (None, str, "expected str"), ("ab", list[str], "expected list"), (Tree("big", []), Tree, "field size"), (1, None, "expected none"),
     (pd.NaT, dt.datetime, "cannot represent NaT"), (pd.Timestamp(1), dt.datetime, "round it"), (pd.Timedelta(1), dt.timedelta, "round it"),
     (2**53 + 1, float, "would round"), (pl.DataFrame({"a": [1]}), pd.DataFrame, "expected pandas"),
-    (pl.DataFrame({"a": [object()]}), pl.DataFrame, "Object"), (dt.datetime(2026, 1, 1, tzinfo=tz.tzstr("EST5EDT")), dt.datetime, "ZoneInfo"),
+    (pl.DataFrame({"a": [object()]}), pl.DataFrame, "Object"),
     (lambda: 0, typing.Callable[[], int], "cannot be pickled"), (pathlib.Path("/nonexistent"), pathlib.Path, "use str"),
 ])
 def test_a_result_that_does_not_fit_its_annotation_fails_in_a_plain_call_too(value, annotation, advice, monkeypatch):
@@ -210,15 +213,15 @@ def test_an_untrusted_record_gets_no_attributes_from_its_sender():
 
 
 def test_readers_in_other_languages_get_plain_json():
-    codec = Codec(exact=False)
-    assert codec.encode(Order(total=1), schema_of_type(Order)) == {"total": "1", "day": None}
-    assert codec.encode(dt.datetime(2026, 7, 1, tzinfo=ZoneInfo("Europe/Berlin")), Schema("datetime")) == "2026-07-01T00:00:00+02:00"
+    codec = Codec(for_steps=False)
+    assert codec.encode_plain(Order(total=1), schema_of_type(Order)) == {"total": "1", "day": None}
+    assert codec.encode_plain(dt.datetime(2026, 7, 1, tzinfo=ZoneInfo("Europe/Berlin")), Schema("datetime")) == "2026-07-01T00:00:00+02:00"
     assert codec.losses == {"the time zone Europe/Berlin is reduced to its UTC offset"}
-    assert codec.encode(dt.datetime(2026, 1, 1, tzinfo=tz.tzstr("EST5EDT")), Schema("datetime")) == "2026-01-01T00:00:00-05:00"
+    assert codec.encode_plain(dt.datetime(2026, 1, 1, tzinfo=tz.tzstr("EST5EDT")), Schema("datetime")) == "2026-01-01T00:00:00-05:00"
 
 
 @pytest.mark.parametrize(("items", "annotation", "blobs_max"), [
-    (list(pd.date_range("2024", periods=2000)), typing.Any, 1),
+    (list(pd.date_range("2024", periods=2000)), typing.Any, 2),
     ([np.full(3, number) for number in range(300)], list[np.ndarray], 10),
     ([tutti.Stored([np.full(3, number)]) for number in range(100)], list[tutti.Stored[list[np.ndarray]]], 10),
     ([bytes([number]) * 500_000 for number in range(30)], list[bytes], 11),
@@ -226,7 +229,7 @@ def test_readers_in_other_languages_get_plain_json():
 def test_a_value_costs_few_blobs(items, annotation, blobs_max):
     store, schema = CountingStore(), schema_of_type(annotation)
     codec = Codec(store, trust=True)
-    arrived = from_param(to_outputs(items, schema, codec, inline=False)["value"]["value"], schema, codec)
+    arrived = from_outputs(to_outputs(items, schema, codec, inline=False), schema, codec)
     assert len(store.blobs) <= blobs_max
     assert max(map(len, store.blobs)) <= 4 << 20
     loaded = [[item.load() if isinstance(item, tutti.Stored) else item for item in side] for side in (arrived, items)]
@@ -242,12 +245,6 @@ def test_json_with_a_secret_is_not_uploaded(spelling, wrap):
     with pytest.raises(errors.EncodingError, match="contains a secret"):
         to_outputs(wrap({"text": spelling, "padding": "x" * 800_000}), Schema("any"), codec, inline=False)
     assert store.blobs == []
-
-
-def test_a_pickle_with_a_secret_stays_out_of_the_outputs():
-    codec = Codec(BlobStore(), trust=True, secrets=Secrets([b"password"]))
-    assert "data" in codec.encode(ValueError("harmless"), Schema("pickle"))
-    assert "data" not in codec.encode(ValueError("password"), Schema("pickle"))
 
 
 def test_the_forms_of_earlier_releases_are_decoded(tmp_path):
@@ -315,3 +312,50 @@ def test_an_array_without_dimensions_is_a_float():
 def test_a_conversion_to_the_annotation_drops_no_data(value, annotation):
     with pytest.raises(errors.EncodingError):
         encoded(value, annotation)
+
+
+@pytest.mark.parametrize("zone", [None, dt.timezone.utc, ZoneInfo("Europe/Berlin"), tz.gettz("Europe/Berlin"), tz.tzstr("EST5EDT")], ids=str)
+@pytest.mark.parametrize("annotation", [dt.datetime, typing.Any])
+def test_a_time_keeps_its_fold_and_its_zone(zone, annotation):
+    for value in (dt.datetime(2026, 10, 25, 2, 30, tzinfo=zone, fold=1), dt.datetime(2026, 7, 1, tzinfo=zone, fold=1)):
+        assert repr(round_trip(value, annotation)) == repr(value)
+        assert round_trip(value, annotation, Codec(CODEC.store)).isoformat() == value.isoformat()
+    assert round_trip(dt.time(2, 30, fold=1), dt.time).fold == 1
+
+
+@pytest.mark.parametrize(("value", "is_rounded"), [
+    (decimal.Decimal("19.99"), False), (decimal.Decimal(0.1), False), (fractions.Fraction(1, 4), False), (np.float32(0.1), False),  # noqa: RUF032
+    (decimal.Decimal("12345678901234567.89"), True), (decimal.Decimal("1e-400"), True), (fractions.Fraction(1, 3), True),
+], ids=repr)
+def test_a_number_that_a_float_rounds_is_reported(value, is_rounded):
+    codec = Codec()
+    assert codec.encode(value, Schema("float")) == float(value)
+    assert ["is rounded to a float" in loss for loss in codec.losses] == [True] * is_rounded
+
+
+def test_a_path_keeps_its_executable_bits_and_its_links(tmp_path):
+    tool = tmp_path / "tool"
+    (tool / "v2").mkdir(parents=True)
+    (tool / "v2" / "run").write_text("#!/bin/sh")
+    (tool / "v2" / "run").chmod(0o755)
+    (tmp_path / "outside").write_text("text")
+    links = {"latest": "v2", "run": "latest/run", "self": ".", "absolute": tool / "v2", "file": "../outside", "up": "..", "broken": "missing"}
+    for name, target in links.items():
+        (tool / name).symlink_to(target)
+    codec, schema = Codec(BlobStore(), trust=True), Schema("path")
+    copy = codec.decode(codec.encode(tool, schema), schema)
+    assert {path.name: os.readlink(path) for path in copy.iterdir() if path.is_symlink()} == {
+        "latest": "v2", "run": "latest/run", "self": ".", "absolute": "v2"}
+    assert (os.access(copy / "run", os.X_OK), os.access(copy / "file", os.X_OK), (copy / "file").read_text()) == (True, False, "text")
+    assert sorted(loss.split()[0] for loss in codec.losses) == ["broken", "up"]
+    assert os.access(round_trip(tool / "run", pathlib.Path), os.X_OK)
+
+
+@pytest.mark.parametrize("links", [{"a": "../.."}, {"a": "/"}, {"a": ".", "b": "a/.."}, {"a/": ".", "a/b": "."}], ids=str)
+def test_a_link_cannot_lead_out_of_a_directory_that_arrives(links, tmp_path):
+    with zipfile.ZipFile(tmp_path / "archive", "w") as archive:
+        for name, target in links.items():
+            archive.writestr(name, "")
+            archive.getinfo(name).comment = f"link:{target}".encode()
+    with pytest.raises(errors.EncodingError, match="the link"):
+        Codec(BlobStore()).decode({"path": str(tmp_path / "archive"), "format": "directory"}, Schema("path"))

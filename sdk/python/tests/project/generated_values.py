@@ -200,7 +200,7 @@ def describe(value):
     elif dataclasses.is_dataclass(value) and hasattr(value, "__dict__"):
         content = [vars(value), list(value) if isinstance(value, list) else None]
     elif type(value) in (dt.datetime, dt.time):
-        content = [value.isoformat(), repr(value.tzinfo)]
+        content = [value.isoformat(), repr(value.tzinfo), value.fold]
     elif isinstance(value, (list, tuple, dict, set)):
         content = list(value.items()) if isinstance(value, dict) else sorted(value) if isinstance(value, set) else list(value)
     else:

@@ -12,7 +12,7 @@ from typing import Any
 from tutti._api.active import running_traces
 from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._values.codec import Codec
-from tutti._values.params import from_param, to_outputs
+from tutti._values.params import from_outputs, to_outputs
 from tutti._values.signature import result_schema
 from tutti._values.store import BlobStore
 from tutti.errors import DefinitionError, DefinitionWarning, EncodingError
@@ -100,4 +100,4 @@ def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: d
         outputs = to_outputs(result, schema, _codec, inline=False)
     except EncodingError as error:
         raise EncodingError(f"the result of {function.__name__}: {error}") from None
-    return from_param(outputs["value"]["value"], schema, _codec) if outputs else None
+    return from_outputs(outputs, schema, _codec)

@@ -109,7 +109,8 @@ class Fingerprints:
             return self._calls[node]
         if node.kind in ("foreach", "while"):
             body = [(self._call(step), self.of_gate(step)) for step in self._nodes if step.parent is node]
-            call = text_digest([node.kind, node.items, body, sorted(self._upstream(node))])
+            tables = [table.text for table in node.item_tables.values() if isinstance(table, Literal)]
+            call = text_digest([node.kind, node.items, tables, body, sorted(self._upstream(node))])
         else:
             options = [node.options.get(name) or None for name in _INPUT_OPTIONS]
             call = text_digest([node.kind, self._target(node), node.schema, self._arguments(node), options, sorted(self._upstream(node))])

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import inspect
 import json
 from typing import Any
 
+from tutti._compile.forms import NO_TABLE, State, TableOf, is_untrusted, require_whole_blobs, table_literal
 from tutti._trace.capture import literal
 from tutti._trace.computable import as_leaf, is_computable
-from tutti._trace.expr import Argument, Builtin, Collection, Compound, Expr, Gather, Literal, Output, Pickled, Select, Splice
+from tutti._trace.expr import Builtin, Collection, Compound, Expr, Gather, Item, Literal, Output, Pickled, Select, Splice
 from tutti._trace.graph import Kind, Node
 from tutti._values.codec import Codec, build_record, to_text
-from tutti._values.params import native_problem
-from tutti._values.plain import EXACT, has_two_forms
-from tutti._values.schema import ANY, BOOL, DATETIME, STR, Schema, list_of
+from tutti._values.exact import EXACT, LOOP_TABLE_CHARS_MAX, table_name
+from tutti._values.items import split
+from tutti._values.params import literal_forms, tree_to_param
+from tutti._values.plain import has_two_forms
+from tutti._values.schema import ANY, BOOL, STR, Schema, list_of
 from tutti._values.signature import argument_schemas
 from tutti.errors import DefinitionError, EncodingError
 
@@ -31,16 +35,14 @@ def constant_value(expr: Expr) -> Any:
     return dict(values) if expr.kind == "dict" else tuple(values) if expr.kind == "tuple" else values
 
 
-def _param_literal(value: Any, schema: Schema, exact: bool = True) -> Literal:
-    """The value as the engine holds it: in its native type, or as JSON text."""
-    tree = Codec(exact=exact).encode(value, schema)
-    if problem := native_problem(tree, schema):
-        raise EncodingError(problem)
-    return Literal(to_text(tree), schema, value) if schema.is_native else Literal(json.dumps(to_text(tree)), STR, to_text(tree))
+def _param_literal(raw: Any, value: Any, schema: Schema) -> Literal:
+    """`raw` is the value as the engine holds it: in its native type, or as JSON text."""
+    return Literal(to_text(raw), schema, value) if schema.is_native else Literal(json.dumps(raw), STR, raw)
 
 
-def _is_untrusted(expr: Expr) -> bool:
-    return isinstance(expr, Argument) or (isinstance(expr, Output) and expr.node.kind in ("job", "worker"))
+def _job_literal(value: Any, schema: Schema) -> Literal:
+    codec = Codec(for_steps=False)
+    return _param_literal(tree_to_param(codec.encode_plain(value, schema), schema, codec, inline=True)["value"], value, schema)
 
 
 class _Lowering:
@@ -56,6 +58,7 @@ class _Lowering:
             except EncodingError as error:
                 raise DefinitionError(f"cannot pass a value to {node.name or 'the loop'}: {error}", node.location) from None
             self._nodes.append(node)
+        require_whole_blobs(self._nodes)
         return self._nodes
 
     def _arguments(self, node: Node) -> dict[str, Expr]:
@@ -63,56 +66,52 @@ class _Lowering:
         if node.kind in ("python", "evaluate"):
             return {name: self._for_runner(expr, node) for name, expr in args.items()}
         if node.kind == "foreach":
-            return {name: self._items(expr, node, node.items[int(name)]) for name, expr in args.items()}
+            return {name: self._items(expr, node, int(name)) for name, expr in args.items()}
         if node.kind in ("while", "next"):
             loop = node if node.kind == "while" else node.parent
             assert loop
-            return {"state": self._param(args["state"], node, loop.schema, keeps_trust=True), "done": self._param(args["done"], node, BOOL)}
+            state, table = self._param(args["state"], node, loop.schema, keeps_trust=True)
+            is_plain = not has_two_forms(loop.schema) or (isinstance(state, Literal) and table == NO_TABLE)
+            return {"state": state if is_plain else State((table, state)), "done": self._param(args["done"], node, BOOL)[0]}
         if node.kind == "value":
             return self._result(node)
         if node.kind in ("workflow", "worker"):
             schemas = argument_schemas(node.target.function)
             if unnamed := args.keys() - schemas.keys():
                 raise DefinitionError(f"a workflow or worker cannot take *{min(unnamed)}; declare each argument", node.location)
-            if node.kind == "worker":
-                return {key: param for name, expr in args.items() for key, param in self._worker_params(name, expr, node, schemas[name]).items()}
-            return {name: self._param(expr, node, schemas[name]) for name, expr in args.items()}
+            return {key: param for name, expr in args.items() for key, param in self._argument(name, expr, node, schemas[name]).items()}
         return {name: self._job_param(expr, node) for name, expr in args.items()}
 
-    def _worker_params(self, name: str, expr: Expr, node: Node, schema: Schema) -> dict[str, Expr]:
-        """A worker may have an earlier version of this package, which understands only the plain form."""
-        if schema == ANY:  # It takes an argument without an annotation as it is, like any other step type.
+    def _argument(self, name: str, expr: Expr, node: Node, schema: Schema) -> dict[str, Expr]:
+        if node.kind == "worker" and schema == ANY:  # It takes an argument without an annotation as it is, like any other step type.
             return {name: self._job_param(expr, node)}
-        if has_two_forms(schema) and is_constant(expr):
-            plain, exact = (_param_literal(constant_value(expr), schema, exact) for exact in (False, True))
-            return {name: plain} if plain.text == exact.text else {name: plain, f"{EXACT}_{name}": exact}
-        is_plain = isinstance(expr, Builtin) or (isinstance(expr, Output) and _is_untrusted(expr))
-        # Without Python steps, the nodes need not have Python.
-        if is_plain or not has_two_forms(schema) or all(other.kind != "python" for other in self._pending):
-            return {name: self._param(expr, node, schema)}
-        converted = self._insert("evaluate", f"{node.name}_plain", expr, schema, node, both_forms=True)
-        return {name: converted, f"{EXACT}_{name}": Output(converted.node, EXACT)}
+        param, table = self._param(expr, node, schema)
+        # An empty table keeps that of the argument's default from applying to a value that has the same plain form.
+        default = inspect.signature(node.target.function).parameters[name].default
+        hides_default = node.kind == "workflow" and default is not inspect.Parameter.empty and literal_forms(default, schema, False)[1]
+        return {name: param, table_name(name): table} if table != NO_TABLE or hides_default else {name: param}
 
     def _result(self, node: Node) -> dict[str, Expr]:
         value = node.args["value"]
-        node.both_forms = has_two_forms(node.schema)
-        if is_constant(value):
-            forms = {"value": False, EXACT: True} if node.both_forms else {"value": True}
-            return {name: _param_literal(constant_value(value), node.schema, exact) for name, exact in forms.items()}
-        if not node.both_forms and not node.schema.is_array and self._is_passed_on(value, node.schema, keeps_trust=True):
-            return {"value": self._param(value, node, node.schema, keeps_trust=True)}
-        # Unlike a NoOp, a Python step can store a large result as a blob, and convert it to its plain form.
+        if is_constant(value) or (not node.schema.is_array and self._is_passed_on(value, node.schema, keeps_trust=True)):
+            return self._held_value(value, node, node.schema)
+        # Unlike a NoOp, a Python step can store a large result as a blob.
         node.kind = "evaluate"
         return {"value": self._for_runner(value, node)}
 
-    def _insert(self, kind: Kind, name: str, expr: Expr, schema: Schema, beside: Node, both_forms: bool = False) -> Output:
+    def _held_value(self, expr: Expr, node: Node, schema: Schema) -> dict[str, Expr]:
+        """The parameters of a NoOp that stands for a Python step with this result."""
+        param, table = self._param(expr, node, schema, keeps_trust=True)
+        return {"value": param} if table == NO_TABLE else {"value": param, EXACT: table}
+
+    def _insert(self, kind: Kind, name: str, expr: Expr, schema: Schema, beside: Node) -> Output:
         """Adds a step that runs whenever `beside` does."""
-        key = (kind, expr, schema, beside.parent, beside.condition, both_forms)
+        key = (kind, expr, schema, beside.parent, beside.condition)
         if key not in self._inserted:
             node = Node(kind, name, beside.parent, beside.location, schema, condition=beside.condition, after=set(beside.after))
-            node.both_forms = both_forms
             node.is_named_last = kind == "evaluate" and name != "collect" and is_computable(expr, exact=False) and expr.schema == schema
             node.args = {"value": expr if kind == "value" else self._for_runner(expr, node)}
+            node.args |= {EXACT: TableOf((expr,))} if kind == "value" and has_two_forms(schema) else {}
             self._inserted[key] = node
             self._nodes.append(node)
         return Output(self._inserted[key])
@@ -149,20 +148,23 @@ class _Lowering:
             return not schema.is_array and all(is_constant(part) or self._is_passed_on(part, schema, keeps_trust) for part in expr.parts[1:])
         if expr.schema != schema:
             return False
-        if schema.is_native:
-            return is_computable(expr)
+        if schema.is_native:  # The output for a field of a record has no table.
+            return is_computable(expr) and not (has_two_forms(schema) and as_leaf(expr) != expr)
         is_job_output = isinstance(expr, Output) and expr.node.kind == "job"
-        return as_leaf(expr) is not None and not is_job_output and not (keeps_trust and _is_untrusted(expr))
+        return as_leaf(expr) is not None and not is_job_output and not (keeps_trust and is_untrusted(expr))
 
-    def _param(self, expr: Expr, node: Node, schema: Schema, keeps_trust: bool = False) -> Expr:
-        """With `keeps_trust`, readers trust the parameter, so a step must first decode and encode what came from outside."""
+    def _param(self, expr: Expr, node: Node, schema: Schema, keeps_trust: bool = False) -> tuple[Expr, Expr]:
+        """The plain form and its table. With `keeps_trust`, readers trust both, so a step must first decode what came from outside."""
         if is_constant(expr):
-            return _param_literal(constant_value(expr), schema)
+            raw, table = literal_forms(value := constant_value(expr), schema, for_steps=keeps_trust)
+            return _param_literal(raw, value, schema), table_literal(table)
         if not self._is_passed_on(expr, schema, keeps_trust):
-            return self._insert("evaluate", f"{node.name}_input", expr, schema, node)
+            expr = self._insert("evaluate", f"{node.name}_input", expr, schema, node)
         if isinstance(expr, Select):
-            return Select((expr.parts[0], *(self._param(part, node, schema, keeps_trust) for part in expr.parts[1:])))
-        return expr
+            params, tables = zip(*(self._param(part, node, schema, keeps_trust) for part in expr.parts[1:]), strict=True)
+            return Select((expr.parts[0], *params)), NO_TABLE if set(tables) == {NO_TABLE} else Select((expr.parts[0], *tables))
+        is_plain = isinstance(expr, Builtin) or (isinstance(expr, Output) and expr.node.kind == "job")
+        return expr, NO_TABLE if is_plain or not has_two_forms(schema) else TableOf((expr,), keeps_trust and is_untrusted(expr))
 
     def _job_param(self, expr: Expr, node: Node) -> Expr:
         if isinstance(expr, Collection) and expr.kind == "dict":
@@ -177,25 +179,39 @@ class _Lowering:
         if is_constant(expr):
             value = constant_value(expr)
             if schema.kind in ("path", "enum"):
-                return self._job_param(literal(Codec().encode(value, schema)), node)
-            return _param_literal(value, list_of(STR) if value == [] else schema, exact=False)
-        if is_computable(expr) and schema != list_of(DATETIME):  # Only Python can remove the names of time zones from a list.
+                return self._job_param(literal(Codec(for_steps=False).encode_plain(value, schema)), node)
+            return _job_literal(value, list_of(STR) if value == [] else schema)
+        if is_computable(expr) and isinstance(expr, Select) and has_two_forms(schema):
+            return Select((expr.parts[0], *(self._job_param(part, node) for part in expr.parts[1:])))
+        if is_computable(expr):
             return expr
         inserted = self._insert("evaluate", f"{node.name}_input", expr, schema, node)
         inserted.node.inline = inserted.node.as_text = True
         return inserted
 
-    def _items(self, expr: Expr, loop: Node, item: Schema) -> Expr:
+    def _reads_exact_items(self, loop: Node, index: int) -> bool:
+        # Other step types read a scalar item as it is, and any other through a step that converts it.
+        readers = (node for node in self._pending if node.kind not in ("job", "wait_for", "announce") or not loop.items[index].is_scalar)
+        parts = (part for node in readers for expr in node.args.values() for part in expr.walk())
+        return has_two_forms(loop.items[index]) and any(isinstance(part, Item) and part == Item(loop, index) for part in parts)
+
+    def _items(self, expr: Expr, loop: Node, index: int) -> Expr:
+        item = loop.items[index]
         if isinstance(expr, Literal) and isinstance(expr.value, range) and expr.value.step > 0 and len(expr.value) > 0:
             return expr
         array = list_of(item if item.is_scalar else STR)
+        needs_table = self._reads_exact_items(loop, index)
         if is_constant(expr):
-            values = [json.loads(_param_literal(value, item).text) for value in constant_value(expr)]
-            return Literal(to_text(values), array, values)
-        if item.is_scalar and expr.schema == array and is_computable(expr):
+            values, table = split(constant_value(expr), item, Codec(), needs_table)
+            if len(table) <= LOOP_TABLE_CHARS_MAX:
+                loop.item_tables[index] = table_literal(table)
+                return Literal(to_text(values), array, values)
+        elif item.is_scalar and expr.schema == array and is_computable(expr) and not needs_table:
             return expr
         inserted = self._insert("split", "items", expr, array, loop)
         inserted.node.items = [item]
+        inserted.node.is_named_last = is_constant(expr) or (item.is_scalar and expr.schema == array and is_computable(expr))
+        loop.item_tables[index] = inserted if has_two_forms(item) else NO_TABLE
         return inserted
 
 

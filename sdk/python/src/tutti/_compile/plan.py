@@ -5,20 +5,17 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from tutti._compile.forms import is_untrusted
 from tutti._compile.lower import constant_value, is_constant
 from tutti._compile.names import Names
-from tutti._compile.reads import Reads, needs_json
+from tutti._compile.reads import Reads, needs_json, table_source
 from tutti._trace.computable import Leaf
 from tutti._trace.expr import Argument, Builtin, Collection, Expr, Gather, Invocation, Item, Operation, Output, Pickled, Select, Splice
 from tutti._trace.graph import Node
 from tutti._values.codec import Codec
+from tutti._values.exact import EXACT
 from tutti._values.params import literal_param, native_problem
 from tutti._values.schema import optional
-
-
-def _is_trusted(leaf: Leaf) -> bool:
-    """Only what a Python step has encoded may contain pickles."""
-    return not isinstance(leaf, Argument) and not (isinstance(leaf, Output) and leaf.node.kind in ("job", "worker"))
 
 
 def gathered_steps(nodes: list[Node]) -> dict[Node, set[Node]]:
@@ -43,6 +40,7 @@ class PlanWriter:
         self._reads = reads
         self._names = Names()
         self._named: dict[Expr, str] = {}
+        self._tables: dict[Expr, str] = {}
         self._columns: dict[Node, tuple[set[str], set[str]]] = {}  # For each loop that is being gathered, the steps and outputs to fetch.
 
     def write(self, expr: Expr, name: str) -> list[Any]:
@@ -51,7 +49,8 @@ class PlanWriter:
         if isinstance(expr, Item) and expr.loop.is_inline:
             return ["variable", self._variables[expr.loop]]
         if isinstance(expr, (Argument, Builtin, Item, Output)):
-            return self._leaf(expr, name)
+            value = self._leaf(expr, name)
+            return ["exact", value, self._table(expr, name)] if table_source(expr) else value
         if isinstance(expr, Gather) and expr.loop.is_inline:
             return ["map", self._variables.setdefault(expr.loop, len(self._variables)), *(self.write(part, name) for part in expr.parts)]
         if isinstance(expr, Gather):
@@ -78,11 +77,11 @@ class PlanWriter:
         if native_problem(Codec().encode(value, schema), schema):
             schema = optional(schema)
         name = self._names.claim(name)
-        self.inputs[name] = literal_param(value, schema)
+        self.inputs[name] = literal_param(value, schema, exact=True)
         return ["input", name, schema.to_json(), "trusted"]
 
     def _leaf(self, leaf: Leaf, name: str) -> list[Any]:
-        schema, flags = leaf.schema.to_json(), ["trusted"] if _is_trusted(leaf) else []
+        schema, flags = leaf.schema.to_json(), ["trusted"] if not is_untrusted(leaf) else []
         if isinstance(leaf, Item) and leaf.loop in self._columns:
             return ["item", [leaf.loop.id, leaf.loop.item_names[leaf.index]], schema, *flags]
         if isinstance(leaf, Output) and leaf.node.parent and leaf.node.parent in self._columns:
@@ -96,6 +95,18 @@ class PlanWriter:
             self.inputs[self._named[leaf]] = {"type": "STRING" if as_json else leaf.schema.param_type,
                                               "expression": self._reads.code(leaf, self._node, as_json, guarded=True)}
         return ["input", self._named[leaf], schema, *flags, *(["json"] if as_json else [])]
+
+    def _table(self, leaf: Leaf, name: str) -> list[Any]:
+        source = table_source(leaf)
+        if isinstance(source, Output) and source.node.parent and source.node.parent in self._columns:
+            steps, outputs = self._columns[source.node.parent]
+            steps.add(source.node.id)
+            outputs.add(EXACT)
+            return ["output", source.node.parent.id, source.node.id]
+        if leaf not in self._tables:
+            self._tables[leaf] = self._names.claim(f"{EXACT}_{name}")
+            self.inputs[self._tables[leaf]] = {"type": "STRING", "expression": self._reads.table_code(leaf, self._node, guarded=True)}
+        return ["input", self._tables[leaf]]
 
     def _gather(self, expr: Gather, name: str) -> list[Any]:
         loop = expr.loop

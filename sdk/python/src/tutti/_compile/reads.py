@@ -6,12 +6,15 @@ import graphlib
 from collections import defaultdict
 from typing import Any
 
+from tutti._compile.forms import NO_TABLE
 from tutti._compile.names import Names
 from tutti._compile.sel import quote, zero
 from tutti._trace.computable import Leaf
-from tutti._trace.expr import Argument, Builtin, Item, Output
+from tutti._trace.expr import Argument, Builtin, Item, Literal, Output
 from tutti._trace.graph import Node
-from tutti._values.plain import EXACT, has_two_forms
+from tutti._values.exact import EXACT, table_name
+from tutti._values.plain import has_two_forms
+from tutti._values.schema import STR
 from tutti.errors import DefinitionError
 
 GATE_PARAM = "condition"
@@ -22,13 +25,38 @@ class OrderConflict(DefinitionError):
     """Two branches make the same calls in different orders."""
 
 
+def state_code(table: str, plain: str) -> str:
+    """See tutti._compile.forms.State. A line break in a value from outside must not pass for the end of a table."""
+    return f"({table} == '' ? '' : {table} + '\\n') + {plain}.replace('\\n', ' ')"
+
+
+def _state_part(state: str, loop: Node, is_table: bool) -> str:
+    if not has_two_forms(loop.schema):
+        return state
+    start = f"{state}.lastIndexOf('\\n') + 1"
+    return f"{state}.substring(0, {start}).trim()" if is_table else f"{state}.substring({start})"
+
+
 def _own_level_code(output: Output) -> str:
-    node = output.node
-    if node.kind == "workflow":
-        return f"params.getFromSubworkflow({quote(node.id)}, 'result', '{EXACT if has_two_forms(node.schema) else 'value'}')"
+    """A table exists only where it is needed, and never in a result that a restart has kept from release 0.3.0."""
+    node, is_table = output.node, output.name == EXACT
     if node.kind == "while":
-        return f"params.getFromWhile({quote(node.id)}, {quote(node.item_names[0])})"
-    return f"params.getFromStep({quote(node.id)}, {quote(output.name)})"
+        return _state_part(f"params.getFromWhile({quote(node.id)}, {quote(node.item_names[0])})", node, is_table)
+    if node.kind == "workflow":
+        return f"params.getFromSubworkflow({quote(node.id)}, 'result', {quote(output.name)})"
+    step = quote(node.id)
+    return f"params.getFromStepOrDefault({step}, '{EXACT}', '')" if is_table else f"params.getFromStep({step}, {quote(output.name)})"
+
+
+def table_source(leaf: Leaf) -> Literal | Leaf | None:
+    """What holds the table for a value: a constant, an output, or else the value's own argument or loop. None if its plain form is exact."""
+    if isinstance(leaf, Builtin) or not has_two_forms(leaf.schema):
+        return None
+    source = leaf.loop.item_tables.get(leaf.index, NO_TABLE) if isinstance(leaf, Item) and leaf.loop.kind == "foreach" else leaf
+    if isinstance(source, Output):
+        return None if source.node.kind == "job" else Output(source.node, EXACT, STR)
+    assert isinstance(source, (Literal, Argument, Item))
+    return None if source == NO_TABLE else source
 
 
 def _argument_code(argument: Argument) -> str:
@@ -59,7 +87,8 @@ class Reads:
         if isinstance(leaf, Argument):
             return _argument_code(leaf)
         if isinstance(leaf, Item):
-            return f"params[{quote(leaf.loop.item_names[leaf.index])}]"
+            code = f"params[{quote(leaf.loop.item_names[leaf.index])}]"
+            return _state_part(code, leaf.loop, is_table=False) if leaf.loop.kind == "while" else code
         node = leaf.node
         self.order(node, reader)
         if node.parent is not reader.parent:
@@ -69,6 +98,17 @@ class Reads:
             return code
         ran, otherwise = f"params.getFromStep({quote(node.gate_id)}, '{GATE_PARAM}')", zero("STRING" if as_json else leaf.schema.param_type)
         return f"if ({ran}) {{ return {code}; }} return {otherwise};" if otherwise.startswith("new") else f"({ran} ? {code} : {otherwise})"
+
+    def table_code(self, leaf: Leaf, reader: Node, guarded: bool = False) -> str:
+        source = table_source(leaf)
+        if source is None or isinstance(source, Literal):
+            return quote(source.value if source else "")
+        if isinstance(source, Argument):
+            name = quote(table_name(source.name))
+            return f"(params.containsKey({name}) ? params[{name}] : '')"
+        if isinstance(source, Item):
+            return _state_part(f"params[{quote(source.loop.item_names[0])}]", source.loop, is_table=True)
+        return self.code(source, reader, guarded=guarded)
 
     def _pass_into(self, loop: Node, output: Output, as_json: bool) -> str:
         key = (loop, output, as_json)

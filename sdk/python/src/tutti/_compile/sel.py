@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable
 from typing import Any
 
+from tutti._compile.forms import TableOf
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import FALSE, TRUE, Expr, Literal, Operation, Select
 from tutti._values.schema import BOOL, FLOAT, INT, Schema
@@ -41,9 +42,9 @@ def _render_select(expr: Select, render_part: Callable[[Expr], str]) -> str:
     return f"({test} ? {render_part(yes)} : {render_part(no)})"
 
 
-def render(expr: Expr, read: Callable[[Leaf], str]) -> str:
+def render(expr: Expr, read: Callable[[Leaf | TableOf], str]) -> str:
     """`expr` must be computable, or choose between parameters and literals. `read` gives the code for a parameter or output."""
-    if leaf := as_leaf(expr):
+    if leaf := expr if isinstance(expr, TableOf) else as_leaf(expr):
         return read(leaf)
     if isinstance(expr, Literal):
         return constant(json.loads(expr.text))

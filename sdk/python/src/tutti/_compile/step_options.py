@@ -31,7 +31,7 @@ def setting_param(value: Any) -> dict[str, Any]:
     if isinstance(value, Mapping):
         return {"type": "MAP", "value": {name: setting_param(item) for name, item in value.items()}}
     value = list(value) if isinstance(value, tuple) else value
-    return literal_param(value, list_of(STR) if value == [] else schema_of_value(value), exact=False)
+    return literal_param(value, list_of(STR) if value == [] else schema_of_value(value))
 
 
 # Options that become a field of the step.

@@ -12,16 +12,19 @@ from typing import Any
 from tutti._api.job import ProjectFile, Reference
 from tutti._compile.code import CodeReferences
 from tutti._compile.durations import duration_text
+from tutti._compile.forms import State, TableOf
 from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
-from tutti._compile.reads import GATE_PARAM, Reads
+from tutti._compile.reads import GATE_PARAM, Reads, state_code
 from tutti._compile.sel import render
 from tutti._compile.step_options import applies, apply_step_options
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
-from tutti._trace.computable import Leaf
-from tutti._trace.expr import Collection, Expr, Literal, Output
+from tutti._trace.computable import Leaf, as_leaf
+from tutti._trace.expr import Collection, Expr, Item, Literal, Output
 from tutti._trace.graph import Node
+from tutti._values.exact import EXACT, UNTRUSTED
 from tutti._values.names import name_of
 from tutti._values.params import RESERVED_NAMES, escape
+from tutti._values.plain import has_two_forms
 from tutti._values.schema import Schema
 from tutti.errors import DefinitionError, EncodingError
 
@@ -61,6 +64,8 @@ class StepWriter:
             step["hook_for"] = node.hook_for.id
         if node.is_result:  # For clients that do not have the workflow function.
             step["params"]["value_type"] = _text(json.dumps(node.schema.to_json()))
+        if node.is_result and has_two_forms(node.schema):  # A parent reads it without a default.
+            step["params"].setdefault(EXACT, _text(""))
         return {"workflow": "subworkflow", "foreach": "foreach", "while": "while"}.get(node.kind, "step"), step
 
     def write_gate(self, node: Node) -> Json:
@@ -71,7 +76,7 @@ class StepWriter:
     def finish_plans(self) -> None:
         """Whether a result must stay inline is known only when all its readers are written."""
         for node, (plan, param) in self.plans.items():
-            param |= _text(plan_text(plan | {name: True for name in ("inline", "as_text", "both_forms", "is_result") if getattr(node, name)}))
+            param |= _text(plan_text(plan | {name: True for name in ("inline", "as_text", "whole_blobs") if getattr(node, name)}))
 
     def _param(self, expr: Expr, node: Node) -> Json:
         if isinstance(expr, Collection):
@@ -89,13 +94,21 @@ class StepWriter:
                 self._code.file_params.append((param, expr.value))
             return param
 
-        def read(leaf: Leaf) -> str:
+        def read(leaf: Leaf | TableOf) -> str:
+            if isinstance(leaf, TableOf):
+                source = as_leaf(leaf.parts[0])
+                assert source is not None
+                table = self._reads.table_code(source, node)
+                return f"({table} == '' ? '' : '{UNTRUSTED}' + {table})" if leaf.is_untrusted else table
             if isinstance(leaf, Output) and leaf.schema.is_native and not node.is_result and node.kind != "value":
                 leaf.node.inline = True
             code = self._reads.code(leaf, node)
-            # Other step types get a plain ISO 8601 time, without the name of its zone.
-            return f"('' + {code}).replaceAll('\\\\[.*', '')" if leaf.schema.kind == "datetime" and node.kind in _FOREIGN_KINDS else code
+            # See `_distinct_values` in tutti._values.items.
+            may_be_marked = isinstance(leaf, Item) and leaf.schema.kind == "datetime" and node.kind in _FOREIGN_KINDS
+            return f"{code}.replaceAll('\\\\[.*', '')" if may_be_marked else code
 
+        if isinstance(expr, State):
+            return {"type": "STRING", "expression": state_code(*(render(part, read) for part in expr.parts))}
         return {"type": expr.schema.param_type if expr.schema.is_native else "STRING", "expression": render(expr, read)}
 
     @staticmethod

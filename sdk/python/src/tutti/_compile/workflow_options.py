@@ -17,7 +17,7 @@ from tutti._compile.sel import quote, zero
 from tutti._compile.start_on import key_arguments, start_on_triggers
 from tutti._compile.step_options import priority_param, tag_list
 from tutti._runtime.context import CONTEXT_PARAM, RUN_PARAM
-from tutti._values.params import literal_param
+from tutti._values.params import argument_params
 from tutti._values.schema import Schema
 from tutti.errors import EncodingError
 
@@ -66,7 +66,7 @@ def _time_trigger(schedule: str | dt.timedelta | Trigger, options: WorkflowOptio
     if params := own.get("params"):
         if unknown := params.keys() - schemas.keys():
             raise ValueError(f"a trigger sets the parameter {min(unknown)}, but the workflow has no such argument")
-        trigger["params"] = {name: literal_param(value, schemas[name]) for name, value in params.items()}
+        trigger["params"] = {key: param for name, value in params.items() for key, param in argument_params(name, value, schemas[name]).items()}
     return trigger
 
 
@@ -102,17 +102,17 @@ def _argument_param(name: str, schema: Schema, default: Any, from_signal: bool) 
     if from_signal and schema.kind not in ("int", "str", "date", "datetime"):
         raise ValueError(f"the argument {name} comes from a signal, so it must be an int, a str or a date")
     if default is not inspect.Parameter.empty:
-        return literal_param(default, schema)
+        return argument_params(name, default, schema)
     # A parameter cannot lack a value, but a start is rejected if an expression fails. A push evaluates the expression too.
     is_missing = " && ".join(f"{_INITIATOR} != '{initiator}'" for initiator in ["VALIDATION", *(["SIGNAL"] if from_signal else [])])
     message = quote(f"the argument {name} is required")
-    return {"type": schema.param_type, "expression": f"if ({is_missing}) {{ throw {message}; }} return {zero(schema.param_type)};"}
+    return {name: {"type": schema.param_type, "expression": f"if ({is_missing}) {{ throw {message}; }} return {zero(schema.param_type)};"}}
 
 
 def _argument_params(function: Callable[..., Any], schemas: Mapping[str, Schema], sources: Mapping[str, str]) -> dict[str, Any]:
     if unknown := sources.keys() - schemas.keys():
         raise ValueError(f"on_signal names the parameter {min(unknown)}, but the workflow has no such argument")
-    params = {}
+    params: dict[str, Any] = {}
     for name, parameter in inspect.signature(function).parameters.items():
         if name not in schemas:
             raise ValueError(f"a workflow cannot take *{name}; declare each argument")
@@ -120,7 +120,7 @@ def _argument_params(function: Callable[..., Any], schemas: Mapping[str, Schema]
             raise ValueError(f"the argument {name} would be a pickle, and anyone who can start the workflow could run code with it. "
                              "Pass plain data, or remove @tutti.workflow so that the function is inlined where it is called")
         try:
-            params[name] = _argument_param(name, schemas[name], parameter.default, name in sources)
+            params |= _argument_param(name, schemas[name], parameter.default, name in sources)
         except EncodingError as error:
             raise ValueError(f"the default of the argument {name}: {error}") from None
     return params

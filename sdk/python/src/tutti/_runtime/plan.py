@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 from typing import Any, NamedTuple
 
@@ -11,7 +12,8 @@ from tutti._runtime import operations
 from tutti._runtime.context import RUN_PARAM
 from tutti._runtime.server import StepServer
 from tutti._values.codec import TAG, Codec, build_record
-from tutti._values.params import param_to_tree
+from tutti._values.exact import EXACT, Table
+from tutti._values.params import exact_tree
 from tutti._values.schema import ANY, Schema
 from tutti.errors import EncodingError
 
@@ -40,6 +42,10 @@ class _FailedPair(NamedTuple):
     """An entry whose second part needs a step that failed. It is None in a list, and in a dict the key gets None."""
 
     key: Any
+
+
+def is_input(plan: list[Any]) -> bool:
+    return bool((plan[1] if plan[0] == "exact" else plan)[0] == "input")
 
 
 def _decoded(value: Any) -> Any:
@@ -74,25 +80,20 @@ class Evaluator:
         self._variables: dict[int, Any] = {}  # The current item of each inline loop.
         self._fetched: dict[str, list[dict[str, Any]]] = {}
         self._read_inputs: dict[str, _Encoded] = {}
+        self._parse_table = functools.lru_cache(maxsize=8)(Table)
 
     def evaluate(self, plan: list[Any]) -> Any:
         return _decoded(self._lazy(plan))
 
-    def tree(self, plan: list[Any], schema: Schema, only_trusted: bool) -> list[Any]:
-        """The tree of a value that is only passed on with this schema, or an empty list."""
-        if plan[0] == "select":
-            return self.tree(plan[2] if self.evaluate(plan[1]) else plan[3], schema, only_trusted)
-        value = self._lazy(plan) if plan[0] == "input" else None
-        return [value.tree] if isinstance(value, _Encoded) and value.schema == schema and (value.codec.trust or not only_trusted) else []
-
     def _lazy(self, plan: list[Any]) -> Any:
         operation, *operands = plan
-        if operation == "input":
-            if operands[0] not in self._read_inputs:
-                self._read_inputs[operands[0]] = self._read(operation, *operands)
-            return self._read_inputs[operands[0]]
-        if operation in ("item", "output"):
-            return self._read(operation, *operands)
+        source, table = operands if operation == "exact" else (plan, None)
+        if source[0] == "input":
+            if source[1] not in self._read_inputs:
+                self._read_inputs[source[1]] = self._read(table, *source)
+            return self._read_inputs[source[1]]
+        if source[0] in ("item", "output"):
+            return self._read(table, *source)
         if operation == "variable":
             return self._variables[operands[0]]
         if operation == "field":
@@ -155,7 +156,7 @@ class Evaluator:
         self._variables[variable] = enclosing
         return items
 
-    def _read(self, source: str, key: Any, schema_json: Any, *flags: str) -> _Encoded:
+    def _read(self, table: list[Any] | None, source: str, key: Any, schema_json: Any, *flags: str) -> _Encoded:
         if source == "input":
             raw = json.loads(self._inputs[key]) if "json" in flags else self._inputs[key]
         elif source == "item":
@@ -163,7 +164,9 @@ class Evaluator:
         else:
             raw = self._output(*key)
         schema, codec = Schema.from_json(schema_json), Codec(self._server, trust="trusted" in flags)
-        return _Encoded(param_to_tree(raw, schema, codec), schema, codec)
+        text = None if table is None else self._inputs[table[1]] if table[0] == "input" else self._output(table[1], table[2], EXACT)
+        tree, codec = exact_tree(raw, self._parse_table(text), schema, codec)
+        return _Encoded(tree, schema, codec)
 
     def _output(self, loop: str, step_id: str, name: str) -> Any:
         step = self._iterations[loop]["steps"].get(step_id, {})
@@ -171,9 +174,9 @@ class Evaluator:
             raise _NoOutput
         if name in step.get("masked", ()):
             raise EncodingError(f"the output {name} of step {step_id} contains a secret, which was replaced by ***")
-        if name not in step["outputs"]:
+        if name not in step["outputs"] and name != EXACT:
             raise EncodingError(f"step {step_id} did not report the output {name}")
-        return step["outputs"][name]
+        return step["outputs"].get(name)
 
     def _field(self, plan: list[Any], name: str) -> Any:
         base = self._lazy(plan)
@@ -213,7 +216,7 @@ class Evaluator:
                 return [item for part in plan[2] for item in self._filled(part if part[0] in ("gather", "map", "splice") else ["entry", part])]
             if plan[0] == "select":
                 return self._filled(plan[2] if self.evaluate(plan[1]) else plan[3])
-            return [self._lazy(plan[1])] if plan[0] == "entry" else self._entries(plan) if plan[0] != "input" else self._items(plan)
+            return [self._lazy(plan[1])] if plan[0] == "entry" else self._items(plan) if is_input(plan) else self._entries(plan)
         except _NoOutput:
             if plan[0] == "entry" and plan[1][:2] == ["collection", "tuple"] and len(plan[1][2]) == 2:
                 with contextlib.suppress(_NoOutput):

@@ -13,12 +13,13 @@ from typing import Any
 from tutti._api.context import set_process_context
 from tutti._runtime.context import StepContext
 from tutti._runtime.leftovers import leftover_warning, work_entries
-from tutti._runtime.plan import Evaluator, identity
+from tutti._runtime.plan import Evaluator, identity, is_input
 from tutti._runtime.process import show_log_records, unwinding_on_sigterm
 from tutti._runtime.server import StepServer
 from tutti._values.codec import Codec
+from tutti._values.exact import EXACT
 from tutti._values.names import resolve
-from tutti._values.params import Param, outputs_in_both_forms, to_outputs
+from tutti._values.params import Param, to_outputs
 from tutti._values.schema import Schema
 from tutti._values.secrets import secrets_of_step
 from tutti.errors import EncodingError, TuttiError
@@ -30,9 +31,9 @@ _OUTPUT_CHARS_MAX = 750_000
 
 def warm_up() -> None:
     """Loads, once in a warm parent, what each step and its module would otherwise load."""
-    for module in ("_api.step", "_api.workflow", "_api.control", "_api.signals", "_api.job", "_values.signature", "_http.blobs", "_runtime.split"):
+    for module in ("_api.step", "_api.workflow", "_api.control", "_api.signals", "_api.job", "_values.signature", "_http.blobs", "_values.items"):
         importlib.import_module(f"tutti.{module}")
-    for module in ("atexit", "base64", "encodings.idna", "logging", "pickle", "shutil", "tempfile"):
+    for module in ("atexit", "base64", "encodings.idna", "hashlib", "logging", "pickle", "shutil", "tempfile"):
         importlib.import_module(module)
 
 
@@ -97,7 +98,7 @@ def _planned_arguments(plan: dict[str, Any], inputs: dict[str, Any], server: Ste
         except EncodingError as error:
             raise EncodingError(f"the argument {name}: {error}") from None
         except (ArithmeticError, LookupError, AttributeError, TypeError) as error:
-            if argument[0] in ("input", "collection"):
+            if is_input(argument) or argument[0] == "collection":
                 raise
             raise EncodingError(f"cannot compute the argument {name} as the workflow function describes: {error!r}") from None
     return arguments
@@ -105,13 +106,15 @@ def _planned_arguments(plan: dict[str, Any], inputs: dict[str, Any], server: Ste
 
 def _outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param]:
     if "split" in plan:
-        from tutti._runtime.split import split
+        from tutti._values.items import split
 
-        return {"value": split(result, Schema.from_json(plan["split"]), codec)}
+        values, table = split(result, item := Schema.from_json(plan["split"]), codec)
+        array = {"type": f"{item.param_type}_ARRAY" if item.is_scalar else "STRING_ARRAY", "value": values}
+        return {"value": array} | ({EXACT: {"type": "STRING", "value": table}} if table else {})
     schema = Schema.from_json(plan["returns"])
-    if plan.get("as_text") and not schema.is_native and isinstance(tree := codec.encode(result, schema), str):
+    if plan.get("as_text") and not schema.is_native and isinstance(tree := codec.encode_plain(result, schema), str):
         return {"value": {"type": "STRING", "value": tree}}
-    return to_outputs(result, schema, codec, plan.get("inline", False), plan.get("both_forms", False))
+    return to_outputs(result, schema, codec, plan.get("inline", False), exact=not plan.get("as_text"))
 
 
 def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec) -> dict[str, Param]:
@@ -123,11 +126,6 @@ def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dic
                 raise
             raise EncodingError(f"the result of {function.__name__}: {error}") from None
 
-    if plan.get("both_forms"):
-        # Decoding would need the libraries of the step that made the value. The readers of a result trust it, unlike a worker.
-        schema = Schema.from_json(plan["returns"])
-        for tree in Evaluator(inputs, server).tree(plan["args"]["value"], schema, only_trusted=plan.get("is_result", False)):
-            return outputs_in_both_forms(tree, schema, codec, plan.get("inline", False))
     return _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False), encode)
 
 
@@ -135,7 +133,8 @@ def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], codec: C
     """A step from a YAML or JSON definition has no plan, so the function's annotations decide."""
     from tutti._values.handler import decode_arguments, encode_result
 
-    return _call(function, decode_arguments(function, inputs, codec, strict=True), False, lambda result: encode_result(function, result, codec))
+    arguments = decode_arguments(function, inputs, codec, strict=True)
+    return _call(function, arguments, False, lambda result: encode_result(function, result, codec, exact=False))
 
 
 def _explain_missing_file(error: FileNotFoundError) -> None:
@@ -181,7 +180,8 @@ def main(params: dict[str, Any]) -> None:
     show_log_records()
     inputs, server, entries = settings.get("args") or {}, StepServer(), work_entries()
     # Without a plan, the readers of the result can be steps of any type.
-    codec = Codec(server, trust=bool(plan), exact=bool(plan) and not plan.get("as_text"), secrets=secrets_of_step())
+    codec = Codec(server, trust=bool(plan), for_steps=bool(plan) and not plan.get("as_text"), joins=not plan.get("whole_blobs"),
+                  secrets=secrets_of_step())
     try:
         with unwinding_on_sigterm():
             function = _load(plan.get("function", settings["function"]))

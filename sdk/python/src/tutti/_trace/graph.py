@@ -57,8 +57,9 @@ class Node:
     id: str = ""
     gate_id: str = ""
     item_names: list[str] = field(default_factory=list)
+    item_tables: dict[int, Expr] = field(default_factory=dict)  # Of a foreach: where the exact forms of its items are.
     inline: bool = False  # The engine reads the result, so it must not become a blob.
-    both_forms: bool = False  # A client or a worker reads the result, so `value` has its plain form, and another output the exact one.
+    whole_blobs: bool = False  # The result leaves the run or goes to a worker, so its parts must not share blobs.
     as_text: bool = False  # A step that is not Python reads the result, so a string must not be quoted.
 
     @property

@@ -29,6 +29,14 @@ def _encode_float(value: Any) -> float | str:
     return float(value) if math.isfinite(value) else str(float(value))
 
 
+def is_rounded_as_float(value: Any) -> bool:
+    """For a Decimal, a Fraction or a long double. A Decimal counts as kept if the float prints as the same number."""
+    if not isinstance(value, numbers.Number) or isinstance(value, (int, float)) or value != value:
+        return False
+    number: Any = value
+    return bool(number != float(number) and not (hasattr(number, "as_tuple") and number == type(number)(repr(float(number)))))
+
+
 def _encode_bool(value: Any) -> bool:
     return bool(value if type(value).__name__ in ("bool", "bool_") else _instance(value, bool))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import json
+import sys
 from collections.abc import Iterable
 from typing import Any
 
@@ -12,13 +13,13 @@ from tutti._values.atoms import ATOMS
 from tutti._values.encoder import Encoder
 from tutti._values.names import resolve
 from tutti._values.packing import Packer
-from tutti._values.plain import plain_tree
+from tutti._values.plain import has_two_forms, plain_tree
 from tutti._values.records import build_record
 from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, Schema
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
 from tutti._values.stored import Stored
-from tutti._values.trees import TAG, mismatch, require_store, to_text
+from tutti._values.trees import PLAIN, TAG, mismatch, require_store, to_text
 from tutti.errors import EncodingError, UntrustedValue
 
 __all__ = ["TAG", "Codec", "build_record", "to_text"]
@@ -36,15 +37,17 @@ def _as_numpy_scalar(value: Any, dtype: str) -> Any:
 class Codec:
     """Without a store, values that need a blob are rejected. Without `trust`, so are those whose decoding can run code.
 
-    Without `exact`, trees have the form that tutti._values.plain describes. With `keeps_fields`, untrusted records come from instances,
-    so their constructors must not convert the fields a second time.
+    With `for_steps`, trees also have what only a reader with trust can use. With `joins`, many small parts share blobs.
+    With `keeps_fields`, untrusted records come from instances, so their constructors must not convert the fields a second time.
     `stored_paths` and `losses` collect what the encoder reports."""
 
-    def __init__(self, store: BlobStore | None = None, trust: bool = False, *, exact: bool = True, keeps_fields: bool = False,
-                 secrets: Secrets | None = None) -> None:
+    def __init__(self, store: BlobStore | None = None, trust: bool = False, *, for_steps: bool = True, joins: bool = True,
+                 keeps_fields: bool = False, secrets: Secrets | None = None) -> None:
         self._store = store
         self._keeps_fields = keeps_fields
-        self._exact = exact
+        self._for_steps = for_steps
+        self._zones: set[str] = set()
+        self.joins = joins and for_steps
         self.trust = trust
         self.secrets = secrets or Secrets()
         self.stored_paths: set[str] = set()
@@ -63,17 +66,32 @@ class Codec:
 
     def encode_all(self, values: Iterable[Any], schema: Schema) -> list[Any]:
         """The values share their blobs, like the parts of one value."""
-        packer = Packer(self._store, joins=self._exact) if self._store else None
-        encoder = Encoder(packer, self._exact, self.secrets)
+        packer = Packer(self._store, joins=self.joins) if self._store else None
+        encoder = Encoder(packer, self._for_steps, self.secrets)
         trees = [encoder.encode(value, schema) for value in values]
         if packer:
             packer.flush()
         self.stored_paths.update(encoder.paths)
         self.losses.update(encoder.losses)
-        return trees if self._exact or self._store is None else [plain_tree(tree, schema, self._store) for tree in trees]
+        self._zones = encoder.zones
+        return trees
+
+    def encode_plain(self, value: Any, schema: Schema) -> Any:
+        """For a reader that gets no exact form, such as a shell step. The extra fields of a model are therefore kept."""
+        tree = self.encode(value, schema)
+        self.losses.update(f"the time zone {zone} is reduced to its UTC offset" for zone in self._zones)
+        return plain_tree(tree, schema, keeps_extra_fields=True) if has_two_forms(schema) else tree
+
+    def without_trust(self) -> Codec:
+        return Codec(self._store, keeps_fields=self._keeps_fields)
 
     def decode(self, tree: Any, schema: Schema) -> Any:
         kind = schema.kind
+        if isinstance(tree, dict) and TAG in tree:
+            if kind in ("datetime", "time", "dataclass") and PLAIN in tree:
+                return self._decode_pickle_or_plain(tree, schema)
+            if kind in ATOMS and tree[TAG] == kind:
+                return self._decode_any(tree)
         if kind in ATOMS:
             try:
                 return ATOMS[kind][1](tree)
@@ -93,6 +111,14 @@ class Codec:
             except ValueError:
                 raise mismatch(tree, schema) from None
         return self._decode_blob(tree, schema)
+
+    def _decode_pickle_or_plain(self, tree: Any, schema: Schema) -> Any:
+        if self.trust:
+            try:
+                return self._decode_any(tree)
+            except (ImportError, AttributeError) as error:
+                print(f"warning: a {schema} arrives in its plain form, because its pickle cannot be loaded: {error}", file=sys.stderr)
+        return self.decode(tree[PLAIN], schema)
 
     def _decode_any(self, tree: Any) -> Any:
         if isinstance(tree, list):
@@ -145,7 +171,9 @@ class Codec:
         if kind == "path" and isinstance(tree, (str, dict)):
             import pathlib
 
-            return pathlib.Path(tree if isinstance(tree, str) else formats.read_path(tree, self.store))
+            from tutti._values.paths import read_path
+
+            return pathlib.Path(tree if isinstance(tree, str) else read_path(tree, self.store))
         if kind == "bytes" and isinstance(tree, str):
             import base64
 
@@ -160,6 +188,7 @@ class Codec:
         return formats.read_blob(tree, kind, self.store, self.trust)
 
     def _load_stored(self, ref: Any, schema: Schema) -> Any:
+        ref = ref if schema.kind in formats.BLOB_KINDS else ref.get("exact", ref)
         if ref.get("format") == "tree":
             return self.decode(ref["tree"], schema)
         return self.decode(ref if schema.kind in formats.BLOB_KINDS else json.loads(formats.read_bytes(ref, self.store)), schema)

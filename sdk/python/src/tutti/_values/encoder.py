@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 from collections.abc import Mapping
 from typing import Any
 
 from tutti._values import formats, records
-from tutti._values.atoms import ATOMS
+from tutti._values.atoms import ATOMS, is_rounded_as_float
 from tutti._values.names import resolve
 from tutti._values.packing import Packer
+from tutti._values.plain import has_two_forms, plain_tree
 from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, STR, Schema
 from tutti._values.secrets import Secrets
 from tutti._values.stored import Stored
-from tutti._values.times import LossyValue, zone_annotation
-from tutti._values.trees import TAG, mismatch, require_store, to_text
+from tutti._values.times import LossyValue, annotations_of
+from tutti._values.trees import PLAIN, TAG, mismatch, require_store, to_text
 from tutti.errors import EncodingError
 
 _CLASSES = {"pandas": ("pandas", "DataFrame"), "polars": ("polars", "DataFrame"), "arrow": ("pyarrow", "Table"), "numpy": ("numpy", "ndarray")}
@@ -26,15 +28,17 @@ class _Cycle(Exception):
 
 
 class Encoder:
-    """Encodes one value. Without `exact`, the tree has only what readers in other languages understand.
+    """Encodes one value in its exact form. Without `for_steps`, it leaves out what only a reader with trust can use.
 
-    `paths` are the files whose content has been stored, and `losses` describe what the tree lacks."""
+    `paths` are the files whose content has been stored, and `losses` describe what the tree lacks. `zones` are those that it names."""
 
-    def __init__(self, packer: Packer | None, exact: bool, secrets: Secrets) -> None:
+    def __init__(self, packer: Packer | None, for_steps: bool, secrets: Secrets) -> None:
         self.paths: list[str] = []
         self.losses: list[str] = []
+        self.zones: set[str] = set()
         self._packer = packer
-        self._exact = exact
+        self._for_steps = for_steps
+        self._is_inferred = False  # The schema comes from the value, so nothing asks for a conversion.
         self._secrets = secrets
         self._open_records: set[int] = set()
 
@@ -69,31 +73,46 @@ class Encoder:
         from tutti._values.annotations import is_numpy_scalar, schema_of_value
 
         schema = schema_of_value(value) if cls is not dict else Schema("dict", (ANY, ANY))
-        if cls in (tuple, set, frozenset) and not all(type(item) in (int, float, bool, str) for item in value):
-            schema = Schema(schema.kind, (ANY,) * len(schema.args))
+        was_inferred, self._is_inferred = self._is_inferred, cls in (tuple, set, frozenset)
         try:
             tree = {TAG: schema.to_json(), "value": self.encode(value, schema)}
         except LossyValue:
             if self._packer is None:
                 raise
             return self._encode_pickle(value)
-        return tree | {"dtype": value.dtype.char} if self._exact and schema != _PICKLE and is_numpy_scalar(value) else tree
+        finally:
+            self._is_inferred = was_inferred
+        return tree | {"dtype": value.dtype.char} if schema != _PICKLE and is_numpy_scalar(value) else tree
 
     def _encode_pickle(self, value: Any) -> Any:
         return {TAG: _PICKLE.to_json(), "value": self._encode_blob(value, _PICKLE)}
 
+    def _add_pickle(self, tree: Any, value: Any, loss: str) -> Any:
+        """For a tree that lacks a part of the value. Readers without trust still get the tree."""
+        if self._for_steps:
+            with contextlib.suppress(EncodingError):
+                return {TAG: _PICKLE.to_json(), "value": formats.write_optional_pickle(value, self._packer, self._secrets), PLAIN: tree}
+        self.losses.append(loss)
+        return tree
+
     def _encode_atom(self, value: Any, schema: Schema) -> Any:
+        kind = schema.kind
         try:
-            tree = ATOMS[schema.kind][0](value)
+            tree = ATOMS[kind][0](value)
         except (TypeError, ValueError, OverflowError):
             raise mismatch(value, schema) from None
-        if schema.kind not in ("datetime", "time") or value.tzinfo is None:
+        if self._is_inferred and type(value).__module__ == "numpy" and hasattr(value, "dtype"):
+            return {TAG: kind, "value": tree, "dtype": value.dtype.char}
+        if kind == "float" and type(value) is not float and is_rounded_as_float(value):
+            name = type(value).__name__
+            self.losses.append(f"a {name} is rounded to a float. To keep its digits, annotate it as {name}; otherwise convert it with float()")
+        if kind not in ("datetime", "time"):
             return tree
-        if self._exact:
-            return tree + zone_annotation(value)
-        if value.tzinfo.utcoffset(None) is None:
-            self.losses.append(f"the time zone {value.tzinfo} is reduced to its UTC offset")
-        return tree
+        if (annotations := annotations_of(value)) is None:
+            return self._add_pickle(tree, value, f"the time zone {value.tzinfo!r} is reduced to its UTC offset. Use zoneinfo.ZoneInfo")
+        if annotations and value.tzinfo is not None and value.tzinfo.utcoffset(None) is None:
+            self.zones.add(str(value.tzinfo))
+        return tree + annotations
 
     def _encode_record(self, value: Any, schema: Schema) -> Any:
         cls = resolve(schema.cls)
@@ -105,22 +124,27 @@ class Encoder:
             raise mismatch(value, schema)
         if type(value) is not cls:
             return self._encode_any(value)
-        if not all(hasattr(value, name) for name in schema.names) or (self._exact and records.has_builtin_base(value, schema)):
+        if not all(hasattr(value, name) for name in schema.names):
             return self._encode_pickle(value)
         if id(value) in self._open_records:
             raise _Cycle(id(value))
         self._open_records.add(id(value))
+        was_inferred, self._is_inferred = self._is_inferred, False
         try:
             extra = (value.model_extra or {}) if schema.kind == "pydantic" else {}
             tree = self._encode_fields({name: getattr(value, name) for name in schema.names} | extra, schema)
-            state = self._encode_state(value, schema) if self._exact else {}
+            state = self._encode_state(value, schema)
         except _Cycle as cycle:
             if cycle.args != (id(value),):
                 raise
             return self._encode_pickle(value)
         finally:
             self._open_records.remove(id(value))
-        return tree | {records.STATE: state} if state else tree
+            self._is_inferred = was_inferred
+        tree |= {records.STATE: state} if state else {}
+        if records.has_builtin_base(value, schema):
+            return self._add_pickle(tree, value, f"only the fields of {schema} are kept, without the content of its built-in base class")
+        return tree
 
     def _encode_fields(self, items: dict[str, Any], schema: Schema) -> dict[str, Any]:
         tree, fields = {}, schema.fields
@@ -133,7 +157,7 @@ class Encoder:
 
     def _encode_state(self, record: Any, schema: Schema) -> dict[str, Any]:
         attributes = {}
-        for name, item in records.other_attributes(record, schema).items():
+        for name, item in records.other_attributes(record, schema).items() if self._for_steps else ():
             try:
                 attributes[name] = self._encode_attribute(item)
             except EncodingError as error:
@@ -147,13 +171,13 @@ class Encoder:
 
     def _encode_attribute(self, value: Any) -> Any:
         """Without a store, a `Path` stays a name. Only a field can ask for the content of a file."""
-        inline = Encoder(None, self._exact, self._secrets)
+        inline = Encoder(None, self._for_steps, self._secrets)
         inline._open_records, inline.losses = self._open_records, self.losses
         try:
             tree = inline.encode(value, ANY)
         except (EncodingError, RecursionError):
-            ref = formats.write_pickle(value, require_store(self._packer), self._secrets, allows_secrets=False)
-            return {TAG: _PICKLE.to_json(), "value": ref}
+            require_store(self._packer)  # A constant with such an attribute is pickled as a whole.
+            return {TAG: _PICKLE.to_json(), "value": formats.write_optional_pickle(value, self._packer, self._secrets)}
         # Private attributes are where objects keep credentials, and everyone who can view a run can read its blobs.
         if self._secrets.occur_in(to_text(tree).encode(errors="replace")):
             raise EncodingError("it contains a secret of the step")
@@ -188,26 +212,34 @@ class Encoder:
         if kind == "path" and isinstance(value, os.PathLike):
             if packer is None:
                 return os.fspath(value)
+            from tutti._values.paths import write_path
+
             self.paths.append(os.path.abspath(value))
-            return formats.write_path(os.fspath(value), packer)
+            return write_path(os.fspath(value), packer, self.losses.append)
         if kind == "stored" and isinstance(value, Stored):
             return self._encode_stored(value, schema)
         classes = [(base.__module__.partition(".")[0], base.__name__) for base in type(value).__mro__]
         if kind != "pickle" and _CLASSES.get(kind) not in classes:
             raise mismatch(value, schema)
-        return formats.write_blob(value, kind if _CLASSES.get(kind) == classes[0] else "pickle", require_store(packer), self._secrets, self._exact)
+        return formats.write_blob(value, kind if _CLASSES.get(kind) == classes[0] else "pickle", require_store(packer), self._for_steps)
 
     def _encode_stored(self, value: Stored[Any], schema: Schema) -> Any:
         if value._encoded is not None and value._encoded[0] == schema:
             return value._encoded[1]
-        store = require_store(self._packer)
+        require_store(self._packer)
         assert self._packer is not None
-        joined_count = self._packer.joined_count
-        tree = self.encode(value.load(), schema.args[0])
-        if schema.args[0].kind in formats.BLOB_KINDS:
+        inner, part_count = schema.args[0], self._packer.part_count
+        tree = self.encode(value.load(), inner)
+        if inner.kind in formats.BLOB_KINDS:
             return tree
-        if self._secrets.occur_in(data := to_text(tree).encode()):
-            return {"format": "tree", "tree": tree, "secret": True}
-        if self._packer.joined_count != joined_count:  # References to joined parts are not complete yet.
+        has_parts = self._packer.part_count != part_count
+        plain = plain_tree(tree, inner) if has_two_forms(inner) else tree
+        ref = self._store_tree(plain, self._packer, has_parts)
+        if plain != tree:
+            ref["exact"] = self._store_tree(tree, self._packer, has_parts)
+        return ref
+
+    def _store_tree(self, tree: Any, packer: Packer, has_parts: bool) -> Any:
+        if self._secrets.occur_in(data := to_text(tree).encode()):  # It must stay in the outputs, where the server masks it.
             return {"format": "tree", "tree": tree}
-        return formats.write_bytes(data, "json", store)
+        return packer.put_tree(tree) if has_parts else formats.write_bytes(data, "json", packer)

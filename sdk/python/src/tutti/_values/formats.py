@@ -10,6 +10,7 @@ from typing import Any, BinaryIO, Literal
 from tutti._values import frames
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobRef, BlobStore
+from tutti._values.trees import require_store
 from tutti.errors import EncodingError, UntrustedValue
 
 BLOB_KINDS = frozenset({"pandas", "polars", "arrow", "numpy", "pickle"})
@@ -18,13 +19,13 @@ INLINE_BYTES_MAX = 1024
 _Fidelity = Literal["exact", "values", "none"]
 
 
-def _stored(path: str, store: BlobStore, **fields: str) -> BlobRef:
+def write_file(path: str, store: BlobStore, **fields: Any) -> BlobRef:
     ref = store.put(path)
     ref.update(fields)  # In place, because a `Packer` completes its references later.
     return ref
 
 
-def _local_copy(ref: BlobRef, store: BlobStore, name: str = "blob") -> str:
+def local_copy(ref: BlobRef, store: BlobStore, name: str = "blob") -> str:
     if "part" not in ref:
         return store.get(ref, name)
     with open(path := store.new_path(name), "wb") as file:
@@ -79,7 +80,7 @@ _WRITERS = {"arrow": ("arrow", _write_arrow), "pandas": ("arrow", _write_pandas)
 class _PickleFile:
     """Keeps a small pickle in memory."""
 
-    def __init__(self, store: BlobStore) -> None:
+    def __init__(self, store: BlobStore | None) -> None:
         self.head = b""
         self.file: BinaryIO | None = None
         self._store = store
@@ -89,13 +90,12 @@ class _PickleFile:
             self.head += memoryview(data).tobytes("A")
             return
         if self.file is None:
-            self.file = open(self._store.new_path(), "wb")  # noqa: SIM115
+            self.file = open(require_store(self._store).new_path(), "wb")  # noqa: SIM115
             self.file.write(self.head)
         self.file.write(data.raw() if hasattr(data, "raw") else data)
 
 
-def write_pickle(value: Any, store: BlobStore, secrets: Secrets, allows_secrets: bool = True) -> BlobRef:
-    import base64
+def _pickle(value: Any, store: BlobStore | None) -> _PickleFile:
     import pickle
 
     output = _PickleFile(store)
@@ -108,29 +108,36 @@ def write_pickle(value: Any, store: BlobStore, secrets: Secrets, allows_secrets:
     finally:
         if output.file:
             output.file.close()
-    if not allows_secrets and (secrets.occur_in_file(output.file.name) if output.file else secrets.occur_in(output.head)):
-        raise EncodingError("it contains a secret of the step")
-    if output.file:
-        return _stored(output.file.name, store, format="pickle")
+    return output
+
+
+def write_pickle(value: Any, store: BlobStore) -> BlobRef:
+    output = _pickle(value, store)
+    return write_file(output.file.name, store, format="pickle") if output.file else write_bytes(output.head, "pickle", store)
+
+
+def write_optional_pickle(value: Any, store: BlobStore | None, secrets: Secrets) -> BlobRef:
+    """For what only the exact form of a value has. A small pickle needs no store: its reference has it as `data`."""
+    import base64
+
+    output = _pickle(value, store)
     text = base64.b64encode(output.head)
-    # Everyone who can view a run sees its outputs, and masking would destroy the pickle.
-    if secrets.occur_in(output.head + text):
-        return write_bytes(output.head, "pickle", store)
-    return {"format": "pickle", "data": text.decode()}
+    # Everyone who can view a run can read its outputs and blobs.
+    if secrets.occur_in_file(output.file.name) if output.file else secrets.occur_in(output.head + text):
+        raise EncodingError("it contains a secret of the step")
+    return write_file(output.file.name, require_store(store), format="pickle") if output.file else {"format": "pickle", "data": text.decode()}
 
 
-def write_blob(value: Any, kind: str, store: BlobStore, secrets: Secrets, exact: bool) -> BlobRef:
-    """A small pickle is not stored: its reference has it as `data`.
-
-    If a format keeps only the values, the reference also has a pickle as `exact`, for the readers that may load pickles."""
+def write_blob(value: Any, kind: str, store: BlobStore, exact: bool) -> BlobRef:
+    """If a format keeps only the values, the reference also has a pickle as `exact`, for the readers that may load pickles."""
     if kind in _WRITERS:
         file_format, write = _WRITERS[kind]
         if (fidelity := write(value, path := store.new_path())) != "none":
-            ref = _stored(path, store, format=file_format)
+            ref = write_file(path, store, format=file_format)
             if exact and fidelity == "values":
-                ref["exact"] = write_pickle(value, store, secrets)
+                ref["exact"] = write_pickle(value, store)
             return ref
-    return write_pickle(value, store, secrets)
+    return write_pickle(value, store)
 
 
 def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
@@ -141,7 +148,7 @@ def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
                              "cannot be pickles. In a client, pass trust=True if you trust the workflow")
     if is_pickle and "data" in ref:
         return importlib.import_module("pickle").loads(importlib.import_module("base64").b64decode(ref["data"]))
-    path = _local_copy(ref, store)
+    path = local_copy(ref, store)
     try:
         with open(path, "rb") as file:
             if is_pickle:
@@ -159,37 +166,10 @@ def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
 
 
 def write_bytes(data: bytes, file_format: str, store: BlobStore) -> BlobRef:
-    path = store.new_path()
-    with open(path, "wb") as file:
-        file.write(data)
-    return _stored(path, store, format=file_format)
+    ref = store.put_bytes(data)
+    ref["format"] = file_format
+    return ref
 
 
 def read_bytes(ref: BlobRef, store: BlobStore) -> bytes:
     return store.read_part(ref) if "part" in ref else store.read(ref)
-
-
-def write_path(source: str, store: BlobStore) -> BlobRef:
-    """Stores a file, or a directory as a zip archive."""
-    import shutil
-
-    name = os.path.basename(os.path.abspath(source))
-    if os.path.isdir(source):
-        return _stored(shutil.make_archive(store.new_path(), "zip", source), store, format="directory", name=name)
-    if not os.path.isfile(source):
-        raise EncodingError(f"the file {source} does not exist. A Path passes the content of a file; to pass only its name, use str")
-    return _stored(shutil.copyfile(source, store.new_path()), store, format="file", name=name)
-
-
-def read_path(ref: BlobRef, store: BlobStore) -> str:
-    name = os.path.basename(ref.get("name", "")).removeprefix("..") or "file"
-    if ref.get("format") != "directory":
-        return _local_copy(ref, store, name)
-    import zipfile
-
-    archive, directory = _local_copy(ref, store), store.new_path(name)
-    os.mkdir(directory)
-    with zipfile.ZipFile(archive) as files:
-        files.extractall(directory)
-    os.remove(archive)
-    return directory

@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tutti._values.codec import Codec
+from tutti._values.exact import EXACT, table_name
 from tutti._values.params import Param, from_param, is_free_name, native_problem, to_outputs
-from tutti._values.plain import EXACT
 from tutti._values.schema import ANY
 from tutti._values.signature import argument_schemas, result_schema
 from tutti.errors import EncodingError
@@ -20,13 +20,13 @@ def decode_arguments(function: Callable[..., Any], params: Mapping[str, Any], co
     signature = inspect.signature(function)
     takes_all = any(parameter.kind is parameter.VAR_KEYWORD for parameter in signature.parameters.values())
     arguments = {}
-    exact = {name: params[key] for name in params if (key := f"{EXACT}_{name}") in params}
-    for name, raw in {**params, **exact}.items():
+    for name, raw in params.items():
         schema = schemas.get(name, ANY)
         if name in schemas or (takes_all and not name.startswith(("tutti_fingerprint", EXACT))) or strict:
             try:
                 # Without an annotation, a string is not JSON text.
-                arguments[name] = raw if schema == ANY and not str(raw).startswith("tutti-blob:") else from_param(raw, schema, codec)
+                is_final = schema == ANY and not str(raw).startswith("tutti-blob:")
+                arguments[name] = raw if is_final else from_param(raw, schema, codec, params.get(table_name(name)))
             except EncodingError as error:
                 raise EncodingError(f"the argument {name}: {error}") from None
     try:
@@ -36,17 +36,17 @@ def decode_arguments(function: Callable[..., Any], params: Mapping[str, Any], co
     return arguments
 
 
-def encode_result(function: Callable[..., Any], result: Any, codec: Codec) -> dict[str, Param]:
+def encode_result(function: Callable[..., Any], result: Any, codec: Codec, exact: bool) -> dict[str, Param]:
     """The entries of a dict that fit in a parameter are also outputs of their own, as in other step types."""
     from tutti._values.annotations import schema_of_value
 
     try:
-        outputs = to_outputs(result, result_schema(function), codec, inline=False)
+        outputs = to_outputs(result, result_schema(function), codec, inline=False, exact=exact)
     except EncodingError as error:
         raise EncodingError(f"the result of {function.__name__}: {error}") from None
     for name, item in result.items() if isinstance(result, dict) else ():
         if isinstance(name, str) and is_free_name(name) and (schema := schema_of_value(item)).is_native:
-            tree = codec.encode(item, schema)
+            tree = Codec(for_steps=False).encode_plain(item, schema)
             if not native_problem(tree, schema) and len(str(tree)) <= 16 * 1024:
                 outputs.setdefault(name, {"type": schema.param_type, "value": tree})
     return outputs

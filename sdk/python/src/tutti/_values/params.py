@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+import warnings
 from typing import Any
 
 from tutti._values import formats
 from tutti._values.codec import Codec, to_text
+from tutti._values.exact import EXACT, Table, table_name, write_table
 from tutti._values.packing import Packer
-from tutti._values.plain import EXACT, plain_tree
+from tutti._values.plain import has_two_forms, plain_tree
 from tutti._values.schema import Schema
+from tutti._values.trees import SPILLED, secret_error
 from tutti.errors import EncodingError
 
 Param = dict[str, Any]
@@ -18,8 +21,7 @@ INLINE_CHARS_MAX = 16 * 1024
 _FIELD_CHARS_MAX = 1024
 # Outputs hold 750,000 characters.
 OUTPUT_VALUE_CHARS_MAX = 700_000
-# A value that is too large for a parameter is replaced by this prefix and a reference to a blob with its JSON.
-_SPILLED = "tutti-blob:"
+_TABLE_CHARS_MAX = 2 * INLINE_CHARS_MAX
 _TEXT_KINDS = frozenset({"str", "date", "datetime", "time", "path", "enum", "uuid", "decimal"})
 
 # Names that mean something to the engine or to a step type. They are not used for outputs or loop parameters.
@@ -32,7 +34,7 @@ RESERVED_NAMES = frozenset({
 
 
 def is_free_name(name: str) -> bool:
-    return name.isascii() and name.isidentifier() and name[0] != "_" and "__" not in name and name.lower() not in RESERVED_NAMES
+    return name.isascii() and name.isidentifier() and name[0] != "_" and "__" not in name and name.lower() not in RESERVED_NAMES and name != EXACT
 
 
 def escape(value: Any) -> Any:
@@ -48,6 +50,8 @@ def native_problem(tree: Any, schema: Schema) -> str | None:
         return next(filter(None, (native_problem(item, schema.args[0]) for item in tree)), None)
     if schema.kind == "float" and isinstance(tree, str):
         return f"a parameter cannot hold {tree}. Annotate the value as `float | None`, which can also be NaN or infinite"
+    if schema.kind == "datetime" and not isinstance(tree, str):
+        return "a parameter cannot hold a time zone without a name"
     if schema.kind == "int" and not -(2**63) <= tree < 2**63:
         return f"{tree} does not fit in 64 bits. Annotate the value as `int | None`, which has no limit"
     return None
@@ -55,14 +59,10 @@ def native_problem(tree: Any, schema: Schema) -> str | None:
 
 def spill(texts: list[str], codec: Codec) -> list[str]:
     """Stores JSON texts, and returns the strings that refer to them."""
-    packer = Packer(codec.store)
+    packer = Packer(codec.store, codec.joins)
     refs = [formats.write_bytes(text.encode(), "json", packer) for text in texts]
     packer.flush()
-    return [_SPILLED + to_text(ref) for ref in refs]
-
-
-def secret_error() -> EncodingError:
-    return EncodingError("the value contains a secret of the step. Remove it, or set `mask: false` on a secret that is not confidential")
+    return [SPILLED + to_text(ref) for ref in refs]
 
 
 def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Param:
@@ -70,7 +70,7 @@ def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Para
     problem = native_problem(tree, schema)
     if problem and (inline or schema.is_scalar):
         raise EncodingError(problem)
-    is_ambiguous = schema.kind == "str" and tree.startswith(_SPILLED)
+    is_ambiguous = schema.kind == "str" and tree.startswith(SPILLED)
     text, needs_blob = to_text(tree), problem or (is_ambiguous and codec.has_store)
     if needs_blob or (not inline and len(text) > INLINE_CHARS_MAX):
         if not codec.secrets.occur_in(text.encode()):
@@ -81,11 +81,39 @@ def tree_to_param(tree: Any, schema: Schema, codec: Codec, inline: bool) -> Para
     return {"type": schema.param_type, "value": tree if schema.is_native else text}
 
 
-def literal_param(value: Any, schema: Schema, exact: bool = True) -> Param:
-    """A parameter for a definition or a start request."""
-    codec = Codec(exact=exact)
-    param = tree_to_param(codec.encode(value, schema), schema, codec, inline=True)
+def in_both_forms(tree: Any, schema: Schema, codec: Codec, inline: bool) -> tuple[Param, str]:
+    """The parameter with the plain form of a tree, and the table with its exact form."""
+    plain = plain_tree(tree, schema) if has_two_forms(schema) else tree
+    param = tree_to_param(plain, schema, codec, inline)
+    if plain == tree:
+        return param, ""
+    return param, write_table([(param["value"], tree)], codec, min(_TABLE_CHARS_MAX, OUTPUT_VALUE_CHARS_MAX - len(json.dumps(param))))
+
+
+def _escaped(param: Param) -> Param:
     return param | {"value": escape(param["value"])}
+
+
+def literal_param(value: Any, schema: Schema, exact: bool = False) -> Param:
+    """A parameter for a definition or a start request. Only the plan of a Python step can read one that is `exact`."""
+    codec = Codec(for_steps=exact)
+    return _escaped(tree_to_param(codec.encode(value, schema) if exact else codec.encode_plain(value, schema), schema, codec, inline=True))
+
+
+def literal_forms(value: Any, schema: Schema, for_steps: bool) -> tuple[Any, str]:
+    """The value of the parameter for a constant, and its table."""
+    codec = Codec(for_steps=for_steps)
+    param, table = in_both_forms(codec.encode(value, schema), schema, codec, inline=True)
+    for loss in sorted(codec.losses):
+        warnings.warn(loss, stacklevel=2)
+    return param["value"], table
+
+
+def argument_params(name: str, value: Any, schema: Schema) -> dict[str, Param]:
+    """The parameter for an argument of a Python workflow and, if its plain form is not exact, one with its table."""
+    raw, table = literal_forms(value, schema, for_steps=False)
+    params = {name: {"type": schema.param_type, "value": raw}} | ({table_name(name): {"type": "STRING", "value": table}} if table else {})
+    return {key: _escaped(param) for key, param in params.items()}
 
 
 def output_fields(schema: Schema) -> dict[str, Schema]:
@@ -93,19 +121,16 @@ def output_fields(schema: Schema) -> dict[str, Schema]:
     return {name: field for name, field in schema.fields.items() if field.is_scalar and is_free_name(name)}
 
 
-def outputs_in_both_forms(tree: Any, schema: Schema, codec: Codec, inline: bool) -> dict[str, Param]:
-    exact, plain = tree_to_param(tree, schema, codec, inline), plain_tree(tree, schema, codec.store)
-    return {"value": exact if plain == tree else tree_to_param(plain, schema, codec, inline), EXACT: exact}
-
-
-def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool, both_forms: bool = False) -> dict[str, Param]:
-    tree = codec.encode(value, schema)
+def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool, exact: bool = True) -> dict[str, Param]:
+    """Without `exact`, the readers get only the output `value`."""
+    tree = codec.encode(value, schema) if exact else codec.encode_plain(value, schema)
     if schema.kind == "none":
         return {}
-    outputs = outputs_in_both_forms(tree, schema, codec, inline) if both_forms else {"value": tree_to_param(tree, schema, codec, inline)}
+    param, table = in_both_forms(tree, schema, codec, inline) if exact else (tree_to_param(tree, schema, codec, inline), "")
+    outputs = {"value": param} | ({EXACT: {"type": "STRING", "value": table}} if table else {})
     for name, field in output_fields(schema).items():
         if name in value if schema.kind == "typeddict" else hasattr(value, name):
-            item = Codec(exact=False).encode(value[name] if schema.kind == "typeddict" else getattr(value, name), field)
+            item = Codec(for_steps=False).encode_plain(value[name] if schema.kind == "typeddict" else getattr(value, name), field)
             if not native_problem(item, field) and (inline or len(str(item)) <= _FIELD_CHARS_MAX):
                 outputs[name] = {"type": field.param_type, "value": item}
     return outputs
@@ -114,8 +139,9 @@ def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool, both_form
 def param_to_tree(raw: Any, schema: Schema, codec: Codec) -> Any:
     if not isinstance(raw, str):
         return raw
-    if raw.startswith(_SPILLED + "{"):
-        return json.loads(formats.read_bytes(json.loads(raw.removeprefix(_SPILLED)), codec.store))
+    # The engine may copy a time from outside to where readers trust it, so it must not lead to a tree with a pickle.
+    if raw.startswith(SPILLED + "{") and schema.kind != "datetime":
+        return json.loads(formats.read_bytes(json.loads(raw.removeprefix(SPILLED)), codec.store))
     if schema.is_scalar:
         return raw
     # People write `-p name=text`, without the quotes of JSON.
@@ -129,5 +155,17 @@ def param_to_tree(raw: Any, schema: Schema, codec: Codec) -> Any:
     return raw if kind in ("str", "path", "decimal") and isinstance(tree, (int, float)) else tree
 
 
-def from_param(raw: Any, schema: Schema, codec: Codec) -> Any:
-    return codec.decode(param_to_tree(raw, schema, codec), schema)
+def exact_tree(raw: Any, table: Table, schema: Schema, codec: Codec) -> tuple[Any, Codec]:
+    """The tree of a parameter's value, and the codec that may decode it."""
+    for tree in table.find(raw, codec):
+        return tree, codec if table.is_trusted else codec.without_trust()
+    return param_to_tree(raw, schema, codec), codec
+
+
+def from_param(raw: Any, schema: Schema, codec: Codec, table: str | None = None) -> Any:
+    tree, codec = exact_tree(raw, Table(table), schema, codec)
+    return codec.decode(tree, schema)
+
+
+def from_outputs(outputs: dict[str, Param], schema: Schema, codec: Codec) -> Any:
+    return from_param(outputs["value"]["value"], schema, codec, outputs.get(EXACT, {}).get("value")) if outputs else None

@@ -7,8 +7,10 @@ from typing import Any
 
 BlobRef = dict[str, Any]
 
-# A reader that needs more parts than this probably needs all of them.
+# A reader that needs more parts of a blob than this probably needs all of them.
 _RANGE_READS_MAX = 4
+# The results of a loop alternate between a table, its large entries, and their parts.
+_CACHED_PACKS_MAX = 4
 
 
 class BlobStore:
@@ -17,8 +19,8 @@ class BlobStore:
     def __init__(self, parent: str | None = None) -> None:
         self._parent = parent
         self._directory: str | None = None
-        self._range_reads = 0
-        self._last_pack: tuple[Any, bytes] = (None, b"")
+        self._range_reads: dict[str, int] = {}
+        self._packs: dict[str, bytes] = {}
 
     def new_path(self, name: str = "blob") -> str:
         """A path in a new directory that is removed by `clear`, or when the process exits."""
@@ -45,6 +47,11 @@ class BlobStore:
         """Stores the file at a path from `new_path`, and takes ownership of the file."""
         return {"path": path}
 
+    def put_bytes(self, data: bytes) -> BlobRef:
+        with open(path := self.new_path(), "wb") as file:
+            file.write(data)
+        return self.put(path)
+
     def get(self, ref: BlobRef, name: str = "blob") -> str:
         """Returns the path of a copy that belongs to the caller."""
         import shutil
@@ -63,13 +70,13 @@ class BlobStore:
 
     def read_part(self, ref: BlobRef) -> bytes:
         """Returns a part that a `Packer` has joined with others."""
-        offset, size = ref["part"]
+        (offset, size), ref = ref["part"], ref["pack"]
         if size == 0:
             return b""
-        self._range_reads += 1
-        if self._range_reads <= _RANGE_READS_MAX:
+        key = ref.get("sha256") or ref["path"]
+        self._range_reads[key] = self._range_reads.get(key, 0) + 1
+        if self._range_reads[key] <= _RANGE_READS_MAX:
             return self.read_range(ref, offset, size)
-        key, pack = ref.get("sha256") or ref["path"], self._last_pack
-        if pack[0] != key:
-            pack = self._last_pack = (key, self.read(ref))
-        return pack[1][offset:offset + size]
+        pack = self._packs.pop(key, None) or self.read(ref)
+        self._packs = dict([*self._packs.items(), (key, pack)][-_CACHED_PACKS_MAX:])
+        return pack[offset:offset + size]

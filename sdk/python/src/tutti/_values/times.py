@@ -1,4 +1,6 @@
-"""Times as ISO 8601 strings. A named time zone follows in brackets, as in RFC 9557: `2026-03-29T00:00:00+01:00[Europe/Berlin]`."""
+"""Times as ISO 8601 strings. A named time zone follows in brackets, as in RFC 9557: `2026-03-29T00:00:00+01:00[Europe/Berlin]`.
+
+`[_fold=1]` comes last, for the second occurrence of a time that a change of the clocks repeats."""
 
 from __future__ import annotations
 
@@ -11,6 +13,9 @@ from tutti.errors import EncodingError
 
 # The second annotation names the library of the zone, unless it is zoneinfo. Their arithmetic differs.
 _ANNOTATIONS = r"(.*?)\[([\w+-]+(?:/[\w+-]+)*)\](?:\[_library=(pytz|dateutil)\])?"
+_FOLD = "[_fold=1]"
+# tutti._values.items adds this to tell equal strings apart.
+_VARIANT = "[_variant="
 _LOADERS = {None: ("zoneinfo", "ZoneInfo"), "pytz": ("pytz", "timezone"), "dateutil": ("dateutil.tz", "gettz")}
 
 
@@ -25,7 +30,13 @@ def check_precision(value: Any) -> None:
                          "or use None for a missing time")
 
 
-def zone_annotation(value: dt.datetime | dt.time) -> str:
+def annotations_of(value: dt.datetime | dt.time) -> str | None:
+    """What follows the ISO 8601 string. None if the time zone has daylight saving time, but no name."""
+    zone = _zone_annotation(value)
+    return zone if zone is None or not value.fold else zone + _FOLD
+
+
+def _zone_annotation(value: dt.datetime | dt.time) -> str | None:
     """Empty if the UTC offset describes the time zone."""
     zone: Any = value.tzinfo
     if zone is None or type(zone) is dt.timezone:
@@ -40,9 +51,7 @@ def zone_annotation(value: dt.datetime | dt.time) -> str:
     if re.fullmatch(_ANNOTATIONS, text):
         return text
     year = getattr(value, "year", 2000)
-    if len({dt.datetime(year, month, 15, tzinfo=zone).utcoffset() for month in (1, 7)}) > 1:
-        raise LossyValue(f"the time zone {zone!r} has no name under which another step could load it. Use zoneinfo.ZoneInfo")
-    return ""
+    return None if len({dt.datetime(year, month, 15, tzinfo=zone).utcoffset() for month in (1, 7)}) > 1 else ""
 
 
 def _split_zone(text: str) -> tuple[str, dt.tzinfo | None]:
@@ -59,15 +68,21 @@ def _split_zone(text: str) -> tuple[str, dt.tzinfo | None]:
     return annotated[1].replace("Z", "+00:00"), zone
 
 
+def _split_fold(text: str) -> tuple[str, int]:
+    text = str.partition(text, _VARIANT)[0]
+    return text.removesuffix(_FOLD), int(text.endswith(_FOLD))
+
+
 def decode_datetime(text: str) -> dt.datetime:
+    text, given_fold = _split_fold(text)
     text, zone = _split_zone(text)
-    value = dt.datetime.fromisoformat(text)
+    value = dt.datetime.fromisoformat(text).replace(fold=given_fold)
     if zone is None:
         return value
     naive = value.replace(tzinfo=None)
     localize = getattr(zone, "localize", None)
     # `astimezone` would move a time that a change of the clocks skips.
-    for fold in (0, 1):
+    for fold in (given_fold, 1 - given_fold):
         local: dt.datetime = localize(naive, is_dst=not fold) if localize else naive.replace(tzinfo=zone, fold=fold)
         if value.tzinfo is None or local.utcoffset() == value.utcoffset():
             return local
@@ -75,6 +90,7 @@ def decode_datetime(text: str) -> dt.datetime:
 
 
 def decode_time(text: str) -> dt.time:
+    text, fold = _split_fold(text)
     text, zone = _split_zone(text)
-    value = dt.time.fromisoformat(text)
+    value = dt.time.fromisoformat(text).replace(fold=fold)
     return value if zone is None else value.replace(tzinfo=zone)

@@ -12,6 +12,10 @@ from tutti.errors import EncodingError
 
 # The key of an object that carries its own schema, where the annotation does not tell the type.
 TAG = "__tutti__"
+# The key under which a tagged pickle has the tree that stands in for it where pickles are not loaded.
+PLAIN = "plain"
+# A value that is too large for a parameter is replaced by this prefix and a reference to a blob with its JSON.
+SPILLED = "tutti-blob:"
 
 
 def to_text(tree: Any) -> str:
@@ -20,6 +24,10 @@ def to_text(tree: Any) -> str:
 
 def mismatch(value: Any, schema: Schema) -> EncodingError:
     return EncodingError(f"expected {schema}, found {type(value).__name__} {reprlib.repr(value)}")
+
+
+def secret_error() -> EncodingError:
+    return EncodingError("the value contains a secret of the step. Remove it, or set `mask: false` on a secret that is not confidential")
 
 
 def require_store(store: BlobStore | None) -> BlobStore:

@@ -13,11 +13,11 @@ from tutti._http.blobs import ServerStore
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Operation, Request, api_path
 from tutti._values.codec import Codec
+from tutti._values.exact import EXACT
 from tutti._values.params import from_param
-from tutti._values.plain import EXACT
 from tutti._values.schema import ANY, NONE, STR, Schema
 from tutti._values.signature import result_schema
-from tutti.client._workflows import request_uuid, run_params
+from tutti.client._workflows import post_with_params, request_uuid, run_params
 from tutti.client.responses import RunStatus
 from tutti.errors import NotFound, RunFailed, StepNotFound, WaitTimeout
 
@@ -71,19 +71,19 @@ class RunOperations:
                 raise WaitTimeout(f"{self} is still {status} after {timeout} seconds")
 
     def raw_result(self, timeout: float | None) -> Operation[tuple[Any, Schema]]:
-        """The result as the engine holds it, and how to decode it."""
+        """The parameters of the step `result`, and how to decode it."""
         status = yield from self.wait(timeout)
         if status != "SUCCEEDED":
             raise (yield from self._failure(status))
         schema = None if isinstance(self.workflow, str) else result_schema(self.workflow.function)
         if schema == NONE:
-            return None, NONE
+            return {}, NONE
         try:
             step = yield from self.api.call("GET", self._instance_path("steps", "result"))
         except StepNotFound:
-            return None, NONE
+            return {}, NONE
         params = {name: param.get("evaluated_result") for name, param in step.get("params", {}).items()}
-        return params.get(EXACT, params.get("value")), schema or _plain_schema(params)
+        return params, schema or _plain_schema(params)
 
     def _failure(self, status: str) -> Operation[RunFailed]:
         steps = (yield from self.get("progress"))["steps"]
@@ -120,7 +120,7 @@ class RunOperations:
                                 "run_params": (yield from run_params(self.api, self.workflow, used_version, params))}
         if version is not None:
             body["version"] = version
-        yield from self.api.call("POST", self._instance_path("actions", "restart", validate=True), body)
+        yield from post_with_params(self.api, self._instance_path("actions", "restart", validate=True), body)
         restarted = yield from self.api.call("GET", api_path("workflows", self.workflow_id, "requests", body["request_id"]))
         return RunOperations(self.api, self.workflow, self.instance_id, restarted["workflow_run_id"])
 
@@ -148,7 +148,8 @@ class RunOperations:
 
     def decode(self, raw: Any, schema: Schema, connection: Connection, trust: bool) -> Any:
         """Blocks while it downloads blobs."""
-        return from_param(raw, schema, Codec(ServerStore(connection, self.api, self.workflow_id, self.instance_id), trust, keeps_fields=True))
+        codec = Codec(ServerStore(connection, self.api, self.workflow_id, self.instance_id), trust, keeps_fields=True)
+        return from_param(raw.get("value"), schema, codec, raw.get(EXACT))
 
 
 def find_run(api: Api, workflow: Workflow[..., Any] | str, instance_id: int | str, run_id: int | str) -> Operation[RunOperations]:

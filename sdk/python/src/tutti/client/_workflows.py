@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import inspect
+import sys
 import uuid
 from collections.abc import Mapping
 from typing import Any
@@ -14,10 +15,12 @@ from tutti._compile.step_options import setting_param
 from tutti._http.protocol import Api, Operation, api_path
 from tutti._values.annotations import schema_of_value
 from tutti._values.codec import Codec
-from tutti._values.params import literal_param
-from tutti._values.schema import FLOAT, list_of
+from tutti._values.exact import table_name
+from tutti._values.params import argument_params, literal_param
+from tutti._values.plain import has_two_forms
+from tutti._values.schema import FLOAT, STR, list_of
 from tutti._values.signature import argument_schemas
-from tutti.errors import Conflict, EncodingError, InvalidParameter
+from tutti.errors import Conflict, EncodingError, InvalidParameter, PermissionDenied
 
 _REQUEST_NAMESPACE = uuid.UUID("5d1c7d0e-6a0b-4f5e-9d55-7475747469aa")
 
@@ -40,15 +43,18 @@ def bind_arguments(workflow: Workflow[..., Any] | str, args: tuple[Any, ...], kw
     return dict(inspect.signature(workflow.function).bind(*args, **kwargs).arguments)
 
 
-def _param_for(value: Any, declared_type: str | None, exact: bool) -> dict[str, Any]:
+def _param_for(value: Any, declared_type: str | None) -> dict[str, Any]:
     if declared_type in ("DOUBLE", "DOUBLE_ARRAY"):
         return literal_param(value, FLOAT if declared_type == "DOUBLE" else list_of(FLOAT))
     if declared_type and declared_type.endswith("_ARRAY") and value == []:
         return {"type": declared_type, "value": []}
     if declared_type == "STRING_MAP" and isinstance(value, Mapping):
         return {"type": declared_type, "value": {name: param["value"] for name, param in setting_param(value)["value"].items()}}
-    is_literal = declared_type == "STRING" or (declared_type == "STRING_ARRAY" and isinstance(value, list))
-    return literal_param(value, schema_of_value(value), exact) if is_literal else setting_param(value)
+    return setting_param(value)
+
+
+def _is_literal(value: Any, declared_type: str | None) -> bool:
+    return declared_type == "STRING" or (declared_type == "STRING_ARRAY" and isinstance(value, list) and value != [])
 
 
 def _reads_exact_forms(workflow: Mapping[str, Any]) -> bool:
@@ -60,21 +66,42 @@ def run_params(api: Api, workflow: Workflow[..., Any] | str, version: int | str,
     """Values are encoded by the function's annotations or, without a function, for the types that the definition declares."""
     schemas = {} if isinstance(workflow, str) else argument_schemas(workflow.function)
 
-    def encode(declared: Mapping[str, Any], exact: bool) -> dict[str, Any]:
-        encoded = {}
-        for name, value in params.items():
-            try:
-                encoded[name] = (literal_param(value, schemas[name], exact) if name in schemas else
-                                 _param_for(value, declared.get(name, {}).get("type"), exact))
-            except EncodingError as error:
-                raise InvalidParameter(f"the argument {name}: {error}", reason="invalid_parameter") from None
-        return encoded
+    stored: Mapping[str, Any] = {"steps": []}
+    if any(isinstance(workflow, str) or has_two_forms(schemas.get(name, STR)) for name in params):
+        workflow_id = workflow if isinstance(workflow, str) else workflow.id
+        stored = (yield from api.call("GET", api_path("workflows", workflow_id, "versions", version)))["workflow"]
+    declared = stored.get("params") or {}
+    encoded: dict[str, Any] = {}
+    for name, value in params.items():
+        declared_type = declared.get(name, {}).get("type")
+        try:
+            schema = schemas.get(name) or (schema_of_value(value) if _is_literal(value, declared_type) else None)
+            if schema and _reads_exact_forms(stored):
+                # The table of the default must not apply to a value that has the same plain form.
+                encoded |= {table_name(name): {"type": "STRING", "value": ""}} if table_name(name) in declared else {}
+                encoded |= argument_params(name, value, schema)
+            else:
+                encoded[name] = literal_param(value, schema) if schema else _param_for(value, declared_type)
+        except EncodingError as error:
+            raise InvalidParameter(f"the argument {name}: {error}", reason="invalid_parameter") from None
+    return encoded
 
-    if not (isinstance(workflow, str) and params) and (plain := encode({}, exact=False)) == encode({}, exact=True):
-        return plain
-    workflow_id = workflow if isinstance(workflow, str) else workflow.id
-    stored = (yield from api.call("GET", api_path("workflows", workflow_id, "versions", version)))["workflow"]
-    return encode(stored.get("params") or {}, _reads_exact_forms(stored))
+
+def post_with_params(api: Api, path: str, body: dict[str, Any]) -> Operation[Any]:
+    """A caller with only the `run` role cannot set the tables of exact forms, but can still send the arguments themselves."""
+    try:
+        return (yield from api.call("POST", path, body))
+    except PermissionDenied:
+        params = body["run_params"]
+        tables = {table_name(name): name for name in params if table_name(name) in params}
+        if not tables:
+            raise
+    response = yield from api.call("POST", path, body | {"run_params": {name: param for name, param in params.items() if name not in tables}})
+    for table, name in tables.items():
+        if params[table]["value"]:
+            print(f"tutti: warning: the argument {name} is sent without the names of time zones and the state of models. To keep them, "
+                  f"the workflow must list {table} in access_control.open_params", file=sys.stderr)
+    return response
 
 
 def start(api: Api, workflow: Workflow[..., Any] | str, version: int | str, params: Mapping[str, Any], request_id: str | None,
@@ -85,12 +112,12 @@ def start(api: Api, workflow: Workflow[..., Any] | str, version: int | str, para
         encoded["RUN_TS"] = {"type": "LONG", "value": round(run_time.timestamp() * 1000)}
     body = {"initiator": {"type": "manual"}, "request_id": request_uuid(request_id), "run_params": encoded}
     path = api_path("workflows", workflow_id, "versions", version, "actions", "start", existing_ids=True, validate=True)
-    started = yield from api.call("POST", path, body)
+    started = yield from post_with_params(api, path, body)
     return workflow_id, started["workflow_instance_id"], started["workflow_run_id"]
 
 
 def send_signal(api: Api, name: str, params: Mapping[str, Any]) -> Operation[bool]:
-    body = {"name": name, "params": {key: Codec(exact=False).encode(value, schema_of_value(value)) for key, value in params.items()}}
+    body = {"name": name, "params": {key: Codec(for_steps=False).encode_plain(value, schema_of_value(value)) for key, value in params.items()}}
     try:
         yield from api.call("POST", api_path("signals", strict=True), body)
     except Conflict:

@@ -86,9 +86,9 @@ def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Setting
     # Blobs are read and written with the step's own token, if there is one.
     connection = Connection(settings._replace(token=context.secrets.get("TUTTI_TOKEN", settings.token)))
     store = ServerStore(connection, Api(_BLOB_RETRY_SECONDS), context.workflow_id, context.instance_id)
-    # The worker is not told which secrets are masked. The readers of its result can be steps of any type.
+    # The worker is not told which secrets are masked. No step trusts its result.
     secrets = [value for name, value in context.secrets.items() if name == "TUTTI_TOKEN" or not name.startswith("TUTTI_")]
-    codec = Codec(store, exact=False, secrets=Secrets(value.encode(errors="replace") for value in secrets))
+    codec = Codec(store, for_steps=False, secrets=Secrets(value.encode(errors="replace") for value in secrets))
     token = job_context.set(context)
     try:
         result = function(**decode_arguments(function, job["params"], codec, strict=False))
@@ -96,7 +96,7 @@ def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Setting
             result = run_coroutine(result)
         if context.stopping:
             return {"status": "released"}
-        outputs = encode_result(function, result, codec)
+        outputs = encode_result(function, result, codec, exact=True)
         for loss in sorted(codec.losses):
             context.log(f"warning: in the result, {loss}")
         # An output would have to take the type of a parameter with its name.
