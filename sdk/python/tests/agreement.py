@@ -85,9 +85,12 @@ def shared_bundle(compiled):
 
 
 def compare(node, seeds, directory):
+    return compare_programs(node, [programs.program(seed) for seed in seeds], directory)
+
+
+def compare_programs(node, written, directory):
     """Returns the problems, and how many programs were refused, failed like their call, or returned what it returns."""
-    written = [programs.program(seed) for seed in seeds]
-    project, journals, name = directory / "project", directory / "journals", f"generated_{seeds[0]}"
+    project, journals, name = directory / "project", directory / "journals", f"generated_{written[0].name}"
     project.mkdir()
     journals.mkdir()
     # Steps import only the small module.

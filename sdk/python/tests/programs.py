@@ -1,5 +1,6 @@
 """Writes random workflow functions. A `supported` program uses only what the guide documents, so its push must not be refused."""
 
+import itertools
 import random
 import re
 import textwrap
@@ -7,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 # Each step gets the name of its program and call site, and appends its call to a journal.
 STEPS = '''\
-import argparse, contextlib, functools, itertools, json, os, queue, random
+import argparse, asyncio, collections, contextlib, functools, heapq, itertools, json, os, queue, random, types
 from dataclasses import dataclass
 import tutti
 
@@ -120,6 +121,20 @@ class Rows:
     def limit(self):
         return 2
 
+def memoized():
+    memo = {}
+
+    def square(k):
+        if k not in memo:
+            memo[k] = k * k
+        return memo[k]
+
+    return square
+
+async def later(tag, x):
+    await asyncio.sleep(0)
+    return inc(tag, x)
+
 SETTINGS = {"level": 0}
 
 @tutti.step
@@ -132,13 +147,16 @@ def level(tag) -> int:
 INTS = ["inc(T, I)", "inc(T, I)", "len(L)", "sum(L)", "(I + I)", "(I * K)", "(I if C else I)", "default(maybe(T, I), K)", "max(L, default=K)",
         "max(I, K)", "len(f'{I}:{L!r}')", "untyped(T, I)[1][0]", "Scaler(I).scale(T, I)", "drain(T, list(L))", "int(str(I))",
         "sum(V for V in L)", "{'a': I}.get('a')", "max(L + [K], key=lambda V: -V)", "width(inc(T, I))", "len(list(Rows(L)))",
-        "len(max([K], [V for V in L], key=len))", "{'a': K, **{V: 1 for V in L}, 1: I}[1]"]
+        "len(max([K], [V for V in L], key=len))", "{'a': K, **{V: 1 for V in L}, 1: I}[1]",
+        "collections.ChainMap({'a': I}, {'a': K})['a']", "types.MappingProxyType({'a': I}).get('a')", "asyncio.run(later(T, I))",
+        "int(bool(zip(L, L)))", "len(str({V: 0 for V in L}.keys()))"]
 FAILING_INTS = ["risky(T, I)", "L[0]", "(6 // I)"]
 LISTS = ["numbers(T, I)", "numbers(T, I)", "[I, I]", "L[:1]", "L[::-1]", "sorted(L)", "(L + L)", "[*L, I]", "list(range(I % 3))",
          "[inc(T, V) for V in tutti.each(L)]", "[inc(T, V) for V in tutti.each(L) if V % 2]", "[V * K for V in L if V > K]",
          "[K for V in tutti.each(L)]", "[inc(T, V + W) for V, W in enumerate(tutti.each(L))]", "[V - W for V, W in zip(L, L)]",
          "[W for V in tutti.each(L) for W in tutti.each(numbers(T, V)) if W != K]", "list({V: V + 1 for V in L}.values())",
-         "list(map(lambda V: inc(T, V), L))"]
+         "list(map(lambda V: inc(T, V), L))", "list(reversed(L))", "heapq.nlargest(2, L)", "[V + W for V, (W, _) in enumerate(zip(L, L))]",
+         "list(collections.deque(inc(T, V) for V in tutti.each(L)))", "list(itertools.starmap(inc, ((T, V) for V in tutti.each(L))))"]
 CONDITIONS = ["I > K", "I > K", "I == I", "L", "not L", "len(L) == 0", "len(L) > 1", "maybe(T, I) is None", "I in L", "I in {1, 2}",
               "(C and C)", "(C or C)", "K < I <= 3", "isinstance(maybe(T, I), int)", "any(V > K for V in L)", "Scaler(maybe(T, I)).is_unset",
               "{'a': maybe(T, I)}.get('a') is not None", "type(untyped(T, I)) == tuple", "inc(T, 2**62) * 4 > I",
@@ -158,6 +176,9 @@ STATEMENTS = [
     ("W = Config(K)\nsay(T, W)\nW.rate = I\nsay(T, W)", ""), ("V = [K]\nsay(T, V)\nV.append(I)", "list"),
     ("V = numbers(T, I)\nW = V\nW += [K]", "list"), ("V = tutti.repeat(lambda W: inc(T, W), I % 3, until=lambda W: W > 1)", "int"),
     ("W = Rows([])\nfor X in L:\n    say(T, W.limit)", ""), ("W = {X: -X for X in L}\nV = sorted(W, key=W.get)", "list"),
+    ("W = enumerate(L)\nV = [X for X, _ in W] + [Y for _, Y in W]", "list"), ("W = [K]\nV = L + W\nW.append(I)", "list"),
+    ("for X in L:\n    W = K\nV = W", "int"), ("W = memoized()\nfor X in tutti.each(L):\n    say(T, W(K))\nV = W(K)", "int"),
+    ("W = functools.cache(lambda: inc(T, K))\nV = W() + W()", "int"),
     ("with section(T):\n    BODY", ""), ("try:\n    V = int('x')\nexcept ValueError:\n    V = K", "int"),
 ]
 UNSUPPORTED = [
@@ -176,6 +197,9 @@ UNSUPPORTED = [
     ("W = argparse.Namespace(seen=0)\nfor X in L:\n    W.seen = 1\nV = W.seen", "int"),
     ("W = random.Random(4)\nfor X in L:\n    if W.random() < 0.3:\n        say(T, X)", ""),
     ("V = [[X] for X in L]\nfor W in V:\n    W += [K]\nsay(T, V)", ""), ("V = (lambda W=0, *X: len(X))(*L)", "int"),
+    ("W = [K]\nY = numbers(T, I) + [W]\nW.append(K)\nV = len(Y[-1])", "int"), ("W = iter(L)\nY = list(zip(W, [K]))\nV = list(W)", "list"),
+    ("V = []\n@tutti.step\ndef W() -> None:\n    V.append(1)\nW()", "list"),
+    ("V = [*L]\nfor X in V:\n    if X > 2:\n        V.append(0)", "list"),
     ("V = []\nfor X in L:\n    V.insert(0, X)", "list"), ("match maybe(T, I):\n    case None:\n        V = K\n    case _:\n        V = 9", "int"),
 ]
 # Each test doubles the paths through the function, of which a workflow can have 256.
@@ -258,3 +282,10 @@ def program(seed):
     body = textwrap.indent("\n".join(lines), "    ")
     arguments = {"n": rng.randrange(4), "xs": [rng.randrange(4) for _ in range(rng.choice([0, 1, 2, 2, 3]))]}
     return Program(name, f"@tutti.workflow\ndef {name}(n: int, xs: list[int]):\n{body}\n", arguments, supported)
+
+
+def fixed_program(name, body, arguments):
+    """Only T is replaced."""
+    tags = itertools.count()
+    body = re.sub(r"\bT\b", lambda _: f'"{name}.{next(tags)}"', body)
+    return Program(name, f"@tutti.workflow\ndef {name}(n: int, xs: list[int]):\n{textwrap.indent(body, '    ')}\n", arguments, supported=True)

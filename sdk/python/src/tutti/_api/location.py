@@ -39,7 +39,9 @@ def user_location() -> str:
     frames = calling_frames()
     if not frames:
         return ""
-    frame = next((frame for frame in frames if is_user_file(frame.f_code.co_filename)), frames[0])
+    # Code from `exec` is the user's, except for the special methods that libraries such as dataclasses generate.
+    frame = next((frame for frame in frames if is_user_file(frame.f_code.co_filename)
+                  or (frame.f_code.co_filename == "<string>" and not frame.f_code.co_name.startswith("__"))), frames[0])
     return format_location(frame.f_code.co_filename, frame.f_lineno)
 
 

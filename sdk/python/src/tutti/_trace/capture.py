@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import copy
 import itertools
+from collections import deque
 from collections.abc import Callable, Iterator, MappingView
 from typing import Any
 
-from tutti._trace.expr import Collection, Expr, Literal, Unknown
+from tutti._trace.expr import Collection, Expr, Invocation, Literal, Unknown
 from tutti._trace.frames import error_here
 from tutti._trace.frozen import pickled
 from tutti._trace.heap import has_placeholders, placeholders_in
@@ -18,6 +19,7 @@ from tutti._values.schema import STR, Schema
 from tutti.errors import EncodingError
 
 _PICKLE = Schema("pickle")
+_DEPTH_MAX = 200  # Beyond this, the interpreter's stack overflows.
 Grouping = Callable[[list[Any]], list[Any]]
 
 
@@ -36,35 +38,44 @@ def _is_plain_record(value: Any) -> bool:
     return set(getattr(value, "__dict__", ())) <= set(fields)
 
 
-def capture(value: Any, group: Grouping = list) -> Expr:
-    """`group` may replace entries of a list by a `Spread`."""
+def capture(value: Any, group: Grouping = list, enclosing: tuple[int, ...] = ()) -> Expr:
+    """`group` may replace entries of a list by a `Spread`. `enclosing` has the IDs of the containers around the value."""
+
+    def part(item: Any) -> Expr:
+        return capture(item, group, (*enclosing, id(value)))
 
     def entry(item: Any) -> Expr:
-        return item._wrap(capture(item._entries, group)) if isinstance(item, Spread) else capture(item, group)
+        return item._wrap(part(item._entries)) if isinstance(item, Spread) else part(item)
 
     cls = type(value)
     if isinstance(value, Placeholder):
         return value._expr
+    if id(value) in enclosing:
+        raise error_here(f"cannot pass a {cls.__name__} that contains itself to a step. Remove the cycle, or create the value in the step")
+    if len(enclosing) > _DEPTH_MAX:
+        raise error_here(f"cannot pass a value with more than {_DEPTH_MAX} levels to a step. Flatten it, or create it in the step")
     if isinstance(value, Iterator):
-        raise error_here("cannot pass a generator or another iterator to a step. Pass a list, such as `[f(x) for x in ...]`")
+        raise error_here("cannot pass a generator or another iterator to a step. Pass a list, such as `list(zip(...))` or `[f(x) for x in ...]`")
     if isinstance(value, MappingView):
-        return capture(list(value), group)  # type: ignore[call-overload]
+        return part(list(value))  # type: ignore[call-overload]
     if cls in (list, tuple):
         return Collection(tuple(map(entry, group(list(value)))), cls.__name__)
     if isinstance(value, dict) and (cls is dict or is_open(value)):
         return Collection(tuple(entry(pair[0] if isinstance(pair[0], Spread) else pair) for pair in value.items()), "dict")
+    if cls is deque and is_open(value) and value.maxlen is None:
+        return Invocation((part((list(value),)), part({})), "collections:deque")
     if is_open(value):
         return next(item._expr for item in placeholders_in(value) if isinstance(item._expr, Unknown))
     if _is_plain_record(value):
         record = schema_of_type(cls)
-        return Collection(tuple(capture(getattr(value, name), group) for name in record.names), "record", record)
+        return Collection(tuple(part(getattr(value, name)) for name in record.names), "record", record)
     if not has_placeholders(value) and not hasattr(cls, "__dataclass_fields__"):
         try:
             return literal(value)
         except EncodingError:
             pass
     schema = schema_of_type(cls)
-    return pickled(value, schema if schema.fields else _PICKLE, lambda part: capture(part, group))
+    return pickled(value, schema if schema.fields else _PICKLE, part)
 
 
 def _is_repeated(items: list[Any], passes: int) -> bool:

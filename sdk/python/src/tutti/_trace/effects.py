@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import dis
 import functools
+import logging
 import os
 import sys
-from collections.abc import Hashable
-from types import FunctionType
+from collections.abc import Callable, Hashable
+from types import FunctionType, ModuleType
 from typing import Any
 
 from tutti._trace.frames import calling_frames, error_here, user_location
-from tutti._trace.heap import Place, walk
-from tutti._trace.ownership import is_importable, is_own_function, nested_code
+from tutti._trace.heap import ATOMS, Place, walk
+from tutti._trace.ownership import is_importable, is_own_function, is_own_module, nested_code
+from tutti._trace.placeholder import Placeholder
 from tutti._trace.recompile import original
 from tutti._trace.tracer import Tracer, current_tracer
 
@@ -24,6 +26,9 @@ _EVENTS = {
     **dict.fromkeys(("os.putenv", "os.unsetenv"), "changes an environment variable"),
     "os.chdir": "changes the working directory",
 }
+# Their functions that return nothing change no setting, or are traced.
+_WITHOUT_SETTINGS = frozenset({"builtins", "tutti", "time", "gc", "typing"})
+_OUTPUT_FUNCTIONS = frozenset({"debug", "info", "warn", "warning", "error", "critical"})
 DEPENDS_ON_RUN = "at the push, whatever the run decides. Move it into a step"
 
 
@@ -54,6 +59,36 @@ def watch_effects() -> None:
     sys.addaudithook(_audit)
 
 
+def changed_message(name: str) -> str:
+    return f"the workflow function changes {name} when it is pushed, which no step sees. Pass values as arguments"
+
+
+def note_assignment(tracer: Tracer, target: Any) -> None:
+    if isinstance(target, ModuleType) and not is_own_module(target):
+        tracer.warn(changed_message(f"the module {target.__name__}"))
+    elif id(target) in tracer.shared.program.objects:
+        tracer.assigned.add(id(target))
+        tracer.shared.program.assigned.add(id(target))
+
+
+def watched_statement(tracer: Tracer, call: Callable[[], Any]) -> Callable[[], Any]:
+    """A function of a library that gets only constants and returns nothing, such as `set_option`, can only change the process."""
+    if not isinstance(call, functools.partial) or not all(type(arg) in ATOMS for arg in (*call.args, *call.keywords.values())):
+        return call
+    function, name = call.func, getattr(call.func, "__name__", "") if not isinstance(call.func, Placeholder) else ""
+    module = sys.modules.get(str(getattr(function, "__module__", None)))
+    if module is None or vars(module).get(name) is not function or is_own_module(module) or name in _OUTPUT_FUNCTIONS \
+            or module.__name__.partition(".")[0] in _WITHOUT_SETTINGS:
+        return call
+
+    def watched() -> None:
+        if call() is None and user_location() not in tracer.effects:
+            tracer.warn(f"{name}() is called when the workflow is pushed, so no step sees what it changes. Call it in the steps, or at the top "
+                        "level of the module")
+
+    return watched
+
+
 def restore_environment(tracer: Tracer) -> None:
     for name, value in tracer.environment.items():
         os.environ.pop(name, None) if value is None else os.environ.update({name: value})
@@ -69,19 +104,28 @@ def check_step_state(tracer: Tracer, function: Any, instance: tuple[Any, ...], n
     classes = [type(value) for value in instance if is_importable(type(value))]
     if (key := (function, *classes)) not in program.reach:
         functions = _own_functions([*key])
-        program.reach[key] = functions, _places([*classes, *filter(is_importable, functions)]) & program.places.keys()
+        program.reach[key] = functions, _places([*classes, *filter(is_importable, functions)]) & {*program.places, *program.objects}
     functions, places = program.reach[key]
     if variables := set(changed_variables(tracer)) - {*options.get("env", ()), *options.get("secrets", ())}:
         texts = {text for found in functions for code in nested_code(found.__code__) for text in code.co_consts if isinstance(text, str)}
         if read := variables & texts:
             raise error_here(f"{name} reads the environment variable {min(read)}, which the workflow function has changed only at the "
                              "push. Pass the value as an argument, or set it with env=")
-    if stale := {place for place in places if program.places[place][1].has_changed()}:
+    if stale := {place for place in places if _has_changed(tracer, place)}:
         # A function that both the workflow function and the step call, such as a cache, makes its changes again in the step.
         stale -= _places([found for found in functions if found in program.called and found is not function and _assigns(found)])
     if stale:
-        raise error_here(f"{name} reads {min(program.places[place][0] for place in stale)}, which the workflow function has changed only at "
-                         "the push. Pass the value as an argument")
+        raise error_here(f"{name} reads {min((program.places | program.objects)[place][0] for place in stale)}, which the workflow function "
+                         "has changed only at the push. Pass the value as an argument")
+
+
+def _has_changed(tracer: Tracer, key: Hashable) -> bool:
+    """Clients and the like change by being used, so only containers count, and objects that were assigned to."""
+    program = tracer.shared.program
+    if key in program.places:
+        return program.places[key][1].has_changed()
+    found = program.objects[key][1]
+    return not isinstance(found.target, logging.Logger) and (key in tracer.assigned or (hasattr(found.target, "__setitem__") and found.has_changed()))
 
 
 def _own_functions(roots: list[Any]) -> list[FunctionType]:
@@ -89,7 +133,7 @@ def _own_functions(roots: list[Any]) -> list[FunctionType]:
 
 
 def _places(roots: list[Any]) -> set[Hashable]:
-    return {value.identity for _, value in walk(roots, into_steps=True) if isinstance(value, Place)}
+    return {value.identity if isinstance(value, Place) else id(value) for _, value in walk(roots, into_steps=True)}
 
 
 def _assigns(function: FunctionType) -> bool:

@@ -26,6 +26,14 @@ class Unknown(Expr):
 
 
 @dataclass(frozen=True)
+class PartlyChanged(Unknown):
+    """A value of which one field or item was changed in place. The others are still those of `base`."""
+
+    base: Expr
+    key: str
+
+
+@dataclass(frozen=True)
 class Literal(Expr):
     text: str  # The encoded value.
     type: Schema

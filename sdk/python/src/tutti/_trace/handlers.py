@@ -14,10 +14,10 @@ from tutti._trace.recompile import original
 from tutti._trace.source import source_of
 
 
-def can_swallow(manager: Any) -> bool:
+def can_swallow(manager: Any, method: str = "__exit__") -> bool:
     """Whether `__exit__` may return something true. That of files, locks and other built-in types does not."""
-    leave = type(manager).__exit__
-    if not isinstance(leave, FunctionType) or type(manager).__module__ in ("tempfile", "unittest.mock"):
+    leave = getattr(type(manager), method)
+    if not isinstance(leave, FunctionType) or type(manager).__module__.startswith(("tempfile", "unittest.mock", "asyncio.")):
         return False
     instructions = list(dis.get_instructions(original(leave.__code__)))
     results = [last if last.opname == "RETURN_CONST" else previous for previous, last in itertools.pairwise(instructions)

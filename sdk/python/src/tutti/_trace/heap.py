@@ -8,7 +8,7 @@ import functools
 import operator
 import sys
 import types
-from collections import deque
+from collections import ChainMap, UserDict, UserList, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, MappingView
 from typing import Any
 
@@ -20,6 +20,7 @@ from tutti._trace.placeholder import Placeholder, Spread
 Route = tuple[Hashable, ...]
 ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes, range})
 MISSING: Any = object()
+_WRAPPERS = (ChainMap, UserDict, UserList)  # They keep their data in ordinary containers.
 _SEARCHED_ITEMS_MAX = 2000  # A larger container is a table of data. Changes to it are noticed, but not those inside its items.
 
 
@@ -115,6 +116,10 @@ def is_record(value: Any) -> bool:
     return is_namespace or hasattr(cls, "__dataclass_fields__") or hasattr(cls, "__pydantic_fields__") or is_own_class(cls)
 
 
+def is_cache(value: Any) -> bool:
+    return isinstance(value, functools._lru_cache_wrapper)
+
+
 def _slots(value: Any) -> list[str]:
     return [name for cls in type(value).__mro__ if is_own_class(cls) for name, member in vars(cls).items()
             if isinstance(member, types.MemberDescriptorType)]
@@ -124,7 +129,9 @@ def contents(value: Any) -> Iterable[Any]:
     """The data in a container or a record."""
     if isinstance(value, slice):
         return value.start, value.stop, value.step
-    items: list[Any] = [*value, *value.values()] if isinstance(value, dict) else []
+    items: list[Any] = [*value, *value.values()] if isinstance(value, (dict, types.MappingProxyType)) else []
+    if isinstance(value, _WRAPPERS):
+        items += vars(value).values()
     if isinstance(value, (list, tuple, set, frozenset, deque, MappingView, KeysView)):
         items += value  # type: ignore[arg-type]
     if not isinstance(value, type) and is_record(value):
@@ -204,6 +211,8 @@ def _data_parts(value: Any) -> Iterator[tuple[Hashable, Any]]:
         yield "items", Place(value)
     elif isinstance(value, tuple):
         yield from enumerate(value)
+    elif isinstance(value, _WRAPPERS):
+        yield from vars(value).items()
     if not isinstance(value, (Expr, types.ModuleType)) and is_record(value):
         with contextlib.suppress(TypeError):
             yield "attributes", Attributes(value)

@@ -2,24 +2,26 @@
 
 from __future__ import annotations
 
+import contextlib
 import enum
 import functools
 import operator
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from types import FunctionType
 from typing import Any
 
-from tutti._trace import builtin_calls, library
-from tutti._trace.expr import Invocation, Item, Unknown
+from tutti._trace import builtin_calls, concurrency, effects, library
+from tutti._trace.aliases import is_part_of_operand
+from tutti._trace.expr import Invocation, Item, PartlyChanged, Unknown
 from tutti._trace.frames import error_here
 from tutti._trace.heap import contents, has_placeholders
-from tutti._trace.loops import collect, loop_over
-from tutti._trace.managers import Managed
+from tutti._trace.loops import chained_iterators, check_loop_variable, collect, loop_over
+from tutti._trace.managers import AsyncManaged, Managed
 from tutti._trace.ownership import is_own_class
 from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown
 from tutti._trace.result_types import item_schema
-from tutti._trace.tracer import OPERATIONS, Tracer, current_tracer
+from tutti._trace.tracer import OPERATIONS, Tracer, current_tracer, selected_key
 from tutti._values.schema import STR, Schema, list_of
 
 _CONVERSIONS: dict[int, Callable[[Any], str]] = {ord("s"): str, ord("r"): repr, ord("a"): ascii}
@@ -31,6 +33,27 @@ _MUTABLE_KINDS = frozenset({"list", "set", "dict", "typeddict", "pandas", "numpy
 def prepare(function: Any, /, *args: Any, **kwargs: Any) -> Callable[[], Any]:
     tracer = current_tracer()
     return library.prepare(tracer, function, args, kwargs) if tracer else functools.partial(function, *args, **kwargs)
+
+
+def prepare_statement(function: Any, /, *args: Any, **kwargs: Any) -> Callable[[], Any]:
+    """For a call whose result is discarded."""
+    call = prepare(function, *args, **kwargs)
+    return effects.watched_statement(tracer, call) if (tracer := current_tracer()) else call
+
+
+def assigned(target: Any) -> Any:
+    """Precedes the assignment to an attribute."""
+    if tracer := current_tracer():
+        effects.note_assignment(tracer, target)
+    return target
+
+
+def after_loop(value: Any, name: str) -> Any:
+    """Reading a variable fails if only a loop without iterations would have set it."""
+    tracer = current_tracer()
+    if tracer and tracer.loop_variables:
+        check_loop_variable(tracer, name, value)
+    return value
 
 
 def lift(value: Any) -> Any:
@@ -46,6 +69,16 @@ def managed(manager: Any) -> Any:
     return Managed(tracer, manager) if (tracer := current_tracer()) else manager
 
 
+def managed_async(manager: Any) -> Any:
+    return AsyncManaged(tracer, manager) if (tracer := current_tracer()) else manager
+
+
+def awaited(value: Any) -> Any:
+    if tracer := current_tracer():
+        concurrency.check_awaited(tracer, value)
+    return value
+
+
 def iterate(value: Any, shape: Any) -> Any:
     items = loop_over(tracer, value) if (tracer := current_tracer()) else value
     return items if shape is None else map(functools.partial(unpack, shape=shape), items)
@@ -53,7 +86,20 @@ def iterate(value: Any, shape: Any) -> Any:
 
 def comprehension(kind: str, items: Iterator[Any]) -> Any:
     tracer = current_tracer()
-    values = collect(tracer, items) if tracer else list(items)
+    return _collection(kind, collect(tracer, items) if tracer else list(items))
+
+
+async def async_comprehension(kind: str, items: AsyncIterator[Any] | Iterator[Any]) -> Any:
+    if isinstance(items, Iterator):  # Only the expression for its items has an `await`.
+        return comprehension(kind, items)
+    tracer, values = current_tracer(), list[Any]()
+    with tracer.filling(values) if tracer else contextlib.nullcontext():
+        async for item in items:
+            values.append(item)
+    return _collection(kind, values)
+
+
+def _collection(kind: str, values: list[Any]) -> Any:
     return values if kind == "list" else builtin_calls.mapping(values) if kind == "dict" else prepare(set, values)()
 
 
@@ -106,6 +152,7 @@ def binary(name: str, left: Any, right: Any) -> Any:
 def _check_change(target: Any) -> None:
     """A loop notices changes only to built-in containers and to the user's objects."""
     tracer = current_tracer()
+    assigned(target)
     if tracer and not isinstance(target, (list, dict, set, deque, Placeholder)) and not is_own_class(type(target)) \
             and any(id(target) in scope.older for scope in tracer.scopes):
         raise error_here(f"this {type(target).__name__} is older than the loop, whose iterations are independent and cannot change it. "
@@ -117,7 +164,7 @@ def in_place(name: str, left: Any, right: Any) -> Any:
     if tracer and isinstance(left, list) and name == "add":
         right = entries(right)
     elif tracer and isinstance(left, Placeholder):
-        return _change(tracer, name, left, right)
+        return _change(tracer, name, left, collect(tracer, right) if isinstance(right, Iterator) else right)
     elif tracer and not _defines(left, method):
         if not hasattr(left, f"__{method}__"):
             return binary(name, left, right)
@@ -132,6 +179,8 @@ def _change(tracer: Tracer, name: str, left: Placeholder, right: Any) -> Placeho
     kind, other = left._expr.schema.kind, tracer.expression(right).schema
     if kind not in _MUTABLE_KINDS or (kind in ("any", "optional") and other.is_scalar):
         return tracer.operation(name, (left, right))
+    if is_part_of_operand(left._expr) and tracer.aliases.holds_objects(left._expr) and (kind != "any" or other.kind == "list"):
+        raise error_here(f"this would also change the list or dict that the value comes from. {_ASSIGN_INSTEAD}")
     if (name, kind, other.kind) == ("add", "list", "list"):
         result = changed = tracer.operation(name, (left, right))
     else:
@@ -144,8 +193,10 @@ def _change(tracer: Tracer, name: str, left: Placeholder, right: Any) -> Placeho
             raise error_here(f"this would also change the list that the loop goes over. {_ASSIGN_INSTEAD}")
         if part._owner is None:
             break
+        problem, key, owner = f"a part of this value was changed in place. {_ASSIGN_INSTEAD}", selected_key(part._expr), part._owner
+        tracer.aliases.changed_parts.add(part._expr)
         object.__setattr__(part, "_expr", value)
-        part, value = part._owner, Unknown(f"a part of this value was changed in place. {_ASSIGN_INSTEAD}")
+        part, value = owner, PartlyChanged(problem, owner._expr, key) if key else Unknown(problem)
     object.__setattr__(part, "_expr", value)
     return left if result is changed else result
 
@@ -162,9 +213,11 @@ def _is_identical(tracer: Tracer, left: Any, right: Any) -> Any:
 
 
 def _contains(tracer: Tracer, container: Any, item: Any) -> bool:
-    container = collect(tracer, container) if isinstance(container, Iterator) and has_placeholders(item) else container
     if isinstance(container, Iterator):
-        return bool(prepare(any, (Side(entry, "") < Side(item, "eq") for entry in container))())
+        if not has_placeholders(item):
+            return bool(prepare(any, (Side(entry, "") < Side(item, "eq") for entry in loop_over(tracer, container)))())
+        iterators, container = chained_iterators(container), collect(tracer, container)
+        tracer.spent |= iterators
     is_searchable = isinstance(container, (list, tuple)) and not builtin_calls.has_open_parts((container, item))
     if is_searchable or _defines(container, "contains") or not (is_unknown(container) or has_placeholders(item)):
         return item in container
@@ -212,7 +265,8 @@ class Items:
             return target[key]
         if type(target) not in (list, tuple, dict, str, bytes, range):
             raise error_here(f"cannot index a {type(target).__name__} here: {UNKNOWN}. Pass both to a step")
-        return Placeholder(tracer.expression(target))[key]
+        tracer.aliases.note(expr := tracer.expression(target), [target])
+        return Placeholder(expr)[key]
 
     def __setitem__(self, key: Any, value: Any) -> None:
         _check_change(self._target)

@@ -11,14 +11,15 @@ import inspect
 import sys
 from collections import deque
 from collections.abc import Callable, Iterator
-from types import BuiltinMethodType, FunctionType, GeneratorType, MethodDescriptorType, MethodType, MethodWrapperType, ModuleType
+from types import BuiltinMethodType, FunctionType, GeneratorType, MappingProxyType, MethodDescriptorType, MethodType, MethodWrapperType, ModuleType
 from typing import Any
 
 from tutti._api.configurable import Configurable
-from tutti._trace import builtin_calls
+from tutti._trace import builtin_calls, caches, concurrency
 from tutti._trace.frames import error_here, is_package_file
 from tutti._trace.heap import has_placeholders
-from tutti._trace.loops import Each, check_iterator, collect
+from tutti._trace.iterators import iterator_call
+from tutti._trace.loops import Each, Pending, check_iterator, collect
 from tutti._trace.outside import check_ambient, output_call
 from tutti._trace.ownership import is_own_class, is_own_function
 from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown
@@ -36,12 +37,17 @@ def _names(module: str, names: str) -> set[str]:
 
 # These look at no value.
 _STORING = {"typing:cast", "functools:partial", "types:SimpleNamespace", "itertools:repeat", *_names("copy", "copy deepcopy"),
-            "contextlib:nullcontext", *_names("builtins", "slice super abs")}
+            *_names("contextlib", "nullcontext closing"), *_names("builtins", "slice super abs")}
 # These look only at their first two arguments, and not at the items of those.
 _SHALLOW = {"dataclasses:replace", *_names("builtins", "isinstance type id callable getattr setattr hasattr vars next")}
 # These need the number of items in their arguments, and use the items only through operators.
 _COUNTING = {"_functools:reduce", "math:prod", *_names("dataclasses", "asdict astuple"), *_names("collections", "OrderedDict defaultdict deque"),
              *_names("builtins", "len list tuple dict iter reversed sum min max sorted enumerate zip")}
+# The functions and methods of these modules store or rearrange items, and use them only through operators.
+_CONTAINER_MODULES = frozenset({"collections", "heapq", "bisect", "queue", "asyncio.queues", "random", "contextlib", "contextvars",
+                                "concurrent.futures._base"})
+# These look up keys in their arguments later.
+_MAPPING_VIEWS = {"collections:ChainMap": "collections:ChainMap", "builtins:mappingproxy": "types:MappingProxyType"}
 _PURE = {
     *_names("builtins", "len range str repr ascii format int float round divmod pow sum min max sorted reversed list tuple set frozenset "
                         "dict zip enumerate isinstance type hasattr getattr chr ord hex bin oct"),
@@ -49,9 +55,11 @@ _PURE = {
     *_names("datetime", "date datetime timedelta date.fromisoformat datetime.fromisoformat datetime.strptime datetime.combine"),
     *_names("posixpath", "join basename dirname splitext"), *_names("json", "dumps loads"), *_names("statistics", "mean fmean median stdev"),
     "decimal:Decimal", "pathlib:Path", "collections:Counter", "shlex:quote", "urllib.parse:quote", "urllib.parse:urlencode",
+    *_names("heapq", "nlargest nsmallest"),
 }
 _CONSUMING = {*_names("builtins", "list tuple dict set frozenset sum min max sorted"), "_functools:reduce", "math:prod", "collections:Counter",
-              *_names("statistics", "mean fmean median stdev"), "join", "extend", "update"}
+              *_names("statistics", "mean fmean median stdev"), *_names("heapq", "nlargest nsmallest"), "math:fsum", "join", "extend",
+              "update"}
 _COMPARING = _names("builtins", "min max sorted")
 _PLAIN_MODULES = ("builtins", "datetime", "decimal", "collections")
 _POOL_MODULES = ("concurrent", "multiprocessing", "threading", "joblib")
@@ -128,11 +136,14 @@ def prepare(tracer: Tracer, function: Any, args: tuple[Any, ...], kwargs: dict[s
         is_validating = isinstance(function, type) and (issubclass(function, enum.Enum) or hasattr(function, "__pydantic_fields__"))
         if is_validating and has_placeholders((args, kwargs)):
             return functools.partial(tracer.invoke, name_of(function), args, kwargs, schema_of_type(function))
-        return call
+        return caches.checked_call(tracer, function, call)
     name, receiver = _identify(function)
     check_ambient(tracer, function, name, args)
-    if special := output_call(tracer, function, name, args, kwargs) or builtin_calls.special(tracer, name, args, kwargs, prepare):
+    if special := (output_call(tracer, function, name, args, kwargs) or iterator_call(tracer, function, name, args, kwargs)
+                   or builtin_calls.special(tracer, name, args, kwargs, prepare) or concurrency.asyncio_call(tracer, name, args, kwargs, prepare)):
         return special
+    if name in _MAPPING_VIEWS:
+        return functools.partial(tracer.invoke, _MAPPING_VIEWS[name], args, kwargs) if any(map(is_unknown, args)) else call
     if name in _STORING or (name in _SHALLOW and not any(isinstance(arg, Placeholder) for arg in args[:1 if name == "builtins:next" else 2])):
         if name == "builtins:next" and args:
             check_iterator(tracer, args[0])
@@ -155,7 +166,7 @@ def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any,
     is_counting = name in _COUNTING or module == "itertools"
 
     def argument(value: Any) -> Any:
-        if isinstance(value, (GeneratorType, Each)) or (isinstance(value, Iterator) and type(value).__module__ in ("builtins", "itertools")):
+        if isinstance(value, (GeneratorType, Each, Pending)) or (isinstance(value, Iterator) and type(value).__module__ in ("builtins", "itertools")):
             return collect(tracer, value) if name in _CONSUMING else _guarded(tracer, value, name, is_counting)
         if name in _CONSUMING and len(args) == 1 and builtin_calls.is_own_iterable(value):
             return collect(tracer, value)
@@ -165,14 +176,14 @@ def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any,
     call = functools.partial(function, *args, **kwargs)
     if (key := kwargs.get("key")) is not None and (name in _COMPARING or (receiver and name == "sort")):
         call = functools.partial(call, key=lambda item: builtin_calls.lift(tracer, prepare(tracer, key, (item,), {})()))
-    is_container = receiver and isinstance(receiver[0], (list, dict, tuple, deque))
+    is_container = receiver and isinstance(receiver[0], (list, dict, tuple, deque, MappingProxyType))
     if is_container and (method := builtin_calls.container_method(tracer, call, receiver[0], name)):
         return method
     if not has_placeholders((receiver, args, kwargs)):
         return call
     if special := builtin_calls.on_unknown(tracer, name, args, kwargs, prepare):
         return special
-    if is_counting and _can_count(name, args, kwargs):
+    if (is_counting and _can_count(name, args, kwargs)) or _only_rearranges(function, name, receiver, args, kwargs):
         return call
     if name in _PURE or module == "math":
         return functools.partial(tracer.invoke, name, args, kwargs)
@@ -187,6 +198,16 @@ def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any,
             and tracer.shared.program.rewrite(python):
         return call
     raise _refusal(name)
+
+
+def _only_rearranges(function: Any, name: str, receiver: tuple[Any, ...], args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
+    """A placeholder in the place of a container rejects the call itself, but a list of unknown length cannot."""
+    owner = type(receiver[0]) if receiver else function
+    if str(getattr(owner, "__module__", "")).lstrip("_") not in _CONTAINER_MODULES or builtin_calls.has_open_parts((receiver, args, kwargs)):
+        return False
+    if name.startswith("heapq:n"):
+        return not any(map(is_unknown, args)) and (kwargs.get("key") is not None or len(args) > 2 or len(args[1]) <= _SORTED_ITEMS_MAX)
+    return name not in _PURE and not (name in PURE_METHODS and any(map(has_placeholders, args[:1])))
 
 
 def _can_count(name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:

@@ -63,8 +63,20 @@ def is_library_object(value: Any) -> bool:
 
 def state_of(value: Any) -> Any:
     """Of an object that cannot be pickled, only the public attributes count. The others tend to be caches and connections."""
-    if digest := _digest(value):
-        return digest
+    return _digest(value) or public_state(value)
+
+
+def public_state(value: Any) -> Any:
     attributes = getattr(value, "__dict__", {}) if type(value).__dictoffset__ else {}
     return {name: _digest(part) for name, part in list(attributes.items())
             if not name.startswith("_") and not isinstance(getattr(type(value), name, None), functools.cached_property)}
+
+
+class LibraryObject:
+    """Like a place, it can tell whether it has changed since it was found."""
+
+    def __init__(self, target: Any) -> None:
+        self.target, self._state = target, state_of(target)
+
+    def has_changed(self) -> bool:
+        return bool(state_of(self.target) != self._state)

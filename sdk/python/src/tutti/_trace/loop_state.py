@@ -2,20 +2,26 @@
 
 A trace goes through the body once, for all iterations. That is right only if the body reads nothing that the body also changes. So
 whatever it changes, on any path, holds an unusable value when the body starts and after the loop. The exception is a list or a dict that
-only grows: after the loop, it has the entries of all iterations."""
+only grows: after the loop, it has the entries of all iterations. For constants, tutti._trace.presets has a second way."""
 
 from __future__ import annotations
 
 import operator
+from collections import deque
 from collections.abc import Callable, Hashable
+from types import FrameType
 from typing import Any
 
+from tutti._trace.aliases import changeable_parts
+from tutti._trace.digest import value_digest
 from tutti._trace.expr import Expr, Unknown
 from tutti._trace.frames import error_at
+from tutti._trace.frozen import dumps
 from tutti._trace.graph import Node
 from tutti._trace.heap import ATOMS, MISSING, Place, Route, Variable, placeholders_in, walk
 from tutti._trace.library_state import is_library_object, state_of
 from tutti._trace.placeholder import Placeholder, Spread
+from tutti._trace.presets import WHOLE, Presets, Slot
 from tutti._trace.tracer import LEAVES_LOOP, Tracer
 
 _GROWS, _IS_REARRANGED, _ENTRY = "grows", "is rearranged", "entry"
@@ -73,6 +79,9 @@ class LoopState:
 
     def start_pass(self) -> None:
         self.hide()
+        for slot, value in self._tracer.shared.presets.of_loop(self._loop) if self._tracer.shared.presets else ():
+            if place := self._places.get(slot.route):
+                place.reset(*value) if slot.key is WHOLE else place.target.__setitem__(slot.key, value)
         for place in self._places.values():
             place.keys, place.values = place.read()
 
@@ -84,15 +93,51 @@ class LoopState:
                                "the object in the loop or in a step, or collect the values in a list", self._loop.location)
         added: dict[Route, list[Any]] = {}
         found: set[tuple[Hashable, ...]] = set()
+        presets, stored = self._tracer.shared.presets, set[Slot]()
         for route, place in self._places.items():
             if isinstance(place, Variable) and self._before[route][1][0] is MISSING:
                 self._hide_new_variable(place)
-            elif place.has_changed():
+            elif not place.has_changed():
+                continue
+            elif presets and (slots := self._constants(presets, route, place)):
+                stored |= slots
+                place.reset(place.keys, place.values)
+            else:
                 found |= {(route, *change) for change in self._compare(place, added.setdefault(route, []))}
+        if presets:
+            presets.add(stored)
         if not found <= self._changes:
             self._changes |= found
             self._tracer.shared.has_learned = True
         return added
+
+    def _constants(self, presets: Presets, route: Route, place: Place) -> set[Slot]:
+        """The slots that the body has filled, if it always stores the same in them. Otherwise none."""
+        keys, values = place.read()
+        if any(change[0] == route for change in self._changes) or isinstance(place.target, Placeholder):
+            return set()
+        changes: dict[Hashable, Any] = {WHOLE: (keys, values)}
+        if isinstance(place.target, dict) and not isinstance(place, Variable) and _starts_with(keys, place.keys):
+            changes = {key: value for index, (key, value) in enumerate(zip(keys, values, strict=True))
+                       if index >= len(place.keys) or value is not place.values[index]}
+        parts = list(placeholders_in(changes))
+        if any(isinstance(part._expr, Unknown) or self._loop in part._expr.loops() for part in parts):
+            return set()
+        # Another trace gets these very objects, so they must not lead to objects that each trace creates before the loop.
+        outer = {other.identity for other in self._places.values()} - self._tracer.shared.program.places.keys()
+        data = changeable_parts(changes.values())
+        if any(part.identity in outer and not isinstance(part.target, Placeholder) for part in data if isinstance(part, Place)):
+            return set()
+        slots = {Slot(self._loop, route, key): value for key, value in changes.items()}
+        is_consistent = all(presets.is_consistent(slot, (value_digest(value, dumps), *(part._expr for part in placeholders_in(value))), value)
+                            for slot, value in slots.items())
+        return set(slots) if is_consistent else set()
+
+    def new_variables(self) -> dict[tuple[FrameType, str], Any]:
+        """The local variables that have their first value from the loop."""
+        return {(place.target, place.name): value for route, place in self._places.items()
+                if isinstance(place, Variable) and isinstance(place.target, FrameType)
+                and self._before[route][1][0] is MISSING and (value := place.read()[1][0]) is not MISSING}
 
     def _hide_new_variable(self, variable: Variable) -> None:
         """Reading it too early fails, as in a plain call. After the loop it is usable if it is the same in all iterations."""
@@ -105,7 +150,7 @@ class LoopState:
         if isinstance(place, Variable):
             return [(_ENTRY, 0)]
         can_grow = self._loop.kind == "foreach"
-        if isinstance(place.target, list):
+        if isinstance(place.target, list) or (isinstance(place.target, deque) and place.target.maxlen is None):
             if len(values) == count and Spread not in map(type, place.values):
                 return [(_ENTRY, index) for index in range(count) if values[index] is not place.values[index]]
             added += values[count:]

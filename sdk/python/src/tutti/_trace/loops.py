@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+import functools
+import gc
 import itertools
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from types import CellType, FrameType
 from typing import Any
 
 from tutti._api.step import Step
 from tutti._api.workflow import Workflow
-from tutti._trace.expr import FALSE, TRUE, Expr, Item, Operation, Output
+from tutti._trace.expr import FALSE, TRUE, Collection, Expr, Item, Literal, Operation, Output, Splice, Unknown
 from tutti._trace.frames import error_at, error_here
 from tutti._trace.graph import Node
-from tutti._trace.heap import placeholders_in
+from tutti._trace.heap import Place, placeholders_in
 from tutti._trace.loop_state import LoopState
 from tutti._trace.placeholder import Placeholder, Spread, is_open, is_tuple, is_unknown
 from tutti._trace.result_types import item_schema
-from tutti._trace.tracer import Scope, Tracer
+from tutti._trace.tracer import IN_RUN, Scope, Tracer
 from tutti._values.schema import ANY, BOOL, SEQUENCE_KINDS, Schema, optional
 from tutti._values.signature import result_schema
 
@@ -25,16 +28,59 @@ _ITERABLE_KINDS = frozenset({*SEQUENCE_KINDS, "dict", "tuple", "namedtuple", "ty
 class Each(Iterator[Any]):
     """A loop that starts when its first item is requested. Until then, enumerate() and zip() can make another loop of it."""
 
-    def __init__(self, tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, Any], is_plain: bool = False) -> None:
+    def __init__(self, tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, Any], is_plain: bool = False,
+                 sources: Sequence[Any] = ()) -> None:
         self.lists, self.options, self.has_started = lists, options, False
-        self._items = _trace_each(tracer, lists, options, is_plain)
+        self.sources = _sources([*lists, *sources])
+        self._items = _trace_each(tracer, lists, options, is_plain, self.sources)
 
     def __next__(self) -> Any:
         self.has_started = True
         return next(self._items)
 
 
+class Pending(Iterator[Any]):
+    """An iterator, such as a `zip`, whose items are a list in the run. `compute` gives that list."""
+
+    def __init__(self, tracer: Tracer, compute: Callable[[], Any], sources: Sequence[Any]) -> None:
+        self.sources = _sources(sources)
+        self._tracer, self._compute = tracer, compute
+        self._loop: Iterator[Any] | None = None
+
+    def take(self) -> Any:
+        """All items that are left."""
+        if self._loop is not None:
+            return collect(self._tracer, self._loop)
+        self._loop = iter(())
+        items = self._compute()
+        return items if isinstance(items, Placeholder) else collect(self._tracer, items)
+
+    def __next__(self) -> Any:
+        if self._loop is None:
+            items = self.take()
+            self._loop = Each(self._tracer, (items,), {}, is_plain=True, sources=self.sources) if is_unknown(items) else iter(items)
+        return next(self._loop)
+
+
+def _sources(values: Sequence[Any]) -> list[Any]:
+    """What a plain call would read while it iterates."""
+    return [source for value in values for source in ([value, *value.sources] if isinstance(value, Pending) else [value])]
+
+
+def chained_iterators(iterator: Any) -> dict[int, Any]:
+    """The iterator and those that it takes its items from, by their IDs. A finished generator no longer knows them."""
+    pending, found = [iterator], {}
+    for item in pending:
+        if isinstance(item, Iterator) and id(item) not in found:
+            found[id(item)] = item
+            parts = item.sources if isinstance(item, (Each, Pending)) else gc.get_referents(item)
+            pending += [inner for part in parts for inner in (gc.get_referents(part) if type(part) in (tuple, CellType, FrameType) else [part])]
+    return found
+
+
 def check_iterator(tracer: Tracer, value: Any) -> None:
+    if id(value) in tracer.spent:
+        raise error_here("only the run knows how many items are left in this iterator. Make a list of it first, and use the list")
     if any(id(value) in scope.older for scope in tracer.scopes) and isinstance(value, Iterator):
         raise error_here("this iterator or file is older than the loop, so each iteration would continue where the previous one stopped. "
                          "Iterations are independent: loop over zip() or enumerate() of lists")
@@ -49,18 +95,21 @@ def loop_over(tracer: Tracer, value: Any) -> Any:
 def collect(tracer: Tracer, items: Iterable[Any]) -> list[Any]:
     """`list(items)`, also if a loop produces the items."""
     check_iterator(tracer, items)
+    if isinstance(items, Pending):
+        taken = items.take()
+        return [Spread(taken)] if isinstance(taken, Placeholder) else list(taken)
     collected: list[Any] = []
-    tracer.collecting.append(collected)
-    try:
+    with tracer.filling(collected):
         for item in items:
             collected.append(item)
-    finally:
-        tracer.collecting.pop()
     return collected
 
 
 def as_list(tracer: Tracer, items: Any) -> Any:
     """The items of a loop, in an order that every step agrees on."""
+    if isinstance(items, Pending):
+        check_iterator(tracer, items)
+        return items.take()
     if isinstance(items, Placeholder):
         return tracer.invoke("builtins:list", (items,)) if items._expr.schema.kind in ("set", "frozenset", "str") else items
     if isinstance(items, (set, frozenset)) and not is_open(items):
@@ -77,6 +126,7 @@ def _leave(tracer: Tracer, loop: Node) -> Scope:
     if tracer.scopes[-1].loop is not loop:
         tracer.abandoned_loop = tracer.scopes[-1].loop
     tracer.check_loops()
+    tracer.aliases.changed_parts = {expr for expr in tracer.aliases.changed_parts if loop not in expr.loops()}
     return tracer.scopes.pop()
 
 
@@ -108,7 +158,7 @@ def _loop_arguments(tracer: Tracer, lists: tuple[Any, ...], is_plain: bool) -> d
     return {str(index): tracer.capture(as_list(tracer, items)) for index, items in enumerate(lists)}
 
 
-def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, Any], is_plain: bool) -> Iterator[Any]:
+def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, Any], is_plain: bool, sources: list[Any]) -> Iterator[Any]:
     args = _loop_arguments(tracer, lists, is_plain)
     loop = tracer.node("foreach", options.get("name", ""), (is_plain, tuple(args)), options=dict(options), is_inline=is_plain)
     if is_plain and loop.has_effects:
@@ -119,16 +169,24 @@ def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, An
     if not loop.is_inline:
         tracer.record(loop, args, ordered=loop.has_effects)
     state = LoopState(tracer, loop)
+    # If the same statement has run before, either of the two loops may have set the variable.
+    tracer.loop_variables = {key: entry for key, entry in tracer.loop_variables.items() if entry[2] is loop or entry[2].location != loop.location}
     bodies, added = [], {}
     for _ in range(tracer.passes):
         state.start_pass()
         tracer.scopes.append(Scope(loop, older=state.objects))
         items = tuple(Placeholder(Item(loop, index), source if isinstance(source, Placeholder) else None) for index, source in enumerate(lists))
+        for item, source in zip(items, lists, strict=True):
+            tracer.aliases.note(item._expr, [source])
+        iterated = [Place(source) for source in sources if isinstance(source, list)]
         try:
             yield items if len(items) > 1 else items[0]
         except GeneratorExit:
             tracer.abandoned_loop = loop
             raise
+        if any(place.has_changed() for place in iterated):
+            raise error_at("this loop changes the list that it goes over, but its items are fixed when it starts. Collect the new items in "
+                           "another list, or use tutti.repeat", loop.location)
         added = state.finish_pass()
         _check_expressions(tracer, loop, added)
         bodies.append(_leave(tracer, loop))
@@ -145,6 +203,32 @@ def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, An
     gathered = state.finish(added, lambda entries, route: tracer.spread(loop, entries, route, source))
     if gathered and loop in tracer.shared.fallible_loops:
         tracer.scopes[-1].unchecked[loop] = gathered[0]
+    for key, value in state.new_variables().items():
+        inner = tracer.loop_variables.get(key)
+        condition = functools.partial(_has_iterations, tracer, loop, tuple(args.values()), inner[1] if inner and inner[0] is value else None)
+        tracer.loop_variables[key] = value, condition, loop
+
+
+def check_loop_variable(tracer: Tracer, name: str, value: Any) -> None:
+    """Makes the run fail as a plain call does, if the only loop that sets the variable has had no iterations."""
+    frame = next((frame for frame in tracer.frames() if name not in frame.f_code.co_freevars), None)
+    entry = tracer.loop_variables.get((frame, name)) if frame else None
+    if entry is None or entry[0] is not value or (isinstance(value, Placeholder) and isinstance(value._expr, Unknown)):
+        return
+    # An earlier iteration of an enclosing loop may have set it.
+    may_be_set = any(scope.loop in entry[2].loops and id(frame) in scope.older for scope in tracer.scopes)
+    if not may_be_set and (condition := entry[1]()) is not True:
+        tracer.invoke(f"{IN_RUN}:require_iterations", (condition, name))
+
+
+def _has_iterations(tracer: Tracer, loop: Node, lists: tuple[Expr, ...], inner: Callable[[], Any] | None) -> Any:
+    """With `inner`, only the iterations count for which that is true."""
+    if inner:
+        return tracer.invoke("builtins:any", ([tracer.spread(loop, [inner()], "iterations", lists if loop.is_inline else ())],))
+    if all(items.value if isinstance(items, Literal) else isinstance(items, Collection) and any(not isinstance(part, Splice) for part in items.parts)
+           for items in lists):
+        return True
+    return tracer.invoke("builtins:all", ([tracer.invoke("builtins:len", (Placeholder(items),)) for items in lists],))
 
 
 def _truth(tracer: Tracer, value: object) -> Expr:

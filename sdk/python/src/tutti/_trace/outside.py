@@ -36,11 +36,19 @@ def check_ambient(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...
             raise error_here("a workflow function runs when it is pushed, so every run would get the same random numbers. Draw them in a step")
 
 
+def follows_run(tracer: Tracer) -> bool:
+    return bool(tracer.scopes[0].calls or tracer.decisions or tracer.open_loops)
+
+
+def add_sleep(tracer: Tracer, args: tuple[Any, ...]) -> None:
+    pause = Invocation((tracer.capture(args), tracer.capture({})), "time:sleep", NONE)
+    tracer.add("evaluate", "sleep", {"value": pause}, ordered=True).is_named_last = True
+
+
 def output_call(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Callable[[], Any] | None:
     """`print`, logging and `time.sleep` become steps if they depend on the run. Otherwise they happen now, and output only once."""
-    if name == "time:sleep" and (tracer.scopes[0].calls or tracer.decisions or tracer.open_loops or has_placeholders(args)):
-        pause = Invocation((tracer.capture(args), tracer.capture({})), name, NONE)
-        tracer.add("evaluate", "sleep", {"value": pause}, ordered=True).is_named_last = True
+    if name == "time:sleep" and (follows_run(tracer) or has_placeholders(args)):
+        add_sleep(tracer, args)
         return lambda: None
     if name == "time:sleep":
         tracer.warn("this waits when the workflow is pushed, and not in a run. Move it into a step, unless that is intended")
@@ -58,9 +66,9 @@ def output_call(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...],
     if not (follows_steps or tracer.decisions or tracer.open_loops or has_placeholders((args, options))):
         return functools.partial(function, *args, **kwargs) if tracer.shared.traces == 1 else lambda: None
     if step == "print":
-        operands = (operands[0], *(arg if has_placeholders(arg) else str(arg) for arg in args))
+        operands = (operands[0], *(tracer.as_view(arg) if has_placeholders(arg) else str(arg) for arg in args))
     else:
-        operands = tuple(arg if isinstance(arg, (int, float, dict)) or has_placeholders(arg) else str(arg) for arg in operands)
+        operands = tuple(tracer.as_view(arg) if isinstance(arg, (int, float, dict)) or has_placeholders(arg) else str(arg) for arg in operands)
     value = Invocation((tracer.capture(operands), tracer.capture(options)), f"{OPERATIONS}:{'show' if step == 'print' else 'log'}", NONE)
     tracer.add("evaluate", step, {"value": value}, after_all=True).is_named_last = True
     return lambda: None

@@ -10,17 +10,18 @@ import threading
 import traceback
 import warnings
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from tutti._api.active import active_tracer, running_traces
 from tutti._trace import intercept
-from tutti._trace.effects import DEPENDS_ON_RUN, restore_environment, watch_effects
+from tutti._trace.effects import DEPENDS_ON_RUN, changed_message, restore_environment, watch_effects
 from tutti._trace.expr import Expr
 from tutti._trace.frames import format_location, function_location, is_user_file
 from tutti._trace.graph import Node
 from tutti._trace.outside import CLOCK, CLOCK_METHODS
 from tutti._trace.placeholder import Placeholder, Spread
+from tutti._trace.presets import COMBINATIONS_MAX, Presets
 from tutti._trace.program import Program
 from tutti._trace.recorder import Recorder
 from tutti._trace.shared import Shared
@@ -33,7 +34,7 @@ from tutti.errors import DefinitionError, DefinitionWarning, TuttiError
 
 PATHS_MAX = 256
 _ROUNDS_MAX = 50
-_WITHOUT_SOURCE = "the source of this function is not available or has changed since its import, so type(), `try` and calls of " \
+_WITHOUT_SOURCE = "the source of this function is not available or has changed since its import, so the values that it passes to " \
                   "libraries are not checked. Define it in a file or a notebook, and import it again"
 _lock = threading.RLock()  # A trace replaces the code of the user's functions.
 
@@ -92,9 +93,9 @@ def _trace_path(function: Callable[..., Any], arguments: Mapping[str, Expr], sha
         running_traces.remove(tracer)
         active_tracer.reset(token)
         restore_environment(tracer)
-        for name in shared.program.restore_variables(has_failed=bool(tracer.errors)):
-            tracer.warn(f"the workflow function changes {name} when it is pushed, which no step sees. Pass values as arguments",
-                        function_location(function))
+        for name in shared.program.restore_variables(always=bool(tracer.errors or shared.presets)):
+            if not (shared.presets and shared.presets.current):
+                tracer.warn(changed_message(name), function_location(function))
     if tracer.errors:
         raise tracer.errors[0]
     return tracer
@@ -143,6 +144,49 @@ def _trace_until_stable(function: Callable[..., Any], arguments: Mapping[str, Ex
     raise DefinitionError("the loops of this workflow behave differently in each trace. Compute their items in a step", function_location(function))
 
 
+def _is_loop_output(node: Node) -> bool:
+    return node.kind == "evaluate" and node.name in ("print", "log") and node.parent is not None
+
+
+def _is_same_with_presets(function: Callable[..., Any], arguments: Mapping[str, Expr], tracer: Tracer) -> bool:
+    """A helper that fills its memo may say so, which is no reason to reject it."""
+    other = _trace_path(function, arguments, tracer.shared, list(tracer.decisions.values()), tracer.passes)
+    nodes = [{call.node for call in trace.scopes[0].calls} for trace in (tracer, other)]
+    outputs = set(filter(_is_loop_output, nodes[0] - nodes[1]))
+    for node in outputs:
+        tracer.warn("a plain call prints this text only once, but a run prints it in each iteration", node.location)
+    calls = [replace(call, after=call.after - outputs) for call in tracer.scopes[0].calls if call.node not in outputs]
+    return calls == other.scopes[0].calls and tracer.decisions == other.decisions and tracer.effects == other.effects
+
+
+def _trace_with_presets(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared) -> list[Tracer] | None:
+    """None if the constants that the loops store matter."""
+    shared.changes.clear()
+    for _ in range(_ROUNDS_MAX):
+        presets = shared.presets = Presets()
+        try:
+            tracers = _trace_until_stable(function, arguments, shared)
+            others = itertools.islice(presets.combinations, 1, COMBINATIONS_MAX)  # The list grows while its items are tried.
+            is_same = all(_is_same_with_presets(function, arguments, tracer) and not shared.has_learned
+                          for presets.current in others for tracer in tracers)
+        except DefinitionError:
+            is_same = False
+        presets.current = frozenset()
+        if not shared.finish_round():
+            return tracers if is_same and len(presets.combinations) <= COMBINATIONS_MAX else None
+    return None
+
+
+def _trace_all(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared) -> list[Tracer]:
+    try:
+        return _trace_until_stable(function, arguments, shared)
+    except DefinitionError:
+        shared.warnings.clear()
+        if any(shared.changes.values()) and (tracers := _trace_with_presets(function, arguments, shared)):
+            return tracers
+        raise
+
+
 def _check_defaults(function: Callable[..., Any]) -> None:
     code = inspect.unwrap(function).__code__
     statement = source_of(code.co_filename).statement_at(code.co_firstlineno)
@@ -167,7 +211,7 @@ def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr], sep
         try:
             _check_defaults(function)
             shared.program.adopt(function)
-            tracers = _trace_until_stable(function, arguments, shared)
+            tracers = _trace_all(function, arguments, shared)
             _check_effects(tracers)
             for tracer in tracers:
                 _check_agreement(tracer, _trace_path(function, arguments, shared, list(tracer.decisions.values()), tracer.passes + 1))
@@ -176,7 +220,8 @@ def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr], sep
     if unused := shared.created_jobs - shared.called_jobs:
         raise DefinitionError("this describes a step but does not run it. Call it, as in `tutti.shell(script)()`", min(unused))
     unchecked = [(function_location(found), _WITHOUT_SOURCE) for found in shared.program.without_source]
-    for location, message in [*unchecked, *shared.warnings]:
+    changed = [(function_location(function), changed_message(name)) for name in shared.program.changed_objects()]
+    for location, message in [*unchecked, *changed, *shared.warnings]:
         path, _, line = location.rpartition(":")
         warnings.warn_explicit(message, DefinitionWarning, path, int(line or 0))
     return [Path(list(tracer.decisions.items()), {call.node: call for call in tracer.scopes[0].calls}) for tracer in tracers]

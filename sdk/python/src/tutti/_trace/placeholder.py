@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import ChainMap, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from types import MappingProxyType
 from typing import Any, ClassVar, NoReturn, Protocol, cast
 
 from tutti._api.active import active_tracer
 from tutti._trace.expr import Collection, Expr, Operation, Splice, Unknown
-from tutti._trace.frames import error_here
+from tutti._trace.frames import calling_frames, error_here
 from tutti._trace.result_types import PURE_METHODS
 from tutti._values.names import resolve
 from tutti._values.schema import RECORD_KINDS
@@ -59,7 +60,9 @@ class Placeholder:
         object.__setattr__(self, "_owner", owner)
 
     def __repr__(self) -> str:
-        return str(self) if active_tracer.get() else f"<{self._expr.schema} that is known when the workflow runs>"
+        # asyncio describes its tasks, with their results, in texts that it discards or only logs.
+        is_used = active_tracer.get() and not any(frame.f_globals.get("__name__") == "asyncio.base_futures" for frame in calling_frames())
+        return str(self) if is_used else f"<{self._expr.schema} that is known when the workflow runs>"
 
     def __bool__(self) -> bool:
         return _tracer().decide(self._expr)
@@ -165,7 +168,7 @@ def is_open(value: Any) -> bool:
     """Whether this is an ordinary container whose length is known only when the workflow runs."""
     if not Spread.exist:
         return False
-    if isinstance(value, dict):
+    if isinstance(value, (dict, ChainMap, MappingProxyType)):
         return Spread in map(type, value) or Spread in map(type, value.values())
     return isinstance(value, (list, tuple, set, deque)) and Spread in map(type, value)
 

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import itertools
+import os
+import sys
 import threading
 from collections.abc import Hashable
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
-from tutti._trace.heap import Place, Route, Variable, has_placeholders, walk
-from tutti._trace.ownership import is_own_function
+from tutti._api.configurable import Configurable
+from tutti._trace.heap import Place, Route, Variable, global_variables, has_placeholders, is_cache, walk
+from tutti._trace.library_state import LibraryObject, is_library_object
+from tutti._trace.ownership import is_own_function, is_own_module, nested_code, used_names
 from tutti._trace.recompile import is_rewritten, rewritten_code
 from tutti._trace.source import source_of
 
@@ -18,9 +23,14 @@ class Program:
         source_of.cache_clear()
         self.places: dict[Hashable, tuple[str, Place]] = {}  # What existed before the trace, with a name for messages.
         self.imported: dict[Hashable, tuple[str, Place]] = {}  # Those of them that the workflow function does not lead to.
+        self.objects: dict[Hashable, tuple[str, Place | LibraryObject]] = {}  # What libraries own. No trace can restore it.
+        self.assigned: set[Hashable] = set()
+        self.accesses: dict[Any, list[Any]] = {}  # What each step at the top level of a module reads and changes.
         self.without_source: list[FunctionType] = []
+        self.unread_code: set[CodeType] = set()  # That of these functions.
         self.called: set[FunctionType] = set()  # The functions from before the trace that it has called.
         self.reach: dict[Any, tuple[list[FunctionType], set[Hashable]]] = {}  # The functions and places that each step can use.
+        self.caches: dict[int, Any] = {}  # Those of functools.cache that may hold the results of steps.
         self._intercept = intercept
         self._code: dict[FunctionType, CodeType] = {}
         self._known: dict[int, Any] = {}
@@ -35,11 +45,30 @@ class Program:
             return
         found = self._record(target)
         self.imported |= found if self._known else {}
-        for _, value in walk([target], skip=lambda value: id(value) in self._known):
+        for route, value in walk([target], skip=lambda value: id(value) in self._known):
+            self._watch(route, value)
             if isinstance(value, (FunctionType, type)):
                 self._known[id(value)] = value
             if isinstance(value, FunctionType) and is_own_function(value) and not self.rewrite(value):
                 self.without_source.append(value)
+                self.unread_code.update(nested_code(value.__code__))
+            # Like a run, each trace starts without the results of earlier calls.
+            if is_cache(value) and id(value) not in self.caches and any(isinstance(part, Configurable) for _, part in walk([value])):
+                self.caches[id(value)] = value
+                value.cache_clear()
+
+    def _watch(self, route: Route, value: Any) -> None:
+        if is_library_object(value) and id(value) not in self.objects and value is not os.environ:
+            self.objects[id(value)] = _name(route, value), LibraryObject(value)
+        elif isinstance(value, FunctionType) and is_own_function(value):
+            modules = [found for variable in global_variables(value.__code__, value.__globals__)
+                       if isinstance(found := variable.values[0], ModuleType) and not is_own_module(found)]
+            for module, name in itertools.product(modules, used_names(value.__code__)):
+                if isinstance(member := vars(module).get(name), (list, dict, set)) and member is not sys.modules:
+                    self.objects.setdefault(id(member), (f"{module.__name__}.{name}", Place(member)))
+
+    def changed_objects(self) -> list[str]:
+        return [name for key, (name, found) in self.objects.items() if key in self.assigned or found.has_changed()]
 
     def _record(self, target: Any) -> dict[Hashable, tuple[str, Place]]:
         found = walk([target], into_steps=True, skip=lambda value: isinstance(value, Place) and value.identity in self.places)
@@ -52,11 +81,13 @@ class Program:
             self._code[function], function.__code__ = function.__code__, code
         return is_rewritten(function.__code__)
 
-    def restore_variables(self, has_failed: bool) -> list[str]:
+    def restore_variables(self, always: bool) -> list[str]:
         """Returns the names of those that have changed. Where another thread may have made the change, it stays."""
+        for cache in self.caches.values():
+            cache.cache_clear()
         changed = [(name, place) for name, place in self.places.values() if place.has_changed()]
         for _, place in changed:
-            if has_failed or threading.active_count() == 1 or has_placeholders(place.read()):
+            if always or threading.active_count() == 1 or has_placeholders(place.read()):
                 place.reset(place.keys, place.values)
         return [name for name, _ in changed]
 
@@ -65,6 +96,6 @@ class Program:
             function.__code__ = code
 
 
-def _name(route: Route, place: Place) -> str:
+def _name(route: Route, place: Any) -> str:
     names = [key for key in route if isinstance(key, str) and key not in ("items", "attributes", "function", "class", "defaults", "wrapped")]
     return names[-1] if names else place.name if isinstance(place, Variable) else "a default"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from collections.abc import Iterator
 from typing import Any
 
 # The compiled code gets the module in place of this constant. A name would show up in the user's globals or closures.
@@ -33,7 +34,39 @@ def _inspected_depth(pattern: ast.AST) -> int:
     return below + isinstance(pattern, (ast.MatchSingleton, ast.MatchClass, ast.MatchSequence, ast.MatchMapping))
 
 
+def _names(node: ast.AST, loops: frozenset[ast.AST] = frozenset()) -> Iterator[tuple[ast.Name, frozenset[ast.AST]]]:
+    """In the order of their evaluation, with the loops around them."""
+    if isinstance(node, ast.Name):
+        yield node, loops
+    for child in [node.value, *node.targets] if isinstance(node, ast.Assign) else ast.iter_child_nodes(node):
+        yield from _names(child, loops | {node} if isinstance(node, ast.For) and child is not node.iter else loops)
+
+
+def _reads_after_loops(tree: ast.AST) -> Iterator[ast.Name]:
+    """The uses of variables whose latest assignment is in a loop that has ended."""
+    assigned: dict[str, frozenset[ast.AST]] = {}
+    for node, loops in _names(tree):
+        if not isinstance(node.ctx, ast.Load):
+            assigned[node.id] = loops
+        elif assigned.get(node.id, loops) - loops:
+            yield node
+
+
 class Rewriter(ast.NodeTransformer):
+    def visit_Module(self, node: ast.Module) -> ast.AST:
+        self._after_loops = set(_reads_after_loops(node))
+        return self.generic_visit(node)
+
+    def visit_Name(self, node: ast.Name) -> ast.AST:
+        return _hook("after_loop", node, node, node.id) if node in self._after_loops else node
+
+    def visit_Expr(self, node: ast.Expr) -> ast.AST:
+        is_call = isinstance(node.value, ast.Call)
+        self.generic_visit(node)
+        if is_call:
+            vars(node.value)["func"].func.attr = "prepare_statement"
+        return node
+
     def generic_visit(self, node: ast.AST) -> ast.AST:
         kept = {name: getattr(node, name) for name in _NOT_EXECUTED if getattr(node, name, None)}
         for name in kept:
@@ -79,6 +112,8 @@ class Rewriter(ast.NodeTransformer):
         self.generic_visit(node)
         if node.attr.startswith("_") and isinstance(node.ctx, ast.Load):
             node.value = _hook("internals", node, node.value, node.attr)
+        elif not isinstance(node.ctx, ast.Load):
+            node.value = _hook("assigned", node, node.value)
         return node
 
     def visit_Starred(self, node: ast.Starred) -> ast.AST:
@@ -139,18 +174,25 @@ class Rewriter(ast.NodeTransformer):
 
     def _comprehension(self, node: ast.ListComp | ast.SetComp | ast.DictComp) -> ast.AST:
         self.generic_visit(node)
-        if any(isinstance(part, ast.Await) or getattr(part, "is_async", False) for part in ast.walk(node)):
-            return node
         item = ast.Tuple([node.key, node.value], ast.Load()) if isinstance(node, ast.DictComp) else node.elt
         kind = type(node).__name__.removesuffix("Comp").lower()
-        return _hook("comprehension", node, kind, ast.copy_location(ast.GeneratorExp(item, node.generators), node))
+        items = ast.copy_location(ast.GeneratorExp(item, node.generators), node)
+        if any(isinstance(part, ast.Await) or getattr(part, "is_async", False) for part in ast.walk(node)):
+            return ast.copy_location(ast.Await(_hook("async_comprehension", node, kind, items)), node)
+        return _hook("comprehension", node, kind, items)
 
     visit_ListComp = visit_SetComp = visit_DictComp = _comprehension
 
-    def visit_With(self, node: ast.With) -> ast.AST:
+    def _with(self, node: ast.With | ast.AsyncWith) -> ast.AST:
         self.generic_visit(node)
         for item in node.items:
-            item.context_expr = _hook("managed", item.context_expr, item.context_expr)
+            item.context_expr = _hook("managed" if isinstance(node, ast.With) else "managed_async", item.context_expr, item.context_expr)
+        return node
+
+    visit_With = visit_AsyncWith = _with
+
+    def visit_Await(self, node: ast.Await) -> ast.AST:
+        node.value = _hook("awaited", node, self.visit(node.value))
         return node
 
     def visit_Match(self, node: ast.Match) -> ast.AST:

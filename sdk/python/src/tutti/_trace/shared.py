@@ -8,6 +8,7 @@ from collections.abc import Hashable
 from dataclasses import dataclass, field
 
 from tutti._trace.graph import Node
+from tutti._trace.presets import Presets
 from tutti._trace.program import Program
 from tutti._values.schema import ANY, Schema, common_schema
 
@@ -21,6 +22,7 @@ class Shared:
     nodes: dict[Hashable, Node] = field(default_factory=dict)
     changes: dict[Node, set[tuple[Hashable, ...]]] = field(default_factory=lambda: defaultdict(set))  # What each loop changes.
     fallible_loops: set[Node] = field(default_factory=set)  # Loops whose results are expressions that can fail.
+    presets: Presets | None = None
     has_learned: bool = False
     traces: int = 0
     created_jobs: set[str] = field(default_factory=set)

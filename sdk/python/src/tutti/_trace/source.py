@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import contextlib
+import dis
 import functools
 import linecache
 import sys
@@ -69,6 +70,26 @@ def enclosing_tries(frame: FrameType) -> list[bool]:
     """For each `try` that would see an exception in the frame, whether it has handlers. One around the function's definition would not."""
     tries = source_of(frame.f_code.co_filename).tries.get(frame.f_lineno, ())
     return [has_handlers for line, has_handlers in tries if line > frame.f_code.co_firstlineno]
+
+
+def compiled_tries(frame: FrameType) -> list[bool]:
+    """Like `enclosing_tries`, for code without source."""
+    bytecode, offset, tries = dis.Bytecode(frame.f_code), frame.f_lasti, []
+    instructions = list(bytecode)
+    if sys.version_info < (3, 11):
+        for setup in (entry for entry in instructions if entry.opname == "SETUP_FINALLY" and entry.offset < offset):
+            if any(entry.opname == "POP_BLOCK" and offset < entry.offset < setup.argval for entry in instructions):
+                tries.append(next(entry.opname for entry in instructions if entry.offset == setup.argval) in ("DUP_TOP", "POP_TOP"))
+        return tries
+    table = list(vars(bytecode)["exception_entries"])
+    # The code of a handler is itself covered by the next handler outside it.
+    while entry := next((entry for entry in table if entry.start <= offset < entry.end), None):
+        table.remove(entry)
+        offset = entry.target
+        handler = [instruction.opname for instruction in instructions if instruction.offset >= offset]
+        if handler[0] == "PUSH_EXC_INFO" and handler[1] != "WITH_EXCEPT_START":
+            tries.append(handler[1] == "POP_TOP" or any(name.startswith("CHECK_E") for name in handler[:handler.index("RERAISE")]))
+    return tries
 
 
 def is_while_test(frame: FrameType) -> bool:

@@ -1,4 +1,4 @@
-"""Watches functions that cannot be rewritten, for the tests that Python makes without asking a placeholder: `is`, and a list's length."""
+"""Watches functions that cannot be rewritten, for the tests that Python makes without asking a placeholder, and for `with`."""
 
 from __future__ import annotations
 
@@ -14,19 +14,37 @@ from typing import Any
 from tutti._api.configurable import Configurable
 from tutti._trace.frames import error_at, format_location
 from tutti._trace.heap import has_placeholders, placeholders_in
-from tutti._trace.ownership import is_own_function, nested_code
+from tutti._trace.managers import Managed
+from tutti._trace.ownership import is_own_function
 from tutti._trace.placeholder import Placeholder
 from tutti._trace.tracer import Tracer
 
 _LOADS = ("LOAD_FAST", "LOAD_DEREF", "LOAD_GLOBAL")
 _PROBLEMS = {"is": "`is` would be decided at the push. Write tutti.is_none(x)",
+             "type": "the type of a value of the run would be decided at the push. Test it in a step",
              "length": "the length of a loop's results would be decided at the push. Pass them to a step"}
+_TYPE_TESTS = frozenset({"type", "isinstance", "hasattr", "callable"})
 
 
 def _names(instruction: dis.Instruction) -> list[str]:
     if not instruction.opname.startswith(_LOADS):
         return []
     return list(instruction.argval) if isinstance(instruction.argval, tuple) else [instruction.argval]
+
+
+def _first_argument(following: list[dis.Instruction]) -> tuple[list[str], bool]:
+    """The variables in the arguments of a call, and whether the first argument is just a variable."""
+    second, third = (instruction.opname for instruction in following[1:3])
+    if _names(following[0]) and (second.startswith("CALL") or (second in ("LOAD_GLOBAL", "LOAD_CONST") and not third.startswith("BINARY"))):
+        return _names(following[0])[:1], True
+    depth, names = 0, []
+    for instruction in following:
+        depth -= (instruction.arg or 0) if instruction.opname == "CALL" and sys.version_info[:2] == (3, 11) else 0  # For PRECALL.
+        depth += dis.stack_effect(instruction.opcode, instruction.arg, jump=False)
+        if depth <= 0 and instruction.opname.startswith("CALL"):
+            break
+        names += _names(instruction)
+    return names, False
 
 
 @functools.lru_cache(maxsize=256)
@@ -37,6 +55,8 @@ def _tests(code: CodeType) -> dict[int, list[tuple[str, list[str], bool]]]:
     tests = defaultdict(list)
     for index, instruction in enumerate(instructions[1:], 1):
         name, line, previous = instruction.opname, lines.get(instruction.offset, 0), instructions[index - 1]
+        if previous.opname == "LOAD_GLOBAL" and previous.argval in _TYPE_TESTS and index + 2 < len(instructions):
+            tests[line].append(("type", *_first_argument(instructions[index:])))
         if name == "IS_OP" or name.endswith(("IF_NONE", "IF_NOT_NONE")):
             operand = _names(instructions[index - 2] if name == "IS_OP" and previous.opname == "LOAD_CONST" else previous)[-1:]
             before = [entry for entry in instructions[:index] if lines.get(entry.offset) == line]
@@ -52,14 +72,17 @@ def _tests(code: CodeType) -> dict[int, list[tuple[str, list[str], bool]]]:
 def _is_decided(tracer: Tracer, kind: str, value: Any, is_variable: bool) -> bool:
     if kind == "length":
         return isinstance(value, (list, tuple, dict)) and any(part._expr.loops() - tracer.open_loops for part in placeholders_in(value))
-    if is_variable:
-        return isinstance(value, Placeholder) and value._expr.schema.kind in ("any", "optional", "pickle", "bool", "enum")
-    return has_placeholders(value) or isinstance(value, Configurable) or (isinstance(value, FunctionType) and is_own_function(value))
+    may_call_steps = isinstance(value, Configurable) or (isinstance(value, FunctionType) and is_own_function(value))
+    if not is_variable:
+        return has_placeholders(value) or may_call_steps
+    if kind == "type":
+        return isinstance(value, Placeholder) or may_call_steps
+    return isinstance(value, Placeholder) and value._expr.schema.kind in ("any", "optional", "pickle", "bool", "enum")
 
 
 @contextlib.contextmanager
 def watching(tracer: Tracer) -> Iterator[None]:
-    watched = {code for function in tracer.shared.program.without_source for code in nested_code(function.__code__)}
+    watched, managers = tracer.shared.program.unread_code, dict[int, Managed]()
 
     def on_line(frame: FrameType, event: str, _: Any) -> Any:
         for kind, names, is_variable in _tests(frame.f_code).get(frame.f_lineno, ()) if event == "line" else ():
@@ -68,11 +91,29 @@ def watching(tracer: Tracer) -> Iterator[None]:
                          "function in a file or a notebook", format_location(frame.f_code.co_filename, frame.f_lineno))
         return on_line
 
+    def on_call(frame: FrameType, event: str, _: Any) -> Any:
+        code, finish = frame.f_code, None
+        if code.co_name in ("__enter__", "__exit__") and code.co_argcount and frame.f_back and frame.f_back.f_code in watched:
+            manager = frame.f_locals[code.co_varnames[0]]
+            if code.co_name == "__enter__" and hasattr(manager, "__exit__"):
+                managers[id(manager)] = Managed(tracer, manager)
+                finish = managers[id(manager)].note_entered
+            elif entered := managers.pop(id(manager), None):
+                entered.note_exiting()
+                finish = entered.note_exited
+
+        def on_event(frame: FrameType, event: str, _: Any) -> Any:
+            if event == "return" and finish:
+                finish()
+            return on_event
+
+        return on_event if finish else on_line if code in watched else None
+
     if not watched:
         yield
         return
     previous = sys.gettrace()
-    sys.settrace(lambda frame, event, _: on_line if frame.f_code in watched else None)
+    sys.settrace(on_call)
     try:
         yield
     finally:

@@ -2,34 +2,41 @@
 
 from __future__ import annotations
 
+import contextlib
 import threading
 from collections import Counter
-from collections.abc import Callable, Hashable, ItemsView, Iterable, KeysView, Mapping, Sequence
+from collections.abc import Callable, Hashable, ItemsView, Iterable, Iterator, KeysView, Mapping, Sequence, ValuesView
 from dataclasses import dataclass, field
 from types import FrameType
 from typing import Any, cast
 
 from tutti._api.active import active_tracer
+from tutti._trace.aliases import Aliases
 from tutti._trace.capture import capture, group_passes
 from tutti._trace.computable import can_fail, is_computable
-from tutti._trace.expr import COMPARISONS, Collection, Expr, Gather, Invocation, Item, Operation, Output, Splice, Unknown
+from tutti._trace.expr import COMPARISONS, Collection, Expr, Gather, Invocation, Item, Literal, Operation, Output, PartlyChanged, Splice, Unknown
 from tutti._trace.frames import call_position, calling_frames, error_at, error_here, format_location, is_user_file, user_location
 from tutti._trace.graph import Kind, Node
 from tutti._trace.handlers import catching_library
 from tutti._trace.placeholder import Placeholder, Spread
 from tutti._trace.recompile import is_rewritten
 from tutti._trace.shared import Shared
-from tutti._trace.source import branch_lines, enclosing_tries, is_while_test
+from tutti._trace.source import branch_lines, compiled_tries, enclosing_tries, is_while_test
+from tutti._trace.tasks import current_task, other_tasks, waiting_frames
 from tutti._values.schema import BOOL, NONE, Schema, optional
 from tutti.errors import DefinitionError
 
 CALLS_MAX = 10_000
 OPERATIONS = "tutti._runtime.operations"
+IN_RUN = "tutti._trace.in_run"
 LEAVES_LOOP = "a value from inside a loop is used after the loop. Collect the values in a list, as in `[f(x) for x in tutti.each(xs)]`"
 OTHER_THREAD = "a step is called from a thread or a process pool, where it would run at the push. Call it directly: steps that do not " \
                "depend on each other run in parallel, and so do the iterations of tutti.each"
 _SET_OPERATORS = frozenset({*COMPARISONS, "and_", "or_", "sub", "xor"})
-_CATCH_IN_STEP = "Catch the exception inside a step, or use retries=, skip_failed=, on_failure= or on_exit="
+_VIEW_METHODS = {"keys": KeysView, "values": ValuesView, "items": ItemsView}
+_SEEING_VIEWS = frozenset({"getitem", "slice", "add", "mul", "mod", "eq", "ne", "format", "json:dumps",
+                           *(f"builtins:{name}" for name in ("str", "repr", "ascii", "format", "isinstance"))})
+CATCH_IN_STEP = "Catch the exception inside a step, or use retries=, skip_failed=, on_failure= or on_exit="
 
 
 @dataclass(frozen=True)
@@ -52,6 +59,7 @@ class Scope:
     repetition: int = 0  # How often the latest test has been reached before, as in a plain `for` loop.
     unchecked: dict[Hashable, Placeholder] = field(default_factory=dict)  # Expressions and loops that can fail, and that no step evaluates yet.
     older: dict[int, Any] = field(default_factory=dict)  # The objects that are older than the loop, by their IDs.
+    older_tasks: set[Any] = field(default_factory=other_tasks)  # Those of asyncio that run beside the loop.
 
 
 @dataclass
@@ -78,6 +86,13 @@ class Tracer:
         self.managers: list[Manager] = []
         self.collecting: list[list[Any]] = []  # The lists that comprehensions are filling.
         self.skipping: dict[Node, list[Expr]] = {}  # The items of the loops that leave out failed iterations.
+        self.aliases = Aliases()
+        self.spent: dict[int, Any] = {}  # The iterators of which only the run knows how many items are left, by their IDs.
+        self.step_tasks: set[Any] = set()  # The tasks of asyncio that have called steps.
+        self.step_changes: dict[Hashable, tuple[str, Any]] = {}  # The changes that steps make to their variables, with the names of the steps.
+        # For each variable that only a loop has set: its value, what tells whether the loop had iterations, and the loop.
+        self.loop_variables: dict[tuple[FrameType, str], tuple[Any, Callable[[], Any], Node]] = {}
+        self.assigned: set[int] = set()  # The IDs of the objects of libraries whose items or attributes the function has assigned to.
         self.effects: dict[str, str] = {}  # What the function has done outside the process, by location.
         self.environment: dict[str, str | None] = {}  # The earlier values of the variables that it has set.
         self.has_seed = False  # Whether it has seeded the module `random`.
@@ -100,8 +115,20 @@ class Tracer:
         return [frame for frame in calling_frames(self._root) if is_rewritten(frame.f_code) or is_user_file(frame.f_code.co_filename)
                 or frame.f_code.co_filename == "<string>" or frame.f_back is self._root]
 
+    def tries(self, frame: FrameType) -> list[bool]:
+        return compiled_tries(frame) if frame.f_code in self.shared.program.unread_code else enclosing_tries(frame)
+
     def warn(self, message: str, location: str = "") -> None:
         self.shared.warnings[location or user_location(), message] = None
+
+    @contextlib.contextmanager
+    def filling(self, items: list[Any]) -> Iterator[None]:
+        """Lets loops see a list that no variable of the user refers to."""
+        self.collecting.append(items)
+        try:
+            yield
+        finally:
+            self.collecting[:] = [other for other in self.collecting if other is not items]
 
     def spread(self, loop: Node, entries: Any, key: Hashable = None, items: tuple[Expr, ...] = ()) -> Spread:
         """Stands for the `entries` of all iterations. `items` is what an inline loop goes over."""
@@ -115,6 +142,8 @@ class Tracer:
         return Spread(entries, wrap)
 
     def expression(self, value: Any) -> Expr:
+        if problem := self.aliases.problem(value):
+            return Unknown(problem)
         if self.shared.program.without_source:
             return capture(value, group_passes(self.open_loops, self.passes, self.spread))
         return capture(value)
@@ -127,16 +156,31 @@ class Tracer:
             raise error_at(problem or LEAVES_LOOP, location or user_location())
         return expr
 
+    def as_view(self, value: Any) -> Any:
+        """For an operation that tells the view of a dict from a list."""
+        if method := view_method(value):
+            return Placeholder(Invocation((self.expression((method, value)), Collection((), "dict")), f"{IN_RUN}:DictView"))
+        return value
+
     def operation(self, name: str, operands: Iterable[Any], key: str = "") -> Placeholder:
         def operand(value: Any) -> Expr:
-            expr = self.expression(value)
-            is_view = isinstance(value, (KeysView, ItemsView)) or (isinstance(expr, Invocation) and expr.function in ("keys", "items"))
-            return Operation((expr,), "view") if is_view and name in _SET_OPERATORS else expr
+            if view_method(value) in ("keys", "items") and name in _SET_OPERATORS:
+                return Operation((self.expression(value),), "view")
+            return self.expression(self.as_view(value) if name in _SEEING_VIEWS else value)
 
-        return self._computed(Operation(tuple(map(operand, operands)), name, key))
+        operands = tuple(operands)
+        parts = tuple(map(operand, operands))
+        if isinstance(parts[0], PartlyChanged) and (selected := selected_key(Operation(parts, name, key))) and selected != parts[0].key:
+            parts = (parts[0].base, *parts[1:])
+        result = self._computed(Operation(parts, name, key))
+        self.aliases.note(result._expr, operands)
+        return result
 
     def invoke(self, function: str, args: Sequence[Any], kwargs: Mapping[str, Any] | None = None, schema: Schema | None = None) -> Placeholder:
-        return self._computed(Invocation((self.expression(tuple(args)), self.expression(dict(kwargs or {}))), function, schema))
+        operands, options = tuple(map(self.as_view, args) if function in _SEEING_VIEWS else args), dict(kwargs or {})
+        result = self._computed(Invocation((self.expression(operands), self.expression(options)), function, schema))
+        self.aliases.note_call(result._expr, function, args, options)
+        return result
 
     def _computed(self, expr: Expr) -> Placeholder:
         if unknown := next((part for part in expr.walk() if isinstance(part, Unknown)), None):
@@ -172,15 +216,20 @@ class Tracer:
                            "Use `if` or `continue` in the loop, or tutti.repeat", self.abandoned_loop.location)
 
     def _check_handlers(self, what: str, is_step: bool) -> None:
-        for frame in self.frames():
-            if any(is_step or has_handlers for has_handlers in enclosing_tries(frame)):
-                raise error_at(f"`try` cannot catch the failure of {what}. {_CATCH_IN_STEP}",
+        task = current_task()
+        self.step_tasks |= {task} if task and is_step else set()
+        for frame in [*self.frames(), *waiting_frames(self.scopes[0].older_tasks)]:
+            if frame.f_globals.get("__name__", "").startswith("asyncio."):
+                if is_step and frame.f_code.co_name == "wait":
+                    raise error_here(f"asyncio.wait cannot catch the failure of {what}. {CATCH_IN_STEP}")
+            elif any(is_step or has_handlers for has_handlers in self.tries(frame)):
+                raise error_at(f"`try` cannot catch the failure of {what}. {CATCH_IN_STEP}",
                                format_location(frame.f_code.co_filename, frame.f_lineno))
         if is_step and (name := next(filter(None, map(catching_library, calling_frames(self._root))), "")):
-            raise error_here(f"{name} cannot catch the failure of {what}. {_CATCH_IN_STEP}")
+            raise error_here(f"{name} cannot catch the failure of {what}. {CATCH_IN_STEP}")
         for manager in self.managers:
             if not manager.is_exiting and manager.can_swallow():
-                raise error_at(f"this context manager cannot catch the failure of {what}. {_CATCH_IN_STEP}", manager.location)
+                raise error_at(f"this context manager cannot catch the failure of {what}. {CATCH_IN_STEP}", manager.location)
             if is_step and manager.is_exiting and manager.exits_on_failure and manager.has_calls:
                 raise error_at("this context manager calls a step when it exits, which would not run after a failure in the block. "
                                "Give that step to the workflow as on_exit=", manager.location)
@@ -190,6 +239,8 @@ class Tracer:
         """The node of this call, which other paths share. `identity` tells apart different calls from the same place."""
         self.check_loops()
         scope = self.scopes[-1]
+        if scope.loop and current_task() in scope.older_tasks:
+            raise error_at("another task calls a step while this loop waits. Await the loop before you start the task", scope.loop.location)
         stack = tuple((frame.f_code, call_position(frame.f_code, frame.f_lasti)) for frame in self.frames())
         path = [decision for decision in self.decisions.items() if self.shared.separates_branches and decision[0].loops() <= self.open_loops]
         site = (scope.loop, stack, kind, name, identity, repr(fields.get("options")), tuple(path))
@@ -268,6 +319,19 @@ class Tracer:
         node.is_named_last = is_computable(condition, exact=False)
         self._tested[condition] = Output(node)
         return Output(node)
+
+
+def view_method(value: Any) -> str:
+    if isinstance(value, Placeholder):
+        return value._expr.function if isinstance(value._expr, Invocation) and value._expr.function in _VIEW_METHODS else ""
+    return next((method for method, cls in _VIEW_METHODS.items() if isinstance(value, cls)), "")
+
+
+def selected_key(expr: Expr) -> str:
+    """The name of the field, or the constant string key, that the expression selects."""
+    if not isinstance(expr, Operation) or expr.name not in ("field", "getitem"):
+        return ""
+    return expr.key or (key.value if isinstance(key := expr.parts[1], Literal) and isinstance(key.value, str) else "")
 
 
 def current_tracer() -> Tracer | None:

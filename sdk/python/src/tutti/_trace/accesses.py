@@ -1,0 +1,240 @@
+"""Finds from its source which variables and objects a piece of code reads and changes, also through the user's functions that it calls."""
+
+from __future__ import annotations
+
+import ast
+import functools
+import inspect
+from collections import deque
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass
+from types import CodeType, FrameType, FunctionType, MethodType, ModuleType
+from typing import Any, Literal, NamedTuple
+
+from tutti._api.step import Step
+from tutti._trace.frames import call_position, format_location
+from tutti._trace.heap import ATOMS, MISSING, Variable, is_record
+from tutti._trace.ownership import is_own_class, is_own_function, is_own_module, nested_code
+from tutti._trace.placeholder import Placeholder
+from tutti._trace.recompile import original
+from tutti._trace.source import source_of
+
+ANY_KEY = object()
+_CONTAINERS = (list, dict, set, deque, bytearray)
+_UPDATING = frozenset({"append", "appendleft", "extend", "extendleft", "insert", "add", "update", "subtract", "pop", "popleft", "popitem", "remove",
+                       "discard", "clear", "sort", "reverse", "rotate", "setdefault"})
+_DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
+
+Slot = tuple[Hashable, Hashable]  # What has a value, and under which key.
+
+
+@dataclass(frozen=True)
+class Access:
+    kind: Literal["read", "set", "update"]  # An update depends on the earlier value.
+    slots: tuple[Slot, ...]  # From the variable to the part that is read or changed.
+    value: Any
+    name: str
+    is_global: bool
+    location: str
+
+
+class _Binding(NamedTuple):
+    value: Any
+    slots: tuple[Slot, ...]
+    name: str
+    is_global: bool
+
+
+@functools.lru_cache(maxsize=1024)
+def _parents(definition: ast.AST) -> dict[ast.AST, ast.AST]:
+    return {child: node for node in ast.walk(definition) for child in ast.iter_child_nodes(node)}
+
+
+@functools.lru_cache(maxsize=1024)
+def _find(statement: ast.stmt, line: int, name: str) -> ast.AST | None:
+    return next((node for node in ast.walk(statement) if isinstance(node, _DEFINITIONS) and getattr(node, "name", "<lambda>") == name
+                 and min(part.lineno for part in (node, *getattr(node, "decorator_list", ()))) == line), None)
+
+
+def _definition(code: CodeType) -> ast.AST | None:
+    statement = source_of(code.co_filename).statement_at(code.co_firstlineno)
+    return statement and _find(statement, code.co_firstlineno, code.co_name)
+
+
+@functools.lru_cache(maxsize=1024)
+def _body_names(definition: ast.AST) -> list[ast.Name]:
+    body = vars(definition)["body"]
+    return [node for part in (body if isinstance(body, list) else [body]) for node in ast.walk(part) if isinstance(node, ast.Name)]
+
+
+def _member(value: Any, name: str) -> tuple[Any, Slot | None]:
+    """An attribute of one of the user's objects, without running code."""
+    if isinstance(value, ModuleType):
+        return (vars(value).get(name, MISSING), (id(vars(value)), name)) if is_own_module(value) else (MISSING, None)
+    if not (is_own_class(value) if isinstance(value, type) else is_record(value) or isinstance(value, FunctionType)):
+        return MISSING, None
+    member = inspect.getattr_static(value, name, MISSING)
+    if isinstance(member, FunctionType) and not isinstance(value, type) and name not in getattr(value, "__dict__", ()):
+        member = MethodType(member, value)
+    return member, (id(value), name)
+
+
+class _Reader:
+    def __init__(self, into_steps: bool) -> None:
+        self.accesses: list[Access] = []
+        self._into_steps = into_steps
+        self._seen: set[Hashable] = set()
+
+    def function(self, function: Any, bound: dict[int | str, _Binding]) -> None:
+        """`bound` has the arguments that are known, by position or name."""
+        function = function.function if isinstance(function, Step) and self._into_steps else function
+        while not isinstance(function, (Step, MethodType)) and not (isinstance(function, FunctionType) and is_own_function(function)):
+            if (function := inspect.getattr_static(function, "__wrapped__", None)) is None:
+                return
+        key = (id(function), *((name, id(binding.value)) for name, binding in bound.items()))
+        if not isinstance(function, FunctionType) or key in self._seen or (definition := _definition(code := original(function.__code__))) is None:
+            return
+        self._seen.add(key)
+        local = {name for inner in nested_code(code) for name in (*inner.co_varnames, *inner.co_cellvars)}
+        used = {node.id for node in _body_names(definition)} - local
+        names = {name: _global(function.__globals__, name) for name in used if name in function.__globals__}
+        for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
+            names[name] = _cell(name, Variable(cell, "cell_contents").values[0])
+        parameters = code.co_varnames[:code.co_argcount]
+        names |= {parameters[key] if isinstance(key, int) else key: binding for key, binding in bound.items()
+                  if (key < len(parameters) if isinstance(key, int) else key in parameters)}
+        self.read(_body_names(definition), names, _parents(definition), code.co_filename, local)
+
+    def read(self, nodes: list[ast.Name], names: dict[str, _Binding], parents: dict[ast.AST, ast.AST], path: str, local: set[str]) -> None:
+        for node in nodes:
+            if node.id in names and (isinstance(node.ctx, ast.Load) or node.id not in local):
+                self._use(node, names, parents, format_location(path, node.lineno))
+
+    def _use(self, start: ast.Name, names: dict[str, _Binding], parents: dict[ast.AST, ast.AST], location: str) -> None:
+        node: ast.AST = start
+        binding = names[start.id]
+        value, slots = binding.value, binding.slots
+
+        def add(kind: Literal["read", "set", "update"], *more: Slot) -> None:
+            self.accesses.append(Access(kind, (*slots, *more), value, binding.name, binding.is_global, location))
+
+        while isinstance(parent := parents[node], (ast.Attribute, ast.Subscript)) and parent.value is node and not isinstance(value, Placeholder):
+            call = parents[parent] if isinstance(parents[parent], ast.Call) and vars(parents[parent])["func"] is parent else None
+            if isinstance(parent, ast.Subscript):
+                if binding.is_global and not isinstance(value, _CONTAINERS):
+                    break
+                key = _key(parent.slice) if isinstance(value, dict) else ANY_KEY
+                slot: Slot | None = (id(value), key)
+                if key is ANY_KEY and isinstance(parent.ctx, ast.Load):
+                    return self._any_item(value, parent, parents, add)
+                member = dict.get(value, key, MISSING) if isinstance(value, dict) else MISSING
+            elif isinstance(call, ast.Call) and isinstance(value, _CONTAINERS):
+                key = _key(call.args[0]) if isinstance(value, dict) and call.args and parent.attr in ("get", "setdefault", "pop") else ANY_KEY
+                if parent.attr in _UPDATING:
+                    add("set" if parent.attr == "setdefault" and isinstance(parents[call], (ast.Return, ast.Assign)) else "update", (id(value), key))
+                if parent.attr not in _UPDATING or not isinstance(parents[call], ast.Expr):
+                    owner, value = value, dict.get(value, key) if isinstance(value, dict) and key is not ANY_KEY else value
+                    add("read", (id(owner), key))
+                return None
+            else:
+                member, slot = _member(value, parent.attr)
+            if slot is None:
+                break
+            node, owner, value, slots = parent, value, member, (*slots, slot)
+            if isinstance(value, MethodType) and value.__self__ is owner:
+                return self.function(value.__func__, {0: binding._replace(value=owner, slots=slots[:-1])})
+        if not isinstance(vars(node)["ctx"], ast.Load):
+            statement = parents[node]
+            is_update = isinstance(statement, (ast.AugAssign, ast.Delete)) or (isinstance(statement, ast.Assign) and any(
+                ast.unparse(part) == ast.unparse(node) for part in ast.walk(statement.value) if type(part) is type(node)))
+            return add("update" if is_update else "set")
+        if not self._passed(node, binding._replace(value=value, slots=slots), names, parents):
+            add("read")
+        return self.function(value, {}) if callable(value) and not isinstance(value, (Placeholder, type)) else None
+
+    def _any_item(self, container: Any, node: ast.AST, parents: dict[ast.AST, ast.AST], add: Any) -> None:
+        """`groups[key].append(x)` changes something in `groups`."""
+        while isinstance(parent := parents[node], (ast.Attribute, ast.Subscript)) and parent.value is node:
+            node = parent
+        is_update = not isinstance(vars(node)["ctx"], ast.Load) or (
+            getattr(node, "attr", "") in _UPDATING and isinstance(parents[node], ast.Call) and isinstance(parents[parents[node]], ast.Expr))
+        add("update" if is_update else "read", (id(container), ANY_KEY))
+
+    def _passed(self, node: ast.AST, binding: _Binding, names: dict[str, _Binding], parents: dict[ast.AST, ast.AST]) -> bool:
+        """Follows an argument into one of the user's functions."""
+        keyword = parents[node] if isinstance(parents[node], ast.keyword) else None
+        call = parents[keyword or node]
+        if not isinstance(call, ast.Call) or not isinstance(call.func, ast.Name) or call.func is node or (keyword and not vars(keyword)["arg"]) \
+                or type(binding.value) in ATOMS:
+            return False
+        called = names.get(call.func.id)
+        if called is None or not isinstance(called.value, FunctionType) or not is_own_function(called.value):
+            return False
+        self.function(called.value, {vars(keyword)["arg"] if keyword else call.args.index(node): binding})  # type: ignore[arg-type]
+        return True
+
+
+def _key(node: ast.AST) -> Hashable:
+    return node.value if isinstance(node, ast.Constant) else ANY_KEY
+
+
+def _global(namespace: dict[str, Any], name: str) -> _Binding:
+    return _Binding(namespace[name], ((id(namespace), name),), name, True)
+
+
+def _cell(name: str, value: Any) -> _Binding:
+    """A frame does not show its cells, so the name and the value stand for the cell."""
+    return _Binding(value, ((("cell", id(value)), name),), name, False)
+
+
+def accesses_of(function: Any) -> list[Access]:
+    reader = _Reader(into_steps=True)
+    reader.function(function, {})
+    return reader.accesses
+
+
+def _names_in(node: ast.AST) -> Iterator[ast.Name]:
+    """In the order of their evaluation. The body of a function that is only defined does not run."""
+    if isinstance(node, ast.Name):
+        yield node
+    elif not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
+        children = [node.value, *node.targets] if isinstance(node, ast.Assign) else ast.iter_child_nodes(node)
+        yield from (name for child in children for name in _names_in(child))
+
+
+def _later_names(block: list[Any], line: int, end: tuple[int, int]) -> list[ast.Name]:
+    """The names that may be evaluated after the call that starts in `line` and ends at `end`."""
+    index = next((index for index, statement in enumerate(block) if statement.lineno <= line <= statement.end_lineno), None)
+    if index is None:
+        return []
+    statement = block[index]
+    blocks = [vars(node)[field] for node in (statement, *getattr(statement, "handlers", ()), *getattr(statement, "cases", ()))
+              for field in ("body", "orelse", "finalbody") if vars(node).get(field)]
+    inner = next((inner for inner in blocks if inner[0].lineno <= line <= inner[-1].end_lineno), None)
+    names = _later_names(inner, line, end) if inner else [name for name in _names_in(statement) if (name.lineno, name.col_offset) >= end]
+    if isinstance(statement, (ast.For, ast.While)):
+        names += [name for part in statement.body for name in _names_in(part)]
+    return names + [name for later in block[index + 1:] for name in _names_in(later)]
+
+
+def later_accesses(frame: FrameType) -> list[Access]:
+    """What the frame may do with its present variables after the call that it is in. Steps do not count."""
+    code = frame.f_code
+    definition = _definition(code)
+    if definition is None:
+        return []
+    position = call_position(code, frame.f_lasti)
+    end = (position[1], position[3] or 0) if isinstance(position, tuple) else (frame.f_lineno + 1, 0)
+    body = vars(definition)["body"]
+    nodes, assigned = [], set()
+    for node in _later_names(body if isinstance(body, list) else [body], frame.f_lineno, end):
+        if isinstance(node.ctx, ast.Store) and not isinstance(_parents(definition)[node], ast.AugAssign):
+            assigned.add(node.id)
+        elif node.id not in assigned:
+            nodes.append(node)
+    local, variables = {*code.co_varnames, *code.co_cellvars, *code.co_freevars}, frame.f_locals
+    names = {name: _cell(name, variables[name]) if name in local else _global(frame.f_globals, name)
+             for name in {node.id for node in nodes} if name in (variables if name in local else frame.f_globals)}
+    reader = _Reader(into_steps=False)
+    reader.read(nodes, names, _parents(definition), code.co_filename, local)
+    return reader.accesses
