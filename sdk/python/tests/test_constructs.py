@@ -35,6 +35,7 @@ ACCEPTED = [
     "for x in xs:\n    for y in range(x - 3):\n        k = 5\nreturn k",
     "for x in xs:\n    for y in range(x - 2):\n        k = 5\nreturn k",
     "for x in xs:\n    for y in range(x - 1):\n        k = 5\n    say(T, k)",
+    "ys = [x for x in xs if x != 1]\nfor y in ys:\n    k = 5\nreturn k, ys[0], max(ys)",
     # Constants that a loop stores once.
     MEMO + "ys = [inc(T, square(2) if x > 1 else square(3)) for x in tutti.each(xs)]\nreturn ys, square(2)",
     MEMO + "return [[inc(T, y + square(2)) for y in tutti.each([x])] + [square(4)] for x in tutti.each(xs)]",

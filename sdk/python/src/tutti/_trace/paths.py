@@ -68,7 +68,7 @@ def _add_result(tracer: Tracer, function: Callable[..., Any], value: Any) -> Non
         raise DefinitionError(f"{function.__name__} is annotated to return None, but returns a value", location)
 
 
-def _trace_path(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared, answers: list[bool], passes: int) -> Tracer:
+def _try_path(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared, answers: list[bool], passes: int) -> Tracer:
     tracer = Recorder(shared, answers, passes, sys._getframe())
     bound = inspect.signature(function).bind_partial()
     bound.arguments.update({name: Placeholder(expr) for name, expr in arguments.items()})
@@ -96,7 +96,11 @@ def _trace_path(function: Callable[..., Any], arguments: Mapping[str, Expr], sha
         for name in shared.program.restore_variables(always=bool(tracer.errors or shared.presets)):
             if not (shared.presets and shared.presets.current):
                 tracer.warn(changed_message(name), function_location(function))
-    if tracer.errors:
+    return tracer
+
+
+def _trace_path(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared, answers: list[bool], passes: int) -> Tracer:
+    if (tracer := _try_path(function, arguments, shared, answers, passes)).errors:
         raise tracer.errors[0]
     return tracer
 
@@ -122,12 +126,19 @@ def _trace_round(function: Callable[..., Any], arguments: Mapping[str, Expr], sh
     passes = 2 if shared.program.without_source else 1
     while pending:
         answers = pending.pop()
-        tracers.append(tracer := _trace_path(function, arguments, shared, answers, passes))
+        tracers.append(tracer := _try_path(function, arguments, shared, answers, passes))
+        # After a branch in a loop, the cause of an error may be a list that only another path shows the loop to fill.
+        if tracer.errors and not any(condition.loops() for condition in tracer.decisions):
+            break
         taken = list(tracer.decisions.values())
         pending += [[*taken[:depth], False] for depth in range(len(answers), len(taken))]
         if len(tracers) + len(pending) > PATHS_MAX:
+            if any(tracer.errors for tracer in tracers):
+                break
             raise DefinitionError(f"the workflow has more than {PATHS_MAX} combinations of branches. Move some of its conditions into steps "
                                   "or subworkflows, or replace a plain `for` with tutti.each", tracer.decision_locations[-1])
+    if error := next((tracer.errors[0] for tracer in tracers if tracer.errors), None):
+        raise error
     return tracers
 
 
