@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 # Each step gets the name of its program and call site, and appends its call to a journal.
 STEPS = '''\
-import argparse, asyncio, collections, contextlib, functools, heapq, itertools, json, os, queue, random, types
+import argparse, asyncio, collections, contextlib, functools, heapq, inspect, itertools, json, os, queue, random, types
 from dataclasses import dataclass
 import tutti
 

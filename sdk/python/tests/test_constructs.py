@@ -44,6 +44,7 @@ ACCEPTED = [
     # Containers and iterators of the standard library.
     "collections.deque((say(T, x) for x in tutti.each(xs)), maxlen=0)\nq = collections.deque()\nfor x in tutti.each(xs):\n    q.append(inc(T, x))\n"
     "return list(q), list(collections.deque(xs, 1)), list(itertools.filterfalse(lambda x: x > 1, xs))",
+    "return list(itertools.compress(xs, [x > 1 for x in xs])), inspect.signature(default).bind(n, 1).args",
     "return list(itertools.starmap(inc, tutti.each([(T, x) for x in xs])))",
     "chain = collections.ChainMap({'a': inc(T, n)}, {'a': 0, 'b': n}).new_child({'c': n})\nfrozen = types.MappingProxyType({'x': n})\n"
     "return dict(chain), inc(T, **frozen), frozen.get('x'), "

@@ -103,6 +103,8 @@ def special(tracer: Tracer, name: str, args: tuple[Any, ...], kwargs: dict[str, 
         return lambda: (apply(args[0], *row) for row in loop_over(tracer, apply(zip, *args[1:])))
     if name == "itertools:starmap" and len(args) == 2:
         return lambda: (apply(args[0], *entries(tracer, row)) for row in loop_over(tracer, args[1]))
+    if name == "itertools:compress" and len(args) == 2:
+        return lambda: (row[0] for row in loop_over(tracer, apply(zip, *args)) if lift(tracer, row[1]))
     if name in ("builtins:filter", "itertools:filterfalse") and len(args) == 2:
         return lambda: (item for item in loop_over(tracer, args[1])
                         if bool(lift(tracer, item if args[0] is None else apply(args[0], item))) == (name == "builtins:filter"))

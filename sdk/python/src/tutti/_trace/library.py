@@ -203,6 +203,8 @@ def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any,
 def _only_rearranges(function: Any, name: str, receiver: tuple[Any, ...], args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
     """A placeholder in the place of a container rejects the call itself, but a list of unknown length cannot."""
     owner = type(receiver[0]) if receiver else function
+    if owner is inspect.Signature and name in ("bind", "bind_partial"):
+        return not is_open(args)
     if str(getattr(owner, "__module__", "")).lstrip("_") not in _CONTAINER_MODULES or builtin_calls.has_open_parts((receiver, args, kwargs)):
         return False
     if name.startswith("heapq:n"):
