@@ -104,6 +104,8 @@ class Poller:
             with self._changed:
                 self.failure = error
                 self._changed.notify_all()
+        finally:
+            self._connection.close()  # A long poll outlasts `close`.
 
     def _exchange(self, reports: list[Report], take: int, wait_ms: int, backoff: Backoff) -> bool:
         """False after a transient failure, when it is time to try again. The connection has then moved on to the next node."""
