@@ -181,7 +181,7 @@ cell* call_params(machine& m, method what, std::string_view name, arguments args
     return m.make_bool(m.names().find_in_params(to_utf8(cast_text(*args[0]).view())) != nullptr);
   const auto all_texts = std::all_of(args.begin(), args.end(),
                                      [](const cell* x) { return x->kind == type::string; });
-  if (!m.names().extended() || args.size() > 3 || !all_texts)
+  if (!m.names().extended() || args.size() > 4 || !all_texts)
     fail_no_method(cell{type::params}, name, args);
   std::vector<std::string> texts;
   for (const auto* x : args)
