@@ -1,3 +1,4 @@
+#include "runtime/engine/run/changed_params.hpp"
 #include "test/scenario/support/world.hpp"
 
 // With fingerprints, a restart in a new version keeps a result only for the same call.
@@ -116,4 +117,19 @@ TEST_CASE("a completed loop whose body makes other calls runs from the beginning
   CHECK(!w.has_job("publish"));
   w.done("s", w.iteration("f", 2));
   CHECK(w.has_job("publish"));
+}
+
+TEST_CASE("an added exact form is another input only if it is not empty") {
+  const auto with = [](const std::string& name, const std::string& text) {
+    model::param value;
+    value.literal = value.evaluated_result = model::value{text};
+    model::param_map values;
+    values.set(name, value);
+    return values;
+  };
+  CHECK(!engine::inputs_differ({}, with("tutti_exact_at", "")));
+  CHECK(engine::changed_values({}, with("tutti_exact_at", "")).empty());
+  CHECK(engine::inputs_differ({}, with("tutti_exact_at", "zone")));
+  CHECK(engine::inputs_differ(with("tutti_exact_at", "zone"), with("tutti_exact_at", "")));
+  CHECK(engine::inputs_differ({}, with("at", "")));
 }

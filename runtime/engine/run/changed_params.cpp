@@ -13,8 +13,16 @@ namespace tutti::engine {
 
 namespace {
 
-bool is_stored_on_demand(std::string_view name) {
-  return params::is_reserved_name(name)
+/// The Python SDK passes the exact form of a value beside it, and leaves it empty if there is none.
+bool is_empty_exact_form(std::string_view name, const model::param& value) {
+  const auto& content = value.evaluated_result ? value.evaluated_result : value.literal;
+  const auto* text = content ? content->as<std::string>() : nullptr;
+  return name.starts_with("tutti_exact") && text != nullptr && text->empty();
+}
+
+/// Whether it makes no difference that only one of two runs has the param.
+bool is_optional(std::string_view name, const model::param& value) {
+  return params::is_reserved_name(name) || is_empty_exact_form(name, value)
          || params::find_default(params::system_defaults(), name) != nullptr;
 }
 
@@ -57,11 +65,11 @@ params::reference_set changed_values(const model::param_map& before, const model
   for (const auto& [name, value] : now)
     if (const auto* old = before.find(name); old != nullptr
                                                ? old->evaluated_result != value.evaluated_result
-                                               : !is_stored_on_demand(name))
+                                               : !is_optional(name, value))
       out.insert(name);
-  for (const auto& entry : before)
-    if (!now.contains(entry.first) && !is_stored_on_demand(entry.first))
-      out.insert(entry.first);
+  for (const auto& [name, old] : before)
+    if (!now.contains(name) && !is_optional(name, old))
+      out.insert(name);
   // Other code for the same call is no other input.
   if (!are_other_calls(before.find(fingerprint_param), now.find(fingerprint_param)))
     out.erase(std::string{fingerprint_param});
@@ -73,7 +81,7 @@ params::reference_set withdrawn_inputs(const model::param_map& before,
   params::reference_set out;
   for (const auto& [name, old] : before)
     if (const auto* value = now.find(name);
-        value != nullptr ? !same_input(old, *value) : !is_stored_on_demand(name))
+        value != nullptr ? !same_input(old, *value) : !is_optional(name, old))
       out.insert(name);
   if (!are_other_calls(before.find(fingerprint_param), now.find(fingerprint_param)))
     out.erase(std::string{fingerprint_param});
