@@ -40,7 +40,7 @@ def test_the_analysis_finds_a_use_after_free_in_a_file_that_passed_the_lint(chec
     assert checkout.lint().returncode == 0
     result = checkout.lint("--analyze")
     assert result.returncode == 1
-    assert "runtime/new.cpp:4:10: error: Use of memory after it is freed" in result.stdout
+    assert "runtime/new.cpp:4:10: error: Use of memory after it is released" in result.stdout
 
 
 @pytest.mark.parametrize("name", ["sdk/cpp/src/new.cpp", "sdk/cpp/include/tutti/new.hpp", "examples/service/main.cpp"])

@@ -67,7 +67,7 @@ TEST_CASE("a folder that names no node is that of node 1") {
 
 TEST_CASE("a folder of a newer program is refused") {
   scratch folder;
-  folder.write_format("version 4\nshards 16\nnode 1\n");
+  folder.write_format("version 99\nshards 16\nnode 1\n");
   auto found = open_data_folder(folder.path, default_shards, 1);
   REQUIRE(!found);
   CHECK(found.error().code == ec::precondition_failed);
