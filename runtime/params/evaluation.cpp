@@ -4,9 +4,9 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/decimals.hpp"
+#include "runtime/model/names/default_functions.hpp"
 #include "runtime/params/bracketed.hpp"
 #include "runtime/params/coerce.hpp"
-#include "runtime/params/default_functions.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
 #include "runtime/params/interval_dates.hpp"
@@ -541,7 +541,7 @@ result<value> evaluation::call(std::string_view function, const std::vector<std:
     return instance_field(*around_.instance, args[0], around_.step != nullptr);
   if (function == "getFromStep" && args.size() == 1 && around_.step)
     return step_field(*around_.step, args[0]);
-  const auto has_default = function == step_or_default && args.size() == 3;
+  const auto has_default = function == model::step_or_default && args.size() == 3;
   if ((has_default || (function == "getFromStep" && args.size() == 2)) && around_.step) {
     if (args[1] == "MAESTRO_STEP_STATUS" || args[1] == "MAESTRO_STEP_END_TIME")
       return ask_host("getFromStep", {args[0], args[1]});

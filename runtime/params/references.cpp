@@ -1,8 +1,8 @@
 #include "runtime/params/references.hpp"
 
+#include "runtime/model/names/default_functions.hpp"
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/settings.hpp"
-#include "runtime/params/default_functions.hpp"
 #include "runtime/params/interpolate.hpp"
 #include "runtime/params/iso_dates.hpp"
 
@@ -65,7 +65,7 @@ void add_expression_references(std::string_view text, reference_set& out) {
     const auto end = std::min(text.find_first_not_of(identifier_chars, at), text.size());
     const auto word = text.substr(at, end - at);
     const auto is_quoted = at > 0 && (text[at - 1] == '\'' || text[at - 1] == '"');
-    const auto name = without_default(word);
+    const auto name = model::without_default(word);
     if (name == "getFromStep")
       add_step_call(text.substr(end), out);
     else if (!is_quoted || word.find(step_separator) == std::string_view::npos)

@@ -1,8 +1,8 @@
 #include "runtime/params/run_functions.hpp"
 
+#include "runtime/model/names/default_functions.hpp"
 #include "runtime/params/bracketed.hpp"
 #include "runtime/params/coerce.hpp"
-#include "runtime/params/default_functions.hpp"
 #include "runtime/params/kinds.hpp"
 
 #include <algorithm>
@@ -174,9 +174,10 @@ result<value> from_foreach_or_default(const run_answers& in, const arguments& ar
   }
   const auto fallback = default_item(args[3], (*typed)->type);
   if (!fallback.evaluated_result)
-    return no_answer(foreach_or_default, "the default " + bracketed(args[3]) + " is no "
-                                           + std::string{type_name(*(*typed)->evaluated_result)}
-                                           + ", like the other values of " + bracketed(args[2]));
+    return no_answer(model::foreach_or_default,
+                     "the default " + bracketed(args[3]) + " is no "
+                       + std::string{type_name(*(*typed)->evaluated_result)}
+                       + ", like the other values of " + bracketed(args[2]));
   std::ranges::replace(*items, nullptr, &fallback);
   return array_of_items(*items, (*typed)->type);
 }
@@ -231,7 +232,7 @@ constexpr function functions[] = {
   {"getFromSignalDependency", 2, true, from_dependency},
   {"getFromStep", 2, true, from_step_state},
   {"getFromForeach", 3, true, from_foreach},
-  {foreach_or_default, 4, true, from_foreach_or_default},
+  {model::foreach_or_default, 4, true, from_foreach_or_default},
   {"getFromSubworkflow", 3, true, from_subworkflow},
 };
 

@@ -2,8 +2,8 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
+#include "runtime/model/names/default_functions.hpp"
 #include "runtime/model/step_types/settings.hpp"
-#include "runtime/params/default_functions.hpp"
 
 #include <algorithm>
 #include <set>
@@ -75,7 +75,7 @@ private:
       const auto token = rest.substr(0, expression_token_end(text, at) - at);
       if (token == "?" || token == "if" || token == "for" || token == "while")
         return;
-      if (const auto name = params::without_default(token);
+      if (const auto name = model::without_default(token);
           name == "getFromStep" || name == "getFromForeach" || name == "getFromSubworkflow"
           || name == "getFromWhile")
         called.insert(first_of_several_arguments(rest.substr(token.size())));

@@ -5,9 +5,9 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
+#include "runtime/model/names/default_functions.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
-#include "runtime/params/default_functions.hpp"
 #include "runtime/params/interval_dates.hpp"
 #include "runtime/params/references.hpp"
 
@@ -221,7 +221,7 @@ std::uint64_t protocol_of_content(const message& x) {
 
 std::uint64_t protocol_of_functions(const message& x) {
   const auto is_called = [&](auto function) { return calls_function(x, function); };
-  return std::ranges::any_of(params::default_functions, is_called) ? protocol_5 : 1;
+  return std::ranges::any_of(model::default_functions, is_called) ? protocol_5 : 1;
 }
 
 } // namespace

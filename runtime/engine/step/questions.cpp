@@ -9,7 +9,7 @@
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/step/asked_values.hpp"
 #include "runtime/model/access/param_origin.hpp"
-#include "runtime/params/default_functions.hpp"
+#include "runtime/model/names/default_functions.hpp"
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/masked.hpp"
 
@@ -146,16 +146,16 @@ result<model::value> step_functions::call(std::string_view function,
                                           const std::vector<std::string>& args) {
   origin_ = 0;
   auto below = (function == from_foreach || function == from_subworkflow) && args.size() == 3;
-  const auto has_default = (function == params::foreach_or_default
-                            || function == params::subworkflow_or_default)
+  const auto has_default = (function == model::foreach_or_default
+                            || function == model::subworkflow_or_default)
                            && args.size() == 4;
   // Questions name a step below; that of a while has none.
   auto out = function == from_while && args.size() == 2
                ? call_below(function, {args[0], "", args[1]})
-             : has_default ? call_below(params::without_default(function),
-                                        {args[0], args[1], args[2]}, &args[3])
-             : below       ? call_below(function, args)
-                           : functions_.call(function, args);
+             : has_default
+               ? call_below(model::without_default(function), {args[0], args[1], args[2]}, &args[3])
+             : below ? call_below(function, args)
+                     : functions_.call(function, args);
   if (broken_)
     return *broken_;
   return out;
@@ -263,7 +263,7 @@ result<model::value> step_functions::answered(std::size_t number, const std::str
   if (question.found && !values.empty())
     answers_.in_subworkflow = [&](auto...) { return values.front(); };
   if (fallback && question.function == from_foreach)
-    return functions_.call(params::foreach_or_default,
+    return functions_.call(model::foreach_or_default,
                            {question.args[0], question.args[1], question.args[2], *fallback});
   return functions_.call(question.function, question.args);
 }

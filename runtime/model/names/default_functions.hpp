@@ -4,7 +4,7 @@
 #include <string_view>
 
 /// The functions that read an output of another step, and take a default as their last argument.
-namespace tutti::params {
+namespace tutti::model {
 
 inline constexpr std::string_view step_or_default = "getFromStepOrDefault";
 inline constexpr std::string_view foreach_or_default = "getFromForeachOrDefault";
@@ -20,4 +20,4 @@ constexpr std::string_view without_default(std::string_view function) {
   return function;
 }
 
-} // namespace tutti::params
+} // namespace tutti::model
