@@ -111,4 +111,4 @@ def finish(values: list, marker: str) -> list[str]:
 def resuming(marker: str) -> list[str]:
     looped = [change(time) for time in tutti.each(times())]
     last = tutti.repeat(advance, change(BERLIN), until=lambda state: state.at.day == 30)
-    return finish([change(BERLIN), change(PARIS), span().end, last, *looped], marker)
+    return finish([changing(BERLIN), passing(PARIS), span().end, last, *looped], marker)

@@ -42,10 +42,8 @@ def _own_level_code(output: Output) -> str:
     node, is_table = output.node, output.name == EXACT
     if node.kind == "while":
         return _state_part(f"params.getFromWhile({quote(node.id)}, {quote(node.item_names[0])})", node, is_table)
-    if node.kind == "workflow":
-        return f"params.getFromSubworkflow({quote(node.id)}, 'result', {quote(output.name)})"
-    step = quote(node.id)
-    return f"params.getFromStepOrDefault({step}, '{EXACT}', '')" if is_table else f"params.getFromStep({step}, {quote(output.name)})"
+    function, step = ("getFromSubworkflow", f"{quote(node.id)}, 'result'") if node.kind == "workflow" else ("getFromStep", quote(node.id))
+    return f"params.{function}OrDefault({step}, '{EXACT}', '')" if is_table else f"params.{function}({step}, {quote(output.name)})"
 
 
 def table_source(leaf: Leaf) -> Literal | Leaf | None:

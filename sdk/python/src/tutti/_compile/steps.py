@@ -21,10 +21,9 @@ from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
 from tutti._trace.graph import Node
-from tutti._values.exact import EXACT, UNTRUSTED
+from tutti._values.exact import UNTRUSTED
 from tutti._values.names import name_of
 from tutti._values.params import RESERVED_NAMES, escape
-from tutti._values.plain import has_two_forms
 from tutti._values.schema import Schema
 from tutti.errors import DefinitionError, EncodingError
 
@@ -64,8 +63,6 @@ class StepWriter:
             step["hook_for"] = node.hook_for.id
         if node.is_result:  # For clients that do not have the workflow function.
             step["params"]["value_type"] = _text(json.dumps(node.schema.to_json()))
-        if node.is_result and has_two_forms(node.schema):  # A parent reads it without a default.
-            step["params"].setdefault(EXACT, _text(""))
         return {"workflow": "subworkflow", "foreach": "foreach", "while": "while"}.get(node.kind, "step"), step
 
     def write_gate(self, node: Node) -> Json:
