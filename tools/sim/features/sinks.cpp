@@ -205,7 +205,7 @@ private:
       if (const auto cursor = cursor_of(shard, sink.id); !cursor || cursor->missed != 0)
         violation(fmt::format("sink {} has missed events of shard {}", sink.id, shard));
     const auto scanned
-      = engine::scan_events(reader().rows(shard), 0, [&](auto seq, auto, const auto&) {
+      = engine::scan_events(reader().rows(shard), 0, [&](auto seq, const auto&, const auto&) {
           violation(fmt::format("entry {} of shard {} is kept after its delivery", seq, shard));
           return false;
         });
