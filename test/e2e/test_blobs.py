@@ -152,7 +152,9 @@ def test_a_browser_never_renders_a_blob_as_a_page(blobs):
     assert {blobs.get(f"{name}?type={kind}").status for kind in ("text/html", "image/svg%2Bxml")} == {400}
 
 
-def test_memory_does_not_grow_with_the_size_of_a_blob(start_node):
+def test_memory_does_not_grow_with_the_size_of_a_blob(start_node, monkeypatch):
+    # The address sanitizer holds back 256 MB of freed memory by default.
+    monkeypatch.setenv("ASAN_OPTIONS", "quarantine_size_mb=16", prepend=":")
     node = start_node("--shards", 1)
     blobs, piece, count = Blobs(node, new_instance(node, "large")), content(MIB), 200
 

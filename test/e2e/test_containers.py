@@ -9,8 +9,9 @@ import tarfile
 import tempfile
 
 import pytest
-from harness import Node
+from harness import BIN, Node
 from isolation_harness import RULES, Step, definition, job, need_cgroup, need_namespaces
+from skips import unsupported
 
 IMAGE = {"image": "localhost/tiny"}
 
@@ -18,6 +19,9 @@ IMAGE = {"image": "localhost/tiny"}
 @pytest.fixture(scope="module")
 def podman():
     need_namespaces()
+    cache = BIN.parent / "CMakeCache.txt"
+    if cache.exists() and "TUTTI_SANITIZE:STRING=\n" not in cache.read_text():
+        unsupported("containers need a static tutti-step, which the sanitizers do not allow")
     if not all(map(shutil.which, ("podman", "runc"))):
         pytest.skip("podman or runc is not installed; run tools/dev/setup --tests")
     # Podman wants a short path.
