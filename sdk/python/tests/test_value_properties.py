@@ -1,8 +1,10 @@
 """Generated frames, arrays and models arrive with the same values and types."""
 
+import collections
 import json
 import os
 
+import numpy as np
 import pytest
 from generated_values import describe, generate, two_steps
 from harness import PATIENCE
@@ -33,3 +35,14 @@ def test_generated_values_survive_the_codec(tmp_path):
 
 def test_generated_values_survive_two_steps(node):
     assert node.start(two_steps, 10_000, SEEDS // 4).result(PATIENCE) == []
+
+
+class Cents(collections.namedtuple("Cents", "amount")):
+    def __new__(cls, amount):
+        return super().__new__(cls, amount * 100)
+
+
+@pytest.mark.parametrize("value", [Cents(2), np.zeros(1, [(f"column_{number}", "f8") for number in range(700)])], ids=["tuple", "wide"])
+def test_converting_tuples_and_wide_arrays_survive_the_codec(value, tmp_path):
+    codec, schema = Codec(BlobStore(str(tmp_path)), trust=True), schema_of_type(type(value))
+    assert describe(from_outputs(to_outputs(value, schema, codec, inline=False), schema, codec)) == describe(value)

@@ -15,6 +15,7 @@ from tutti.errors import EncodingError, UntrustedValue
 
 BLOB_KINDS = frozenset({"pandas", "polars", "arrow", "numpy", "pickle"})
 INLINE_BYTES_MAX = 1024
+_NUMPY_HEADER_BYTES_MAX = 1 << 20
 # What a format keeps of a value: everything, the values but not all types, or not even those.
 _Fidelity = Literal["exact", "values", "none"]
 
@@ -71,6 +72,15 @@ def _write_numpy(array: Any, path: str) -> _Fidelity:
     with open(path, "wb") as file:
         numpy.save(file, array, allow_pickle=False)
     return "values" if any(part.isalignedstruct for part in parts) else "exact"
+
+
+def _read_numpy(file: BinaryIO) -> Any:
+    """By default, NumPy rejects the header of an array with a few hundred fields. Versions before 1.23.5 have no limit."""
+    import inspect
+
+    load = importlib.import_module("numpy").load
+    options = {"max_header_size": _NUMPY_HEADER_BYTES_MAX} if "max_header_size" in inspect.signature(load).parameters else {}
+    return load(file, allow_pickle=False, **options)
 
 
 # For each kind: its format, and its writer.
@@ -154,7 +164,7 @@ def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
             if is_pickle:
                 return importlib.import_module("pickle").load(file)
             if kind == "numpy":
-                return importlib.import_module("numpy").load(file, allow_pickle=False)
+                return _read_numpy(file)
             if kind == "polars":
                 return importlib.import_module("polars").read_ipc(file)
         pyarrow = importlib.import_module("pyarrow")

@@ -93,6 +93,8 @@ def build_record(schema: Schema, values: dict[str, Any], validate: bool) -> Any:
         for name, value in values.items():
             object.__setattr__(record, name, value)
         return record
+    if schema.kind == "namedtuple" and len(values) == len(schema.names) and not validate:
+        return tuple.__new__(cls, [values[name] for name in schema.names])
     try:
         if schema.kind == "pydantic":
             return _build_model(cls, values, validate)
