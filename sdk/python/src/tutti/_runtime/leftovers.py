@@ -1,10 +1,12 @@
-"""Finds the files that a step has written to its working directory, and that are deleted with it."""
+"""Finds the files that a step has written to its working directory or to a `Path` that it received, and that are deleted with it."""
 
 from __future__ import annotations
 
 import itertools
 import os
 from collections.abc import Collection, Iterator
+
+from tutti._values.store import BlobStore, file_states
 
 _SHOWN_MAX = 5
 
@@ -44,3 +46,14 @@ def leftover_warning(before: set[str], returned: Collection[str], output_pattern
     listed = ", ".join(names[:_SHOWN_MAX]) + (" and more" if len(names) > _SHOWN_MAX else "")
     return (f"the step leaves {listed} in its working directory, which later steps do not see and which is deleted. To keep a file, "
             "return its Path, list it in the parameter output_files, or write it to an absolute path or to object storage")
+
+
+def changed_copy_warning(store: BlobStore, returned: Collection[str]) -> str | None:
+    """`returned` are the paths in the step's result."""
+    kept = tuple(os.path.join(path, "") for path in returned)
+    for copy, before in store.received.items():
+        for path, state in file_states(copy).items():
+            if state != before.get(path) and not os.path.join(path, "").startswith(kept) and "__pycache__" not in path:
+                return (f"the step writes {os.path.relpath(path, os.path.dirname(copy))} in its own copy of a Path, which later steps do "
+                        "not see. Return the Path, or pass the name of a shared location as a str")
+    return None

@@ -12,7 +12,7 @@ from typing import Any
 
 from tutti._api.context import set_process_context
 from tutti._runtime.context import StepContext
-from tutti._runtime.leftovers import leftover_warning, work_entries
+from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, work_entries
 from tutti._runtime.plan import Evaluator, identity, is_input
 from tutti._runtime.process import show_log_records, unwinding_on_sigterm
 from tutti._runtime.server import StepServer
@@ -157,7 +157,7 @@ def _print_warnings(codec: Codec, plan: dict[str, Any], params: dict[str, Any], 
     patterns = params.get("output_files") or []
     with contextlib.suppress(OSError, ValueError):  # The step may have closed the stream, or still be removing files.
         leftovers = leftover_warning(entries, codec.stored_paths, [patterns] if isinstance(patterns, str) else patterns)
-        for warning in filter(None, [*warnings, leftovers]):
+        for warning in filter(None, [*warnings, leftovers, changed_copy_warning(codec.store, codec.stored_paths)]):
             print(f"warning: {warning}", file=sys.stderr)
 
 

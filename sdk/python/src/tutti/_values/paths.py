@@ -9,10 +9,11 @@ import os
 import shutil
 import stat
 import zipfile
+import zlib
 from collections.abc import Callable
 
 from tutti._values import formats
-from tutti._values.store import BlobRef, BlobStore
+from tutti._values.store import BlobRef, BlobStore, file_states
 from tutti.errors import EncodingError
 
 _LINK = b"link:"
@@ -85,10 +86,15 @@ def read_path(ref: BlobRef, store: BlobStore) -> str:
         path = formats.local_copy(ref, store, name)
         if ref.get("executable"):
             _make_executable(path)
+        store.received[path] = file_states(path)
         return path
     path, directory = formats.local_copy(ref, store), store.new_path(name)
     os.mkdir(directory)
-    with zipfile.ZipFile(path) as archive:
-        _extract(archive, directory)
+    try:
+        with zipfile.ZipFile(path) as archive:
+            _extract(archive, directory)
+    except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError, OSError) as error:
+        raise EncodingError(f"cannot unpack the directory {name}: {error}") from None
     os.remove(path)
+    store.received[directory] = file_states(directory)
     return directory

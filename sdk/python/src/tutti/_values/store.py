@@ -13,10 +13,19 @@ _RANGE_READS_MAX = 4
 _CACHED_PACKS_MAX = 4
 
 
+def file_states(path: str) -> dict[str, tuple[int, int]]:
+    """The size and modification time of a file, or of each file in a directory."""
+    paths = [path] if os.path.isfile(path) else [os.path.join(parent, name) for parent, _, names in os.walk(path) for name in names]
+    return {name: (status.st_size, status.st_mtime_ns) for name, status in zip(paths, map(os.lstat, paths), strict=True)}
+
+
 class BlobStore:
-    """Keeps blobs as files in a temporary directory, which is all that plain function calls need."""
+    """Keeps blobs as files in a temporary directory, which is all that plain function calls need.
+
+    `received` has the `file_states` of the copies that were made for `Path` values."""
 
     def __init__(self, parent: str | None = None) -> None:
+        self.received: dict[str, dict[str, tuple[int, int]]] = {}
         self._parent = parent
         self._directory: str | None = None
         self._range_reads: dict[str, int] = {}
@@ -42,6 +51,7 @@ class BlobStore:
             shutil.rmtree(self._directory, ignore_errors=True)
             atexit.unregister(self.clear)
             self._directory = None
+            self.received.clear()
 
     def put(self, path: str) -> BlobRef:
         """Stores the file at a path from `new_path`, and takes ownership of the file."""
