@@ -224,3 +224,24 @@ def test_a_start_leaves_the_schedule_of_a_subworkflow(node):
     assert node.start(caller).wait(PATIENCE) == "SUCCEEDED"
     assert node.get_run("called").logs("shell") == "experiment\n"
     assert node.get("/workflows/called/versions/active")["workflow"]["time_triggers"]
+
+
+def test_each_run_of_an_instance_has_its_own_result(node):
+    @tutti.workflow
+    def repeated(number: int) -> int:
+        tutti.shell("true")()
+        return number
+
+    runs = [node.start(repeated, 1)]
+    for number in (2, 3):
+        runs[-1].wait(PATIENCE)
+        runs.append(runs[-1].restart(from_beginning=True, params={"number": number}))
+    assert [run.result(PATIENCE) for run in reversed(runs)] == [3, 2, 1]
+
+
+def test_a_push_deploys_the_version_that_a_start_left_inactive(node):
+    node.push(echoing("billing", "promoted", **NEW_YEAR))
+    node.start(echoing("experiment", "promoted")).wait(PATIENCE)
+    assert node.push(echoing("billing", "promoted", **NEW_YEAR)) == node.get("/workflows/promoted/versions/active")["metadata"]["workflow_version_id"]
+    node.push(echoing("experiment", "promoted"))
+    assert not node.get("/workflows/promoted/versions/active")["workflow"].get("time_triggers")

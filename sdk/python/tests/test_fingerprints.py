@@ -76,6 +76,11 @@ def test_the_warning_names_the_steps_that_run_edited_code(node, tmp_path, monkey
     assert "rows of orders!" in run.result()[0]
 
 
+def test_the_client_prints_the_warnings_of_a_restart(node, tmp_path, monkeypatch, capsys):
+    _, (warning,) = restart(node, tmp_path, monkeypatch, "printed_warning", FIXED.replace('"!"', '"?"'))
+    assert f"tutti: warning: {warning}" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize("name", ["control_flow.loops", "ordinary.ordered"])
 def test_every_process_computes_the_same_definition(name):
     code = f"import json, {name.partition('.')[0]}; print(json.dumps({name}.definition()))"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import sys
 import time
 from collections.abc import Callable, Mapping
 from typing import Any, cast
@@ -79,11 +80,21 @@ class RunOperations:
         if schema == NONE:
             return {}, NONE
         try:
-            step = yield from self.api.call("GET", self._instance_path("steps", "result"))
+            step = yield from self._result_step()
         except StepNotFound:
             return {}, NONE
         params = {name: param.get("evaluated_result") for name, param in step.get("params", {}).items()}
         return params, schema or _plain_schema(params)
+
+    def _result_step(self) -> Operation[Any]:
+        """A later run of the instance may have another result, and this run may have kept that of an earlier one."""
+        step = yield from self.api.call("GET", self._instance_path("steps", "result"))
+        if step["workflow_run_id"] <= self.run_id:
+            return step
+        for run_id in range(self.run_id, 1, -1):
+            with contextlib.suppress(NotFound):
+                return (yield from self.api.call("GET", self._instance_path("runs", run_id, "steps", "result", "attempts", "latest")))
+        return (yield from self.api.call("GET", self._instance_path("runs", 1, "steps", "result", "attempts", "latest")))
 
     def _failure(self, status: str) -> Operation[RunFailed]:
         steps = (yield from self.get("progress"))["steps"]
@@ -120,7 +131,9 @@ class RunOperations:
                                 "run_params": (yield from run_params(self.api, self.workflow, used_version, params))}
         if version is not None:
             body["version"] = version
-        yield from post_with_params(self.api, self._instance_path("actions", "restart", validate=True), body)
+        response = yield from post_with_params(self.api, self._instance_path("actions", "restart", validate=True), body)
+        for warning in response.get("warnings", ()):
+            print(f"tutti: warning: {warning}", file=sys.stderr)
         restarted = yield from self.api.call("GET", api_path("workflows", self.workflow_id, "requests", body["request_id"]))
         return RunOperations(self.api, self.workflow, self.instance_id, restarted["workflow_run_id"])
 

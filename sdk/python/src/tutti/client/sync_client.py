@@ -111,7 +111,7 @@ class Run(Generic[R]):
         self._connection.run(self._operations.end("kill"))
 
     def restart(self, *, from_beginning: bool = False, version: int | str | None = None, params: Mapping[str, Any] | None = None) -> Run[R]:
-        """Starts the next run of the instance, and returns it.
+        """Starts the next run of the instance, and returns it. Standard error shows warnings about kept results that may be out of date.
 
         Args:
             from_beginning: Repeat all steps. Default: only those that did not succeed.
