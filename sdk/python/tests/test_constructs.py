@@ -54,6 +54,7 @@ ACCEPTED = [
     "async def main():\n    both = await asyncio.gather(later(T, n), asyncio.to_thread(inc, T, 7))\n"
     "    return both, [await later(T, x) for x in tutti.each(xs)]\nreturn asyncio.run(main())",
     "first = functools.cache(lambda: inc(T, n))\nfirst()\nreturn [x + first() for x in xs]",
+    "return list(collections.UserList(inc(T, x) for x in tutti.each(xs))), inc(T, argparse.Namespace(k=n).k)",
     # Steps that change their variables without consequence.
     "seen, memo, state = [], {}, {'limit': 2}\n@tutti.step\ndef double(x) -> int:\n    seen.append(x)\n    state['last'] = x\n"
     "    if x not in memo:\n        memo[x] = 2 * x\n    return memo[x]\nreturn double(n), [double(x) for x in tutti.each(xs)], state['limit']",
@@ -94,6 +95,8 @@ REJECTED = [
      "    keep(alias, x)\n    return x\nreturn add(n), seen  # !", "this reads seen"),
     ("config = Config(0)\n@tutti.step\ndef tune() -> None:\n    config.rate = 3\ntune()\nsay(T, config.rate)  # !", "this reads config"),
     ("@tutti.step\ndef tune() -> None:\n    SETTINGS['level'] = 3\ntune()\nlevel(T)  # !", "level reads SETTINGS"),
+    ("@tutti.step\ndef tune() -> None:\n    settings = SETTINGS\n    settings['level'] = 3\ntune()\nlevel(T)  # !", "level reads SETTINGS"),
+    ("missing = object()\nreturn untyped(T, {})[0].get('a', missing) is missing  # !", "Test with `in`"),
     (MEMO.replace("memo:", "memo:  # !") + "for x in xs:\n    say(T, square(2))\nreturn len(memo)", "memo changes in the loop"),
     ("memo = {}\nfor x in xs:\n    if x > 1:\n        memo['a'] = 1\n    else:\n        memo['b'] = 1\nif len(memo) == 2:  # !\n    say(T, 1)",
      "memo changes"),
@@ -139,6 +142,13 @@ def test_a_cache_does_not_carry_the_results_of_a_plain_call_into_the_push(tmp_pa
     for _ in range(2):
         assert flow(1, []) == 4
         assert [entry["step"]["id"] for entry in flow.definition()["workflow"]["steps"]] == ["inc", "result"]
+
+
+@pytest.mark.parametrize("call", ["LOG.exception('a')", "LOG.log(logging.ERROR, 'a %s', n)", "logging.LoggerAdapter(LOG, {}).error('a %s', n)"])
+def test_a_log_record_in_a_branch_is_a_step(call, tmp_path, caplog):
+    _, flow = load(tmp_path, f"if n:\n    {call}\nsay(T, n)", LIBRARY_OBJECTS)
+    assert "log" in [entry["step"]["id"] for entry in flow.definition()["workflow"]["steps"]]
+    assert not caplog.records
 
 
 LIBRARY_OBJECTS = "import logging, socket, sys\nTABLE, RNG, LOG = bytearray(2), random.Random(1), logging.getLogger('constructs')\n"

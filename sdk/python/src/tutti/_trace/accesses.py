@@ -103,6 +103,7 @@ class _Reader:
         parameters = code.co_varnames[:code.co_argcount]
         names |= {parameters[key] if isinstance(key, int) else key: binding for key, binding in bound.items()
                   if (key < len(parameters) if isinstance(key, int) else key in parameters)}
+        _add_aliases(definition, names, local - {*parameters})
         self.read(_body_names(definition), names, _parents(definition), code.co_filename, local)
 
     def read(self, nodes: list[ast.Name], names: dict[str, _Binding], parents: dict[ast.AST, ast.AST], path: str, local: set[str]) -> None:
@@ -172,6 +173,16 @@ class _Reader:
             return False
         self.function(called.value, {vars(keyword)["arg"] if keyword else call.args.index(node): binding})  # type: ignore[arg-type]
         return True
+
+
+def _add_aliases(definition: ast.AST, names: dict[str, _Binding], local: set[str]) -> None:
+    """A local variable whose only assignment is `state = STATE` refers to the same object."""
+    stores = [node for node in _body_names(definition) if isinstance(node.ctx, ast.Store) and node.id in local]
+    for node in stores:
+        statement = _parents(definition)[node]
+        if isinstance(statement, (ast.Assign, ast.AnnAssign)) and isinstance(statement.value, ast.Name) and statement.value.id in names \
+                and sum(other.id == node.id for other in stores) == 1:
+            names[node.id] = names[statement.value.id]
 
 
 def _key(node: ast.AST) -> Hashable:

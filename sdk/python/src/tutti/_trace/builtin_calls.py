@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections import deque
+from collections import UserList, deque
 from collections.abc import Callable, Iterator
 from types import FunctionType
 from typing import Any
@@ -78,6 +78,11 @@ def _deque(tracer: Tracer, iterable: Any = (), maxlen: Any = None) -> Any:
     return deque(items, maxlen)
 
 
+def _user_list(tracer: Tracer, iterable: Any) -> Any:
+    items = list(entries(tracer, iterable))
+    return tracer.invoke("collections:UserList", (items,)) if is_open(items) else UserList(items)
+
+
 def special(tracer: Tracer, name: str, args: tuple[Any, ...], kwargs: dict[str, Any], prepare: Prepare) -> Call | None:
     """Functions that take iterators, behind which there may be a loop."""
 
@@ -95,6 +100,8 @@ def special(tracer: Tracer, name: str, args: tuple[Any, ...], kwargs: dict[str, 
         return None
     if name in ("builtins:any", "builtins:all") and len(args) == 1:
         return functools.partial(_any_or_all, tracer, name == "builtins:any", args[0])
+    if name == "collections:UserList" and len(args) == 1 and (isinstance(args[0], Iterator) or is_unknown(args[0])):
+        return functools.partial(_user_list, tracer, args[0])
     if name == "builtins:bool":
         return functools.partial(bool, lift(tracer, args[0]))
     if name == "builtins:map" and len(args) == 2:

@@ -13,7 +13,7 @@ from typing import Any
 
 from tutti._trace import builtin_calls, concurrency, effects, library
 from tutti._trace.aliases import is_part_of_operand
-from tutti._trace.expr import Invocation, Item, PartlyChanged, Unknown
+from tutti._trace.expr import Invocation, Item, PartlyChanged, Pickled, Unknown
 from tutti._trace.frames import error_here
 from tutti._trace.heap import contents, has_placeholders
 from tutti._trace.loops import chained_iterators, check_loop_variable, collect, loop_over
@@ -207,8 +207,12 @@ def _is_identical(tracer: Tracer, left: Any, right: Any) -> Any:
         return tracer.operation("is_none", (value,)) if value._expr.schema.kind in _MAY_BE_NONE else False
     if isinstance(other, (bool, enum.Enum, type)):
         return tracer.operation("is_", (value, other))
-    if type(other) is object or other is Ellipsis or other is value:
+    # A sentinel that is part of the expression, as in `row.get(key, MISSING)`, is another object in the run.
+    is_sentinel = type(other) is object or other is Ellipsis
+    if other is value or (is_sentinel and not any(isinstance(part, Pickled) for part in value._expr.walk())):
         return other is value
+    if is_sentinel:
+        raise error_here(f"`is` cannot find a sentinel object here: {UNKNOWN}. Test with `in` or hasattr(), or use None as the default")
     raise error_here(f"`is` can compare a value only with None, True, False, an enum member or a class: {UNKNOWN}. Write `==`")
 
 

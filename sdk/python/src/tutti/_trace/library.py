@@ -36,8 +36,8 @@ def _names(module: str, names: str) -> set[str]:
 
 
 # These look at no value.
-_STORING = {"typing:cast", "functools:partial", "types:SimpleNamespace", "itertools:repeat", *_names("copy", "copy deepcopy"),
-            *_names("contextlib", "nullcontext closing"), *_names("builtins", "slice super abs")}
+_STORING = {"typing:cast", "functools:partial", "types:SimpleNamespace", "argparse:Namespace", "itertools:repeat",
+            *_names("copy", "copy deepcopy"), *_names("contextlib", "nullcontext closing"), *_names("builtins", "slice super abs")}
 # These look only at their first two arguments, and not at the items of those.
 _SHALLOW = {"dataclasses:replace", *_names("builtins", "isinstance type id callable getattr setattr hasattr vars next")}
 # These need the number of items in their arguments, and use the items only through operators.

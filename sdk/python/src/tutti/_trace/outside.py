@@ -20,7 +20,8 @@ CLOCK_METHODS = frozenset({"today", "now", "utcnow"})
 # With this many arguments, these functions take the current time.
 _CLOCK_FUNCTIONS = {"time:strftime": 1, "time:localtime": 0, "time:gmtime": 0, "time:ctime": 0, "time:asctime": 0}
 _CONSTANT_OUTPUTS_MAX = 20  # Each is a step, of which a workflow can have only so many.
-_LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warning": logging.WARNING, "error": logging.ERROR, "critical": logging.CRITICAL}
+_LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warning": logging.WARNING, "error": logging.ERROR, "critical": logging.CRITICAL,
+           "exception": logging.ERROR}
 
 
 def check_ambient(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...]) -> None:
@@ -53,12 +54,14 @@ def output_call(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...],
     if name == "time:sleep":
         tracer.warn("this waits when the workflow is pushed, and not in a run. Move it into a step, unless that is intended")
     logger = logging.root if name.startswith("logging:") else getattr(function, "__self__", None)
-    level = _LEVELS.get(name.removeprefix("logging:"))
+    logger = logger.logger if type(logger) is logging.LoggerAdapter else logger
+    is_log = name in ("log", "logging:log") and bool(args) and type(args[0]) is int
+    level, message = (args[0], args[1:]) if is_log else (_LEVELS.get(name.removeprefix("logging:")), args)
     if name == "builtins:print" and any(kwargs.get("file") is stream for stream in (None, sys.stdout, sys.stderr)):
         step, operands = "print", (kwargs.get("file") is sys.stderr, *args)
         options = {key: value for key, value in kwargs.items() if key in ("sep", "end")}
     elif level and isinstance(logger, logging.Logger):
-        step, operands, options = "log", (logger.name, level, *args), {}
+        step, operands, options = "log", (logger.name, level, *message), {}
     else:
         return None
     calls = [call.node for call in tracer.scopes[0].calls]
