@@ -50,3 +50,19 @@ def test_the_values_inside_a_literal_are_those_that_the_server_was_given(postgre
                           "array[textrange($1, null), textrange(null, $2), textrange($3, $3, '[]')]"):
                 oid, literal = database.one_row(f"select pg_typeof({value})::oid, {value}::text", texts)
                 assert [text for _, text in catalog.type_of(oid).scalars(literal)][:3] == texts
+
+
+def test_a_merge_compares_citext_outside_the_search_path(copy, postgres):
+    postgres.psql("create schema addons; create extension citext schema addons; create table logins (name addons.citext, n int);"
+                  "insert into logins values ('abc', 0)")
+    copy(copy.file("name,n\nAbc,1\n"), {"connection": postgres.connection(), "table": "logins"}, mode="merge", key=["name"])
+    assert postgres.psql("table logins") == "abc|1"
+
+
+def test_an_interval_does_not_depend_on_the_style_of_its_source(copy, postgres):
+    postgres.psql("create table terms as select unnest(array['-1 day -2 hours', '-1 day +2 hours', '1 day 2 hours', '-14 months'])::interval as i;"
+                  "create table terms_copy (like terms)")
+    source = postgres.connection()
+    source["options"]["options"] = "-c IntervalStyle=sql_standard"
+    copy({"connection": source, "table": "terms"}, {"connection": postgres.connection(), "table": "terms_copy"}, mode="replace")
+    assert postgres.psql("table terms_copy") == postgres.psql("table terms")

@@ -55,6 +55,17 @@ def test_nanoseconds_are_not_merged(copy, pg):
     assert [record["at"][-3:] for record in copy.records({"path": "ns.parquet"})] == ["789", "999"]
 
 
+@pytest.mark.parametrize(("first", "earlier"), [(datetime.date(1582, 10, 15), datetime.date(1582, 10, 14)),
+                                                (datetime.datetime.fromisoformat("1900-01-01"), datetime.datetime.fromisoformat("1899-12-31 23:59"))])
+def test_early_dates_in_the_legacy_calendar_of_spark_are_rejected(copy, first, earlier):
+    table = pa.table({"at": [first, None, earlier]})
+    pyarrow.parquet.write_table(table.replace_schema_metadata({"org.apache.spark.version": "4.0.0"}), "in.parquet")
+    assert len(copy.records({"path": "in.parquet"})) == 3
+    for metadata in ({"org.apache.spark.legacyDateTime": ""}, {"org.apache.spark.version": "2.4.8"}):
+        pyarrow.parquet.write_table(table.replace_schema_metadata(metadata), "in.parquet")
+        assert 'row 3, column "at"' in copy.error({"path": "in.parquet"}, {"path": "out.csv"})
+
+
 def test_values_that_python_lacks_reach_a_file(copy, request, tmp_path, mariadb):
     duck = {"name": "duck", "kind": "duckdb", "url": "duckdb://", "options": {}}
     for link, query, expected in ((duck, "select interval 1 year as a, 'infinity'::timestamp as b", "a,b\n1 year,infinity\n"),

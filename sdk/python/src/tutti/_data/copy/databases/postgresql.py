@@ -28,6 +28,9 @@ _DEPENDENTS_QUERY = """
     WITH RECURSIVE parts (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN parts ON inhparent = id)
     SELECT conrelid::regclass::text FROM pg_constraint
     WHERE confrelid IN (TABLE parts) AND ($2 OR conrelid NOT IN (TABLE parts)) AND confdeltype IN ('c', 'n', 'd')"""
+_EQUALITY_QUERY = """
+    SELECT oprnamespace::regnamespace::text FROM pg_operator o JOIN pg_type t ON t.oid = oprleft AND t.oid = oprright
+    WHERE oprname = '=' AND typname = $1 AND oprnamespace = typnamespace AND NOT pg_operator_is_visible(o.oid)"""
 _SEQUENCES_QUERY = """
     SELECT attname::text, seqrelid::regclass::text, seqstart,
            has_sequence_privilege(seqrelid, 'UPDATE') AND has_sequence_privilege(seqrelid, 'SELECT, USAGE')
@@ -95,6 +98,11 @@ class PostgresTable(Table):
                 largest = f"SELECT max({self.database.quote_identifier(name)}) AS id FROM {self.quoted_name}"
                 list(self.database.execute(f"SELECT setval($1::regclass, id) FROM ({largest}) AS t "
                                            "WHERE id > coalesce(pg_sequence_last_value($2::regclass), $3)", [sequence, sequence, start - 1]).rows)
+
+    def equality_operator(self, column: Column) -> str:
+        """If the schema of an extension is not in the search path, `=` compares its citext as text."""
+        operators = list(self.database.execute(_EQUALITY_QUERY, [column.native_type]).rows)
+        return f"OPERATOR({operators[0][0]}.=)" if operators else "="
 
     def prepare_staging(self, keys: str) -> None:
         self.database.execute(f"ANALYZE {STAGING} ({keys})")

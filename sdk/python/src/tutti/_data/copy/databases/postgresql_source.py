@@ -70,6 +70,9 @@ def _expression(name: str, column: Column) -> str:
         elements = name if column.native_type in _JSON_ARRAYS else f"{name}::text[]"
         # JSON cannot say that an array starts at another index than 1.
         return f"CASE WHEN left({name}::text, 1) = '[' THEN to_json({name}::text) ELSE to_json({elements}) END"
+    if column.native_type == "interval":
+        # In the IntervalStyle sql_standard, the sign of `-1 2:00:00` also applies to the time. In the others, it would be read as -22 hours.
+        return f"regexp_replace({name}::text, '^(-[0-9]+) (?=[0-9]+:)', E'\\\\1 -')"
     return {"timestamptz": f"{name} AT TIME ZONE 'UTC'", "boolean": f"{name}::text"}.get(column.type, name)
 
 

@@ -117,6 +117,9 @@ class Table(abc.ABC):
     def prepare_staging(self, keys: str) -> None:  # noqa: B027
         """Called when the staging table of a merge is full."""
 
+    def equality_operator(self, column: Column) -> str:
+        return "="
+
     def update_statement(self, names: list[str], same_key: str) -> str:
         return f"UPDATE {self.quoted_name} AS t SET {', '.join(f'{name} = s.{name}' for name in names)} FROM {STAGING} AS s WHERE {same_key}"
 
@@ -145,7 +148,7 @@ class Table(abc.ABC):
         names = [self.database.quote_identifier(column.name) for column in columns]
         source = f"{STAGING} AS s"
         if key:
-            same_key = " AND ".join(f"t.{names[index]} = s.{names[index]}" for index in key)
+            same_key = " AND ".join(f"t.{names[index]} {self.equality_operator(columns[index])} s.{names[index]}" for index in key)
             if others := [name for index, name in enumerate(names) if index not in key]:
                 self.database.execute(self.update_statement(others, same_key))
             source += f" LEFT JOIN {self.quoted_name} AS t ON {same_key} WHERE t.{names[key[0]]} IS NULL"

@@ -19,6 +19,9 @@ from tutti._data.errors import DataError
 
 _BATCH_ROWS_MAX = 4096
 _ROW_GROUP_BYTES = 16 << 20
+# From these days on, Spark's legacy calendar and time zones agree with Parquet's. They count from 1970.
+_FIRST_GREGORIAN_DATE = -141_427  # 1582-10-15
+_FIRST_GREGORIAN_TIMESTAMP = -25_567  # 1900-01-01
 
 
 def _column(name: str, arrow_type: Any) -> Column:
@@ -67,6 +70,21 @@ def _legacy_unit(path: str, name: str) -> str:
     return "us" if overflows else "ns"
 
 
+def _has_legacy_calendar(file: Any) -> bool:
+    """Spark 2 writes early dates in the Julian calendar, and so do later versions with the rebase mode LEGACY."""
+    metadata = file.metadata.metadata or {}
+    return (metadata.get(b"org.apache.spark.version", b"").startswith(b"2.")
+            or not metadata.keys().isdisjoint({b"org.apache.spark.legacyDateTime", b"org.apache.spark.legacyINT96"}))
+
+
+def _reject_early_dates(rows: Rows, batch: Batch) -> None:
+    for index, array in enumerate(batch.arrays):
+        if pa.types.is_date32(array.type) or pa.types.is_timestamp(array.type):
+            first = pa.scalar(_FIRST_GREGORIAN_DATE if pa.types.is_date32(array.type) else _FIRST_GREGORIAN_TIMESTAMP, pa.date32())
+            rows.reject(batch, index, pc.less(array, first.cast(array.type)),
+                        "is not what Spark wrote, because the file has its legacy calendar; write it again with the rebase mode CORRECTED")
+
+
 def _record_batches(file: Any) -> Iterator[Any]:
     """The size of a row is known only after it is read, because the file may store a long value once for many rows."""
     rows = 1
@@ -86,10 +104,14 @@ def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
 
     def all_batches() -> Iterator[Batch]:
         with _open(path, name, unit) as file:
+            has_legacy_calendar = _has_legacy_calendar(file)
             for batch in numbered(sized(_record_batches(file))):
+                if has_legacy_calendar:
+                    _reject_early_dates(rows, batch)
                 yield Batch([array.cast(pa.string()) if array.type == pa.null() else array for array in batch.arrays], batch.row_numbers)
 
-    return Rows(name, location, columns, lambda: limited(all_batches(), limit))
+    rows = Rows(name, location, columns, lambda: limited(all_batches(), limit))
+    return rows
 
 
 def with_digits(rows: Rows) -> Rows:
