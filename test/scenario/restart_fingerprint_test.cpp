@@ -79,6 +79,36 @@ TEST_CASE("the same call keeps its result, with a warning only if its own code h
   CHECK(w.has_job("publish"));
 }
 
+TEST_CASE("a new default repeats the calls that read it, and those after them") {
+  const auto with_default = [](const std::string& table) {
+    return "\n    table: " + table
+           + in_order(job("other", "o") + job("load", "l", "source: $table") + job("clean", "c")
+                      + job("publish", "p"));
+  };
+  const auto steps_after = [&](const std::string& table) {
+    world w;
+    w.push(with_default("orders"));
+    w.start();
+    for (const auto* step : {"other", "load", "clean"})
+      w.done(step);
+    w.kill_step("publish");
+    w.push(with_default(table));
+    engine::restart_instance request;
+    request.version = engine::restart_version{.name = "latest"};
+    REQUIRE(w.restart_with(request));
+    std::string repeated;
+    for (const auto* step : {"other", "load", "clean", "publish"})
+      if (w.has_job(step)) {
+        repeated.append(step).append(" ");
+        w.done(step);
+      }
+    CHECK(w.run() == "SUCCEEDED");
+    return repeated;
+  };
+  CHECK(steps_after("users") == "load clean publish ");
+  CHECK(steps_after("orders") == "publish ");
+}
+
 TEST_CASE("a step without a fingerprint in one of the versions keeps its result") {
   world w;
   fail_after_load(w, job("load", ""));

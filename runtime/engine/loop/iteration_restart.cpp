@@ -6,6 +6,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/run/version_change.hpp"
@@ -194,9 +195,12 @@ restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t 
   out.complete = out.policy == model::run_policy::restart_from_incomplete
                  && before.state.status == model::run_status::succeeded;
   out.carried = aggregated_view(*before.run, before.state.steps, dag_of_run(*before.run));
-  if (loop->spec.versions != version_history::one_version)
-    out.carried = steps_for_version(out.carried, before.run->workflow->workflow,
-                                    loop->body->workflow, restart);
+  if (loop->spec.versions != version_history::one_version) {
+    const auto& from = before.run->workflow->workflow;
+    const auto& to = loop->body->workflow;
+    const auto replaced = replaced_results(out.carried, from, to, {});
+    out.carried = steps_for_version(out.carried, from, to, replaced, restart);
+  }
   if (out.policy != model::run_policy::restart_from_beginning)
     out.start_steps = first_steps(out.carried, restart);
   if (retry != iteration_retry::none)

@@ -359,11 +359,15 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
   spec.start_steps.clear();
   spec.carried.clear();
   spec.baseline_status.reset();
+  params::reference_set replaced;
   if (request.policy != run_policy::restart_from_beginning) {
+    if (request.version)
+      replaced = replaced_results(view, old, definition, changed_defaults(spec, old, definition));
     spec.partial = true;
     spec.baseline_status = last_status;
     const auto* config = request.restart ? &*request.restart : nullptr;
-    spec.carried = request.version ? steps_for_version(view, old, definition, config) : view;
+    spec.carried = request.version ? steps_for_version(view, old, definition, replaced, config)
+                                   : view;
     spec.start_steps = first_steps(spec.carried, config);
   }
   if (auto ok = check_params(spec, definition, &previous.params(), around); !ok)
@@ -381,12 +385,11 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
   if (auto ok = set_timeout(spec, definition, around.now); !ok)
     return ok.error();
   spec.warnings = restart_warnings(previous, spec, definition);
-  if (spec.partial && request.version)
-    if (const auto replaced = replaced_results(view, old, definition); !replaced.empty())
-      spec.warnings.push_back("In version " + std::to_string(spec.version_id) + ", the steps ["
-                              + name_list(replaced)
-                              + "] call another function or have other arguments, so they run "
-                                "again.");
+  if (!replaced.empty())
+    spec.warnings.push_back("In version " + std::to_string(spec.version_id) + ", the steps ["
+                            + name_list(replaced)
+                            + "] call another function or have other arguments, so they run "
+                              "again.");
   return spec;
 }
 

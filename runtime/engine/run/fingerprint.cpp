@@ -27,6 +27,32 @@ bool has_other_loop_values(const model::step& old, const model::step& loop,
          && (*before != *now || params::refers_to_any(params::param_references(*now), unfamiliar));
 }
 
+/// A default is part of the code, but a fingerprint has only the name of the param.
+params::reference_set calls_with_new_defaults(const model::workflow& from,
+                                              const model::workflow& to,
+                                              const params::reference_set& new_defaults) {
+  params::reference_set out;
+  if (new_defaults.empty())
+    return out;
+  params::reference_set had_fingerprint;
+  for (const auto& step : from.steps)
+    if (defined_param(step, fingerprint_param) != nullptr)
+      had_fingerprint.insert(step.id);
+  params::reference_set downstream;
+  // An SDK writes a step after those that it follows.
+  for (const auto& step : to.steps) {
+    if (!downstream.contains(step.id)
+        && !params::refers_to_any(params::step_references(step), new_defaults)
+        && !params::refers_to_any(params::body_references(step), new_defaults))
+      continue;
+    if (had_fingerprint.contains(step.id) && defined_param(step, fingerprint_param) != nullptr)
+      out.insert(step.id);
+    for (const auto& successor : step.transition.successors)
+      downstream.insert(successor.first);
+  }
+  return out;
+}
+
 } // namespace
 
 bool are_other_calls(const model::param* before, const model::param* now) {
@@ -59,8 +85,10 @@ params::reference_set replaced_calls(const model::workflow& from, const model::w
 }
 
 params::reference_set replaced_results(const std::vector<carried_step>& view,
-                                       const model::workflow& from, const model::workflow& to) {
-  const auto replaced = replaced_calls(from, to);
+                                       const model::workflow& from, const model::workflow& to,
+                                       const params::reference_set& new_defaults) {
+  auto replaced = replaced_calls(from, to);
+  replaced.merge(calls_with_new_defaults(from, to, new_defaults));
   params::reference_set out;
   // An UNSATISFIED step has no result, and its transitions decide whether it runs.
   for (const auto& step : view)

@@ -21,9 +21,11 @@ bool are_other_calls(const model::param* before, const model::param* now);
 /// either version are not among them.
 params::reference_set replaced_calls(const model::workflow& from, const model::workflow& to);
 
-/// The completed steps of `view` that are among the `replaced_calls`, and so must run again.
+/// The completed steps of `view` that must run again: the `replaced_calls`, and the steps with a
+/// fingerprint that read one of the workflow params `new_defaults` or follow such a step.
 params::reference_set replaced_results(const std::vector<carried_step>& view,
-                                       const model::workflow& from, const model::workflow& to);
+                                       const model::workflow& from, const model::workflow& to,
+                                       const params::reference_set& new_defaults);
 
 /// The step without what its fingerprint stands for, such as the bundle, which has the code of all
 /// steps. A step without a fingerprint is returned as it is.

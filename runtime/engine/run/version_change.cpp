@@ -3,7 +3,6 @@
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/run/changed_params.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
-#include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/params/run_functions.hpp"
@@ -78,11 +77,25 @@ status take_version(run_spec& next, const restart_instance& request) {
                                   + next.workflow_id + "] does not have it"};
 }
 
+params::reference_set changed_defaults(const run_spec& next, const model::workflow& from,
+                                       const model::workflow& to) {
+  if (!from.params || !to.params)
+    return {};
+  const auto* overrides
+    = next.restart && next.restart->restart_params ? &*next.restart->restart_params : nullptr;
+  auto out = withdrawn_inputs(*from.params, *to.params);
+  std::erase_if(out, [&](const auto& name) {
+    return !to.params->contains(name) || was_given(next.params.find(name))
+           || next.run_params.contains(name) || (overrides != nullptr && overrides->contains(name));
+  });
+  return out;
+}
+
 std::vector<carried_step> steps_for_version(const std::vector<carried_step>& view,
                                             const model::workflow& from, const model::workflow& to,
+                                            const params::reference_set& replaced,
                                             const model::restart_config* restart) {
   std::vector<carried_step> out;
-  const auto replaced = replaced_results(view, from, to);
   for (const auto& step : to.steps) {
     if (step.runs_on)
       continue;

@@ -37,11 +37,11 @@ def flow() -> list[str]:
 FIXED = SOURCE.replace('raise ValueError("bug")', "pass")
 
 
-def restart(node, tmp_path, monkeypatch, name, source):
+def restart(node, tmp_path, monkeypatch, name, source, first=SOURCE):
     """Fails in the first version, and restarts in the second. Returns the new run, and its warnings."""
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
-    (tmp_path / f"{name}.py").write_text(SOURCE.replace("NAME", name))
+    (tmp_path / f"{name}.py").write_text(first.replace("NAME", name))
     module = importlib.import_module(name)
     run = node.start(module.flow)
     assert run.wait(PATIENCE) == "FAILED"
@@ -58,6 +58,15 @@ def test_a_call_does_not_get_the_kept_result_of_another(node, tmp_path, monkeypa
     assert run.result() == ["users: rows of users!", "orders: ['rows of orders!', 'rows of ordersa!', 'rows of ordersb!']"]
     assert len(warnings) == 1
     assert "the steps [child, load] call another function or have other arguments" in warnings[0]
+
+
+def test_a_new_default_repeats_the_calls_that_depend_on_it(node, tmp_path, monkeypatch):
+    def with_default(source, table):
+        return source.replace("flow()", f'flow(table: str = "{table}")').replace('("orders"', "(table")
+
+    run, (warning,) = restart(node, tmp_path, monkeypatch, "new_default", with_default(FIXED, "users"), with_default(SOURCE, "orders"))
+    assert run.result() == ["users: ['rows of users!', 'rows of usersa!', 'rows of usersb!']"]
+    assert "the steps [child, each_item, load] call another function or have other arguments" in warning
 
 
 def test_a_loop_runs_again_if_the_steps_in_it_get_other_ids(node, tmp_path, monkeypatch):
