@@ -74,6 +74,14 @@ def test_values_that_python_lacks_reach_a_file(copy, request, tmp_path, mariadb)
         assert (tmp_path / "out.csv").read_text() == expected
 
 
+def test_sums_inside_a_struct_stay_numbers(copy, request, tmp_path):
+    duck = client_of("duckdb", request, tmp_path)
+    duck.run(f"create table sums as select {{'total': sum(1), 'parts': [{2**127 - 1}::hugeint, null]}} as s; create table twin as from sums limit 0")
+    assert copy.records(duck.place("sums")) == [{"s": {"total": 1, "parts": [2**127 - 1, None]}}]
+    copy(duck.place("sums"), duck.place("twin"), mode="replace")
+    assert duck.rows("twin") == duck.rows("sums")
+
+
 def test_intervals_keep_their_released_spelling_and_return_to_a_database(copy, postgres, pg, request, tmp_path):
     duck = client_of("duckdb", request, tmp_path)
     values = ["26 hours", "-90 minutes", "1 day -0.25 seconds", "0 days", "1 year 3 days"]

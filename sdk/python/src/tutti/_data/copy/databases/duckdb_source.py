@@ -23,7 +23,7 @@ def read(database: Database, query: Query) -> tuple[list[Column], Parts]:
     native = database.native
     columns = [_column(name, kind) for name, kind, *_ in native.execute(f"DESCRIBE {query.text}", list(query.values)).fetchall()]
     names = [f"c{index}" for index in range(len(columns))]
-    selected = ", ".join(map(_expression, names, columns))
+    selected = ", ".join(_expression(database, name, column) for name, column in zip(names, columns, strict=True))
     text = f"SELECT {selected} FROM {query.nested} AS q ({', '.join(names)}){query.filter(database, columns, names)}"
     relation = native.sql(text, params=list(query.values) or None)  # `execute` would hold the whole result.
     reader = (getattr(relation, "to_arrow_reader", None) or relation.fetch_arrow_reader)(_VECTOR_ROWS)
@@ -49,11 +49,19 @@ def _column(name: str, native: str) -> Column:
                   is_interval=column.is_interval)
 
 
-def _expression(name: str, column: Column) -> str:
+def _has_exact_json_integers(database: Database) -> bool:
+    """Older versions write a HUGEINT as a float."""
+    return bool(database.one_row(f"SELECT to_json({2**64 + 1}::HUGEINT)::VARCHAR")[0] == str(2**64 + 1))
+
+
+def _expression(database: Database, name: str, column: Column) -> str:
     native = column.native_type
     if is_nested(native):
-        exact = f"CAST({name} AS {_INEXACT.sub(lambda match: match[1] or 'VARCHAR', native)})"
-        return f"to_json({exact})" if "MAP(" in native or "UNION(" in native else exact
+        # Sums have these types, and are numbers in JSON.
+        kept = {match[0] for match in _INEXACT.finditer(native)} & {"HUGEINT", "UHUGEINT"}
+        kept = kept if kept and _has_exact_json_integers(database) else set()
+        exact = f"CAST({name} AS {_INEXACT.sub(lambda match: match[0] if match[1] or match[0] in kept else 'VARCHAR', native)})"
+        return f"to_json({exact})" if kept or "MAP(" in native or "UNION(" in native else exact
     return f"CAST({name} AS VARCHAR)" if column.type == "text" or native.endswith("HUGEINT") else name
 
 
