@@ -36,6 +36,7 @@ class Database(abc.ABC):
     dialect: Dialect
     native: Any
     namespace: str  # as OpenLineage names it
+    _begin_statement = "BEGIN"
 
     @abc.abstractmethod
     def execute(self, text: str, values: Sequence[Any] = ()) -> Result:
@@ -75,8 +76,13 @@ class Database(abc.ABC):
     def describe(self) -> str:
         """The result of `tutti connection test`. The database has answered a query."""
 
+    def use_read_committed(self) -> None:
+        """For later transactions, where an earlier snapshot would hide the rows of the writer that a lock has waited for."""
+        if self.dialect.name == "postgresql":
+            self._begin_statement = "BEGIN ISOLATION LEVEL READ COMMITTED"
+
     def begin(self, *, read_only: bool) -> None:
-        drain(self.execute("BEGIN"))
+        drain(self.execute(self._begin_statement))
 
     def commit(self) -> None:
         drain(self.execute("COMMIT"))

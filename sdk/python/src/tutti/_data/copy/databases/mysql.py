@@ -72,9 +72,12 @@ class MysqlTable(Table):
         return list(self.database.execute(query.format(self.database.placeholder(1), self.database.placeholder(2)), [schema or None, name]).rows)
 
     def columns(self) -> list[Column] | None:
+        if not (described := self._catalog(_COLUMNS_QUERY)):
+            self.lock()  # Steps that would create the same table take turns, and all but the first then find it.
+            described = self._catalog(_COLUMNS_QUERY)
         return [dataclasses.replace(_column_of(name, native, comment), not_null=bool(not_null), has_default=bool(has_default or extra),
                                     is_generated=re.search("(VIRTUAL|STORED) GENERATED", extra) is not None)
-                for name, native, not_null, has_default, extra, comment in self._catalog(_COLUMNS_QUERY)] or None
+                for name, native, not_null, has_default, extra, comment in described] or None
 
     def lock(self) -> None:
         """LOCK TABLES would commit. This lock ends with the session, and keeps out only other Copy steps."""

@@ -31,6 +31,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move
             report.data["connection"] = database.connection.name
             return report
 
+        database.use_read_committed()
         transaction.run_once(database, work)
 
 
