@@ -102,10 +102,10 @@ TEST_CASE("params sees names that are mentioned, and what the host shares") {
   CHECK(evaluate("params.containsKey('of_workflow') ? 1 : 0") == "1");
 }
 
-TEST_CASE("functions of the host take up to three strings") {
+TEST_CASE("functions of the host take up to four strings") {
   CHECK(evaluate("params.f()") == "f");
-  CHECK(evaluate("params.f('a', 'b', 'c')") == "f/a/b/c");
-  CHECK(evaluate("params.f('a', 'b', 'c', 'd')")
+  CHECK(evaluate("params.f('a', 'b', 'c', 'd')") == "f/a/b/c/d");
+  CHECK(evaluate("params.f('a', 'b', 'c', 'd', 'e')")
         == "! BAD_REQUEST MaestroInvalidExpressionException UnsupportedOperationException");
   CHECK(evaluate("params.f(1)")
         == "! BAD_REQUEST MaestroInvalidExpressionException UnsupportedOperationException");
