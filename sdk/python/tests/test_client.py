@@ -57,6 +57,16 @@ def test_errors_are_typed(node):
         tutti.Client(free_address(), retry_timeout=0).get("/node")
 
 
+def test_an_oversized_definition_is_rejected_with_the_cause(node):
+    @tutti.workflow
+    def oversized() -> None:
+        tutti.shell("true")(text="x" * 300_000)
+
+    for send in (node.push, node.start):
+        with pytest.raises(errors.BadRequest, match=r"the definition has \d+ bytes .* definition-max-bytes"):
+            send(oversized)
+
+
 def test_timeout_stop_and_restart(node):
     run = node.start(waiting, "later")
     with pytest.raises(errors.WaitTimeout):

@@ -45,6 +45,16 @@ def test_a_stop_runs_finally_and_log_records_are_shown(node):
     assert (run.logs("work"), run.logs("work", "stderr")) == ("ready\ncleanup\n", "INFO:step_process:progress\n")
 
 
+def test_a_timeout_runs_finally(node):
+    for seconds in (2, 10, 60):  # On a busy machine, a short timeout can end the step before its function starts.
+        run = node.start(tutti.workflow(id="timing_out", step_defaults={"timeout": seconds})(step_process.stoppable.function))
+        assert run.wait(seconds + PATIENCE) != "SUCCEEDED"
+        with contextlib.suppress(errors.NotFound):
+            if "ready" in run.logs("work"):
+                break
+    assert (run.logs("work"), run.logs("work", "stderr")) == ("ready\ncleanup\n", "INFO:step_process:progress\n")
+
+
 def test_own_logging_child_processes_and_files_that_are_left_behind(node):
     run = node.start(step_process.scripts)
     assert run.result(PATIENCE) == -15

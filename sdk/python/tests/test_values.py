@@ -143,7 +143,7 @@ def test_a_large_value_becomes_a_blob_unless_the_engine_reads_it():
 def test_data_frames(frame, file_format):
     assert json.loads(encoded(frame, pd.DataFrame)["value"]["value"])["format"] == file_format
     decoded = round_trip(frame, pd.DataFrame)
-    pd.testing.assert_frame_equal(decoded, frame)
+    pd.testing.assert_frame_equal(decoded, frame, check_exact=True)
     decoded.iloc[0, 0] = decoded.iloc[1, 0]
 
 
@@ -222,10 +222,11 @@ def test_readers_in_other_languages_get_plain_json():
 
 @pytest.mark.parametrize(("items", "annotation", "blobs_max"), [
     (list(pd.date_range("2024", periods=2000)), typing.Any, 2),
+    ([{"at": at} for at in pd.date_range("2024", periods=200)], list[dict], 2),
     ([np.full(3, number) for number in range(300)], list[np.ndarray], 10),
     ([tutti.Stored([np.full(3, number)]) for number in range(100)], list[tutti.Stored[list[np.ndarray]]], 10),
     ([bytes([number]) * 500_000 for number in range(30)], list[bytes], 11),
-], ids=["timestamps", "arrays", "stored", "bytes"])
+], ids=["timestamps", "rows", "arrays", "stored", "bytes"])
 def test_a_value_costs_few_blobs(items, annotation, blobs_max):
     store, schema = CountingStore(), schema_of_type(annotation)
     codec = Codec(store, trust=True)
@@ -321,6 +322,14 @@ def test_a_time_keeps_its_fold_and_its_zone(zone, annotation):
         assert repr(round_trip(value, annotation)) == repr(value)
         assert round_trip(value, annotation, Codec(CODEC.store)).isoformat() == value.isoformat()
     assert round_trip(dt.time(2, 30, fold=1), dt.time).fold == 1
+
+
+@pytest.mark.parametrize("zone", [dt.timezone(dt.timedelta(hours=12), "NZST"), tz.tzoffset("CET", 3600), dt.timezone(dt.timedelta(0), "")], ids=repr)
+def test_a_fixed_offset_keeps_its_name_outside_the_plain_form(zone):
+    for value in (dt.datetime(2026, 1, 1, tzinfo=zone, fold=1), dt.time(2, 30, tzinfo=zone)):
+        arrived = round_trip(value, type(value), Codec(CODEC.store))
+        assert (arrived.isoformat(), arrived.tzname(), arrived.fold) == (value.isoformat(), value.tzname(), value.fold)
+        assert encoded(value, type(value))["value"]["value"].strip('"') == value.isoformat()
 
 
 @pytest.mark.parametrize(("value", "is_rounded"), [

@@ -12,6 +12,7 @@ from typing import Any
 from tutti._api.active import running_traces
 from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._values.codec import Codec
+from tutti._values.conversion import as_annotated
 from tutti._values.params import from_outputs, to_outputs
 from tutti._values.signature import result_schema
 from tutti._values.store import BlobStore
@@ -89,7 +90,11 @@ def _run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
 
 
 def call_workflow(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-    return _call(function, args, kwargs, is_workflow=True)
+    result = _call(function, args, kwargs, is_workflow=True)
+    try:
+        return as_annotated(result, result_schema(function))
+    except EncodingError:  # A plain call works with an annotation that only a type checker can evaluate.
+        return result
 
 
 def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:

@@ -22,7 +22,7 @@ from tutti._trace.frames import function_location
 from tutti._trace.graph import Node
 from tutti._trace.merge import merge_paths
 from tutti._trace.paths import trace_paths
-from tutti._values.signature import argument_schemas
+from tutti._values.signature import workflow_schemas
 from tutti.errors import DefinitionError, EncodingError
 
 
@@ -94,7 +94,7 @@ def _compile_steps(workflow: Workflow[..., Any], arguments: dict[str, Argument],
     if not nodes:
         raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step",
                               function_location(workflow.function))
-    nodes = lower(nodes + hook_nodes(workflow, arguments, nodes))
+    nodes = lower(nodes + hook_nodes(workflow, arguments, nodes), list(arguments))
     code = CodeReferences()
     return nodes, _write_steps(nodes, list(arguments), workflow.settings.get("step_defaults", {}), code), code
 
@@ -109,7 +109,7 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
     if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout"}:
         raise DefinitionError(f"step_defaults cannot have {min(per_step)}; set it on each step", location)
     try:
-        schemas = argument_schemas(function)
+        schemas = workflow_schemas(function)
         properties, fields = workflow_json(function, workflow.settings, schemas)
     except (ValueError, TypeError, EncodingError) as error:
         raise DefinitionError(f"workflow {workflow.id}: {error}", location) from None

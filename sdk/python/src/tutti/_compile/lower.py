@@ -7,7 +7,8 @@ import json
 from typing import Any
 
 from tutti._compile.forms import NO_TABLE, State, TableOf, is_untrusted, require_whole_blobs, table_literal
-from tutti._trace.capture import literal
+from tutti._compile.names import item_name
+from tutti._trace.capture import capture, literal
 from tutti._trace.computable import as_leaf, is_computable
 from tutti._trace.expr import Builtin, Collection, Compound, Expr, Gather, Item, Literal, Output, Pickled, Select, Splice
 from tutti._trace.graph import Kind, Node
@@ -16,8 +17,8 @@ from tutti._values.exact import EXACT, LOOP_TABLE_CHARS_MAX, table_name
 from tutti._values.items import split
 from tutti._values.params import literal_forms, tree_to_param
 from tutti._values.plain import has_two_forms
-from tutti._values.schema import ANY, BOOL, STR, Schema, list_of
-from tutti._values.signature import argument_schemas
+from tutti._values.schema import ANY, BOOL, NONE, STR, Schema, list_of
+from tutti._values.signature import argument_schemas, workflow_schemas
 from tutti.errors import DefinitionError, EncodingError
 
 
@@ -46,8 +47,9 @@ def _job_literal(value: Any, schema: Schema) -> Literal:
 
 
 class _Lowering:
-    def __init__(self, nodes: list[Node]) -> None:
+    def __init__(self, nodes: list[Node], arguments: list[str]) -> None:
         self._pending = nodes
+        self._workflow_arguments = arguments
         self._nodes: list[Node] = []
         self._inserted: dict[Any, Node] = {}
 
@@ -76,11 +78,25 @@ class _Lowering:
         if node.kind == "value":
             return self._result(node)
         if node.kind in ("workflow", "worker"):
-            schemas = argument_schemas(node.target.function)
+            schemas = (workflow_schemas if node.kind == "workflow" else argument_schemas)(node.target.function)
             if unnamed := args.keys() - schemas.keys():
                 raise DefinitionError(f"a workflow or worker cannot take *{min(unnamed)}; declare each argument", node.location)
+            args = self._with_defaults(node, schemas) if node.kind == "worker" else args
             return {key: param for name, expr in args.items() for key, param in self._argument(name, expr, node, schemas[name]).items()}
         return {name: self._job_param(expr, node) for name, expr in args.items()}
+
+    def _with_defaults(self, worker: Node, schemas: dict[str, Schema]) -> dict[str, Expr]:
+        """A worker also gets the parameters of its workflow and its loops, which must not replace its defaults."""
+        items = (item_name(loop, index, self._pending) for loop in worker.loops if loop.kind == "foreach" for index in range(len(loop.items)))
+        args, inherited = dict(worker.args), {*self._workflow_arguments, *items}
+        for name, parameter in inspect.signature(worker.target.function).parameters.items():
+            if name in inherited and name not in args and parameter.default is not parameter.empty:
+                args[name] = capture(parameter.default)
+            if parameter.default is None and name in args and args[name].schema == NONE and schemas[name].kind not in ("optional", "none"):
+                if name in inherited:
+                    raise EncodingError(f"the argument {name} can be None only with an annotation such as `str | None`")
+                del args[name]
+        return args
 
     def _argument(self, name: str, expr: Expr, node: Node, schema: Schema) -> dict[str, Expr]:
         if node.kind == "worker" and schema == ANY:  # It takes an argument without an annotation as it is, like any other step type.
@@ -215,5 +231,5 @@ class _Lowering:
         return inserted
 
 
-def lower(nodes: list[Node]) -> list[Node]:
-    return _Lowering(nodes).run()
+def lower(nodes: list[Node], arguments: list[str]) -> list[Node]:
+    return _Lowering(nodes, arguments).run()

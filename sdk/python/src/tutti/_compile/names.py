@@ -30,7 +30,7 @@ class Names:
         return name
 
 
-def _item_name(loop: Node, index: int, nodes: list[Node]) -> str:
+def item_name(loop: Node, index: int, nodes: list[Node]) -> str:
     """The name of the first argument that gets the item."""
     item = Item(loop, index)
     users = [(name, expr) for node in nodes if node.kind in ("python", "job", "worker", "workflow") for name, expr in node.args.items()]
@@ -45,7 +45,7 @@ def assign_names(nodes: list[Node], arguments: Iterable[str]) -> Names:
     for node in sorted((node for node in nodes if not node.is_named_last), key=lambda node: not node.is_result):
         if node.kind == "foreach":
             names = Names(reserved | {name for loop in node.loops for name in loop.item_names})
-            node.item_names = [names.claim(_item_name(node, index, nodes)) for index in range(len(node.items))]
+            node.item_names = [names.claim(item_name(node, index, nodes)) for index in range(len(node.items))]
         node.id = ids.claim(node.name or "_".join(["each", *node.item_names]))
     params = Names(reserved | {name for node in nodes for name in (*node.item_names, *node.args)})
     for node in nodes:

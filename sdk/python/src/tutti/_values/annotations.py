@@ -11,7 +11,7 @@ import typing
 from typing import Any
 
 from tutti._values.names import name_of
-from tutti._values.schema import ANY, NONE, Schema, common_schema, optional
+from tutti._values.schema import ANY, ENUM_VALUES, NONE, Schema, common_schema, optional
 from tutti._values.stored import Stored
 from tutti.errors import EncodingError
 
@@ -93,7 +93,15 @@ def _schema_of_class(cls: Any, enclosing: tuple[type, ...]) -> Schema:
         kind, fields = "pydantic", {name: field.annotation for name, field in cls.model_fields.items()}
     else:
         return Schema("pickle")
-    return Schema(kind, tuple(schema_of_type(hint, enclosing) for hint in fields.values()), tuple(fields), name_of(cls))
+    schemas = tuple(schema_of_type(hint, enclosing) for hint in fields.values())
+    config = getattr(cls, "model_config" if kind == "pydantic" else "__pydantic_config__", None) or {}
+    return Schema(kind, tuple(map(_with_enum_values, schemas)) if config.get("use_enum_values") else schemas, tuple(fields), name_of(cls))
+
+
+def _with_enum_values(schema: Schema) -> Schema:
+    if schema.kind == "enum":
+        return schema._replace(names=ENUM_VALUES)
+    return schema if schema.kind == "pydantic" else schema._replace(args=tuple(map(_with_enum_values, schema.args)))
 
 
 def is_numpy_scalar(value: Any) -> bool:

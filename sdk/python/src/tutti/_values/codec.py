@@ -19,7 +19,7 @@ from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, Schema
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore
 from tutti._values.stored import Stored
-from tutti._values.trees import PLAIN, TAG, mismatch, require_store, to_text
+from tutti._values.trees import PLAIN, TAG, is_tagged_member, mismatch, require_store, to_text
 from tutti.errors import EncodingError, UntrustedValue
 
 __all__ = ["TAG", "Codec", "build_record", "to_text"]
@@ -106,11 +106,16 @@ class Codec:
         if kind in SEQUENCE_KINDS or kind in ("tuple", "dict"):
             return self._decode_container(tree, schema)
         if kind == "enum":
-            try:
-                return resolve(schema.cls)(self._decode_any(tree))
-            except ValueError:
-                raise mismatch(tree, schema) from None
+            return self._decode_enum(tree, schema)
         return self._decode_blob(tree, schema)
+
+    def _decode_enum(self, tree: Any, schema: Schema) -> Any:
+        is_tagged = is_tagged_member(tree)
+        try:
+            member = resolve(schema.cls)(self._decode_any(tree["value"] if is_tagged else tree))
+        except ValueError:
+            raise mismatch(tree, schema) from None
+        return member.value if schema.holds_enum_values and not is_tagged else member
 
     def _decode_pickle_or_plain(self, tree: Any, schema: Schema) -> Any:
         if self.trust:

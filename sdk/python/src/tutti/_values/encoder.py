@@ -16,7 +16,7 @@ from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, STR, Schema
 from tutti._values.secrets import Secrets
 from tutti._values.stored import Stored
 from tutti._values.times import LossyValue, annotations_of
-from tutti._values.trees import PLAIN, TAG, mismatch, require_store, to_text
+from tutti._values.trees import MEMBER, PLAIN, TAG, mismatch, require_store, to_text
 from tutti.errors import EncodingError
 
 _CLASSES = {"pandas": ("pandas", "DataFrame"), "polars": ("polars", "DataFrame"), "arrow": ("pyarrow", "Table"), "numpy": ("numpy", "ndarray")}
@@ -55,10 +55,19 @@ class Encoder:
         if kind in SEQUENCE_KINDS or kind in ("tuple", "dict"):
             return self._encode_container(value, schema)
         if kind == "enum":
-            if not isinstance(value, resolve(schema.cls)):
-                raise mismatch(value, schema)
-            return self._encode_any(value.value)
+            return self._encode_enum(value, schema)
         return self._encode_blob(value, schema)
+
+    def _encode_enum(self, value: Any, schema: Schema) -> Any:
+        cls = resolve(schema.cls)
+        if isinstance(value, cls):
+            tree = self._encode_any(value.value)
+            return {TAG: MEMBER, "value": tree} if schema.holds_enum_values else tree
+        if schema.holds_enum_values:
+            with contextlib.suppress(ValueError):
+                cls(value)
+                return self._encode_any(value)
+        raise mismatch(value, schema)
 
     def _encode_any(self, value: Any) -> Any:
         cls = type(value)
@@ -120,7 +129,7 @@ class Encoder:
             if not isinstance(value, dict) or not cls.__required_keys__ <= value.keys() <= schema.fields.keys():
                 raise mismatch(value, schema)
             return self._encode_fields(value, schema)
-        if not isinstance(value, cls):
+        if not isinstance(value := records.with_field_names(value, schema), cls):
             raise mismatch(value, schema)
         if type(value) is not cls:
             return self._encode_any(value)
@@ -209,7 +218,8 @@ class Encoder:
             if packer is None or len(value) <= formats.INLINE_BYTES_MAX:
                 return base64.b64encode(value).decode()
             return formats.write_bytes(bytes(value), "bytes", packer)
-        if kind == "path" and isinstance(value, os.PathLike):
+        # Only a result is converted in a plain call too. An empty string would stand for the working directory.
+        if kind == "path" and (isinstance(value, os.PathLike) or (packer is not None and isinstance(value, str) and value)):
             if packer is None:
                 return os.fspath(value)
             from tutti._values.paths import write_path

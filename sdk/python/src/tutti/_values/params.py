@@ -11,6 +11,7 @@ from tutti._values.codec import Codec, to_text
 from tutti._values.exact import EXACT, Table, table_name, write_table
 from tutti._values.packing import Packer
 from tutti._values.plain import has_two_forms, plain_tree
+from tutti._values.records import with_field_names
 from tutti._values.schema import Schema
 from tutti._values.trees import SPILLED, secret_error
 from tutti.errors import EncodingError
@@ -123,6 +124,7 @@ def output_fields(schema: Schema) -> dict[str, Schema]:
 
 def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool, exact: bool = True) -> dict[str, Param]:
     """Without `exact`, the readers get only the output `value`."""
+    value = with_field_names(value, schema)
     tree = codec.encode(value, schema) if exact else codec.encode_plain(value, schema)
     if schema.kind == "none":
         return {}

@@ -8,7 +8,7 @@ from typing import Any
 
 from tutti._values import formats, records
 from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, Schema
-from tutti._values.trees import PLAIN, TAG, to_text
+from tutti._values.trees import PLAIN, TAG, is_tagged_member, to_text
 
 _BLOB_KINDS = formats.BLOB_KINDS | {"bytes", "path", "stored"}
 
@@ -17,7 +17,7 @@ def has_two_forms(schema: Schema) -> bool:
     """Whether the exact form of a value may differ from its plain form. A reference to a blob holds both itself."""
     if schema.kind == "stored":
         return False
-    return schema.kind in ("any", "datetime", "time", "pydantic", "dataclass") or any(map(has_two_forms, schema.args))
+    return schema.kind in ("any", "datetime", "time", "pydantic", "dataclass") or schema.holds_enum_values or any(map(has_two_forms, schema.args))
 
 
 def plain_tree(tree: Any, schema: Schema, keeps_extra_fields: bool = False) -> Any:
@@ -25,6 +25,8 @@ def plain_tree(tree: Any, schema: Schema, keeps_extra_fields: bool = False) -> A
     kind = schema.kind
     if kind == "optional":
         return plain_tree(tree, schema.args[0], keeps_extra_fields)
+    if kind == "enum":
+        return plain_tree(tree["value"] if is_tagged_member(tree) else tree, ANY, keeps_extra_fields)
     if isinstance(tree, str):
         return tree.partition("[")[0] if kind in ("datetime", "time") else tree
     if isinstance(tree, list):

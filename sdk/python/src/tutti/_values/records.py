@@ -21,6 +21,12 @@ def has_builtin_base(record: Any, schema: Schema) -> bool:
     return any(not base.__flags__ & _HEAP_TYPE_FLAG for base in bases)
 
 
+def with_field_names(value: Any, schema: Schema) -> Any:
+    """Converts a plain tuple to the `NamedTuple` of the schema. Any other value stays as it is."""
+    fits = schema.kind == "namedtuple" and type(value) is tuple and len(value) == len(schema.names)
+    return tuple.__new__(resolve(schema.cls), value) if fits else value
+
+
 def other_attributes(record: Any, schema: Schema) -> dict[str, Any]:
     """Those that are not fields: set by `__post_init__`, cached, or private."""
     attributes = dict(getattr(record, "__dict__", {}))

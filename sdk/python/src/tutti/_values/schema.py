@@ -8,6 +8,8 @@ from typing import Any, NamedTuple
 SCALAR_TYPES = {"int": "LONG", "float": "DOUBLE", "bool": "BOOLEAN", "str": "STRING", "date": "STRING", "datetime": "STRING"}
 RECORD_KINDS = frozenset({"dataclass", "namedtuple", "typeddict", "pydantic"})
 SEQUENCE_KINDS = frozenset({"list", "set", "frozenset", "vartuple"})
+# The `names` of an enum for which `holds_enum_values` is true. Release 0.3.0 ignores them.
+ENUM_VALUES = ("value",)
 
 
 class Schema(NamedTuple):
@@ -30,6 +32,11 @@ class Schema(NamedTuple):
     def is_native(self) -> bool:
         """Whether values are parameters of their own type. All other values are JSON text."""
         return self.is_scalar or self.is_array
+
+    @property
+    def holds_enum_values(self) -> bool:
+        """For an enum in a model with `use_enum_values`, where a field has the value of a member, or a member as its default."""
+        return self.kind == "enum" and self.names == ENUM_VALUES
 
     @property
     def param_type(self) -> str:

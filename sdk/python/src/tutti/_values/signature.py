@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from tutti._values.annotations import schema_of_type, schema_of_value, type_hints
-from tutti._values.schema import ANY, NONE, Schema
+from tutti._values.schema import ANY, NONE, Schema, optional
 
 
 def _returns_value(node: ast.AST) -> bool:
@@ -52,4 +52,17 @@ def argument_schemas(function: Callable[..., Any]) -> dict[str, Schema]:
             schemas[name] = schema_of_type(hints[name])
         else:
             schemas[name] = ANY if parameter.default is parameter.empty or parameter.default is None else schema_of_value(parameter.default)
+    return schemas
+
+
+def workflow_schemas(function: Callable[..., Any]) -> dict[str, Schema]:
+    """The default widens the annotation: `day: str = None` is a `str | None`, and `data: Path = "a.csv"` a `Path | str`.
+
+    This does not apply to workers and to functions that YAML calls. They apply their own defaults, and their senders rely on the annotation."""
+    schemas, path = argument_schemas(function), Schema("path")
+    for name, parameter in inspect.signature(function).parameters.items():
+        if parameter.default is None:
+            schemas[name] = optional(schemas[name])
+        elif isinstance(parameter.default, str) and schemas[name] in (path, optional(path)):
+            schemas[name] = ANY
     return schemas

@@ -1,6 +1,6 @@
 """Times as ISO 8601 strings. A named time zone follows in brackets, as in RFC 9557: `2026-03-29T00:00:00+01:00[Europe/Berlin]`.
 
-`[_fold=1]` comes last, for the second occurrence of a time that a change of the clocks repeats."""
+A fixed offset can have `[_name=CET]` instead. `[_fold=1]` comes last, for the second occurrence of a time that a change of the clocks repeats."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from tutti.errors import EncodingError
 # The second annotation names the library of the zone, unless it is zoneinfo. Their arithmetic differs.
 _ANNOTATIONS = r"(.*?)\[([\w+-]+(?:/[\w+-]+)*)\](?:\[_library=(pytz|dateutil)\])?"
 _FOLD = "[_fold=1]"
+_OFFSET_NAME = r"(.*?)\[_name=([^\[\]]*)\]"
 # tutti._values.items adds this to tell equal strings apart.
 _VARIANT = "[_variant="
 _LOADERS = {None: ("zoneinfo", "ZoneInfo"), "pytz": ("pytz", "timezone"), "dateutil": ("dateutil.tz", "gettz")}
@@ -33,7 +34,17 @@ def check_precision(value: Any) -> None:
 def annotations_of(value: dt.datetime | dt.time) -> str | None:
     """What follows the ISO 8601 string. None if the time zone has daylight saving time, but no name."""
     zone = _zone_annotation(value)
-    return zone if zone is None or not value.fold else zone + _FOLD
+    return None if zone is None else (zone or _name_annotation(value)) + (_FOLD if value.fold else "")
+
+
+def _name_annotation(value: dt.datetime | dt.time) -> str:
+    try:
+        offset, name = value.utcoffset(), value.tzname()
+    except NotImplementedError:
+        return ""
+    if offset is None or name in (None, dt.timezone(offset).tzname(None)):
+        return ""
+    return text if re.fullmatch(_OFFSET_NAME, text := f"[_name={name}]") and text.count("[") == 1 else ""
 
 
 def _zone_annotation(value: dt.datetime | dt.time) -> str | None:
@@ -54,7 +65,11 @@ def _zone_annotation(value: dt.datetime | dt.time) -> str | None:
     return None if len({dt.datetime(year, month, 15, tzinfo=zone).utcoffset() for month in (1, 7)}) > 1 else ""
 
 
-def _split_zone(text: str) -> tuple[str, dt.tzinfo | None]:
+def _split_zone(text: str, cls: type[dt.datetime | dt.time]) -> tuple[str, dt.tzinfo | None]:
+    if named := re.fullmatch(_OFFSET_NAME, text):
+        if (offset := cls.fromisoformat(named[1]).utcoffset()) is None:
+            raise ValueError
+        return named[1], dt.timezone(offset, named[2])
     annotated = re.fullmatch(_ANNOTATIONS, text) if str.endswith(text, "]") else None
     if annotated is None:
         return text.replace("Z", "+00:00"), None
@@ -75,7 +90,7 @@ def _split_fold(text: str) -> tuple[str, int]:
 
 def decode_datetime(text: str) -> dt.datetime:
     text, given_fold = _split_fold(text)
-    text, zone = _split_zone(text)
+    text, zone = _split_zone(text, dt.datetime)
     value = dt.datetime.fromisoformat(text).replace(fold=given_fold)
     if zone is None:
         return value
@@ -91,6 +106,6 @@ def decode_datetime(text: str) -> dt.datetime:
 
 def decode_time(text: str) -> dt.time:
     text, fold = _split_fold(text)
-    text, zone = _split_zone(text)
+    text, zone = _split_zone(text, dt.time)
     value = dt.time.fromisoformat(text).replace(fold=fold)
     return value if zone is None else value.replace(tzinfo=zone)

@@ -14,12 +14,18 @@ from tutti.errors import EncodingError
 TAG = "__tutti__"
 # The key under which a tagged pickle has the tree that stands in for it where pickles are not loaded.
 PLAIN = "plain"
+# The tag of a member of an enum, in a place that usually has the value of one.
+MEMBER = "member"
 # A value that is too large for a parameter is replaced by this prefix and a reference to a blob with its JSON.
 SPILLED = "tutti-blob:"
 
 
 def to_text(tree: Any) -> str:
     return json.dumps(tree, ensure_ascii=False, separators=(",", ":"), allow_nan=False)
+
+
+def is_tagged_member(tree: Any) -> bool:
+    return isinstance(tree, dict) and tree.get(TAG) == MEMBER and "value" in tree
 
 
 def mismatch(value: Any, schema: Schema) -> EncodingError:

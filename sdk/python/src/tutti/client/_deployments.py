@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from tutti._http.blobs import upload
 from tutti._http.protocol import Api, Operation, api_path
-from tutti.errors import InvalidDefinition, NotFound, PermissionDenied
+from tutti.errors import ApiError, BadRequest, InvalidDefinition, NotFound, PermissionDenied
 
 if TYPE_CHECKING:
     from tutti._project.export import Exported
@@ -19,6 +19,7 @@ Json = dict[str, Any]
 _TRIGGER_FIELDS = ("time_triggers", "signal_triggers", "start_on")
 _TRIGGER_SWITCHES = ("time_trigger_disabled", "signal_trigger_disabled")
 _PAUSED_VERSIONS_MAX = 100
+_WITHOUT_DETAILS = '"Validation failure"'
 
 
 def _set_pointer(document: Any, pointer: str, value: Any) -> None:
@@ -41,16 +42,27 @@ def _notify(*lines: str) -> None:
         print(f"tutti: {line}", file=sys.stderr)
 
 
+def _post_definition(api: Api, definition: Json) -> Operation[Any]:
+    """Some rejections, such as that of the size, have no details. The server's validation names their cause."""
+    try:
+        return (yield from api.call("POST", api_path("workflows", if_changed=True), definition))
+    except BadRequest as error:
+        if str(error).endswith(_WITHOUT_DETAILS):
+            with contextlib.suppress(ApiError):
+                checked = yield from api.call("PUT", api_path("workflows", "actions", "validate", details=True), definition)
+                error.args = ("\n".join([str(error), *(found["message"] for found in (checked or {}).get("errors", ()))]),)
+        raise
+
+
 def _push_definition(api: Api, definition: Json, user: str, notices: list[str]) -> Operation[int]:
     """Prints `notices` and the server's warnings if the push creates a version."""
-    path = api_path("workflows", if_changed=True)
     try:
-        response = yield from api.call("POST", path, definition)
+        response = yield from _post_definition(api, definition)
     except InvalidDefinition as error:
         # Only a new workflow on a server without authentication needs an owner. Any other push must not change it.
         if error.reason != "owner_required":
             raise
-        response = yield from api.call("POST", path, definition | {"properties": {**definition["properties"], "owner": user}})
+        response = yield from _post_definition(api, definition | {"properties": {**definition["properties"], "owner": user}})
     if not response.get("unchanged"):
         _notify(*notices, *(f"warning: {warning}" for warning in response.get("warnings", ())))
     return _version_of(response["workflow_definition"])

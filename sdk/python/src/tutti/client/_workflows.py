@@ -19,7 +19,7 @@ from tutti._values.exact import table_name
 from tutti._values.params import argument_params, literal_param
 from tutti._values.plain import has_two_forms
 from tutti._values.schema import FLOAT, STR, list_of
-from tutti._values.signature import argument_schemas
+from tutti._values.signature import workflow_schemas
 from tutti.errors import Conflict, EncodingError, InvalidParameter, PermissionDenied
 
 _REQUEST_NAMESPACE = uuid.UUID("5d1c7d0e-6a0b-4f5e-9d55-7475747469aa")
@@ -64,7 +64,7 @@ def _reads_exact_forms(workflow: Mapping[str, Any]) -> bool:
 
 def run_params(api: Api, workflow: Workflow[..., Any] | str, version: int | str, params: Mapping[str, Any]) -> Operation[dict[str, Any]]:
     """Values are encoded by the function's annotations or, without a function, for the types that the definition declares."""
-    schemas = {} if isinstance(workflow, str) else argument_schemas(workflow.function)
+    schemas = {} if isinstance(workflow, str) else workflow_schemas(workflow.function)
 
     stored: Mapping[str, Any] = {"steps": []}
     if any(isinstance(workflow, str) or has_two_forms(schemas.get(name, STR)) for name in params):
