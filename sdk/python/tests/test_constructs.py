@@ -55,6 +55,20 @@ ACCEPTED = [
     "    return both, [await later(T, x) for x in tutti.each(xs)]\nreturn asyncio.run(main())",
     "first = functools.cache(lambda: inc(T, n))\nfirst()\nreturn [x + first() for x in xs]",
     "return list(collections.UserList(inc(T, x) for x in tutti.each(xs))), inc(T, argparse.Namespace(k=n).k)",
+    "import joblib\nreturn joblib.Parallel(n_jobs=1)(joblib.delayed(inc)(T, k) for k in (1, n))",
+    # Lists that grow by assignment, or under a key that the loop adds.
+    *(f"a, b, c, e, o = [0], [], (), [], Batch([])\nf = e\nfor x in tutti.each({items}):\n    y = inc(T, x)\n    a = a + [y]\n    c += (y, a[-1])\n"
+      "    f = f + [x]\n    o.items = o.items + [y]\n    for z in range(x):\n        if z:\n            b = [*b, z]\n"
+      "a.append(9)\nreturn a, b, c, e, f, o.items" for items in ("xs", "xs[:0]")),
+    *(f"d, e = collections.defaultdict(list), {{}}\nfor x in tutti.each({items}):\n    d['a'].append(inc(T, x))\n"
+      "    e.setdefault('a', []).append(d['a'][-1])\n    for z in range(x):\n        d['b' if z else 'c'].append(z)\n"
+      "for x in xs:\n    d['a'].append(x)\nreturn d['a'], d['b'], d['c'], e.get('a', [])" for items in ("xs", "xs[:0]")),
+    # Context managers that let a failure pass.
+    "@contextlib.contextmanager\ndef logged():\n    try:\n        yield\n    except Exception as error:\n        print(error)\n        raise\n"
+    "    say(T, 'done')\nclass Closing:\n    def __enter__(self): pass\n    def __exit__(self, kind, *_): return self.close()\n"
+    "    def close(self): pass\nwith logged(), Closing():\n    say(T, n)",
+    # Reads that fail.
+    "return untyped(T, {'a': 1})[0].a",
     # Steps that change their variables without consequence.
     "seen, memo, state = [], {}, {'limit': 2}\n@tutti.step\ndef double(x) -> int:\n    seen.append(x)\n    state['last'] = x\n"
     "    if x not in memo:\n        memo[x] = 2 * x\n    return memo[x]\nreturn double(n), [double(x) for x in tutti.each(xs)], state['limit']",
@@ -65,7 +79,7 @@ def test_a_run_agrees_with_the_plain_call(node, tmp_path):
     written = [programs.fixed_program(f"fixed{index}", body, {"n": 2, "xs": [3, 1]}) for index, body in enumerate(ACCEPTED)]
     problems, counts = compare_programs(node, written, tmp_path)
     assert not problems, "\n\n".join(problems)
-    assert counts["failed"] == 2
+    assert counts["failed"] == 3
 
 
 COUNTER = "count = 0\n@tutti.step\ndef bump() -> int:\n    nonlocal count\n    count += 1\n    return count\n"
@@ -116,6 +130,23 @@ REJECTED = [
      "    await asyncio.gather(loop(), later(T, n))\nasyncio.run(main())", "another task"),
     ("functools.cache(lambda k: inc(T, k))(n)  # !", "Remove the decorator"),
     ("once = functools.cache(lambda: inc(T, 1))\nfor x in xs:\n    once()  # !", "Call it before the loop"),
+    ("out = []\nfor x in xs:\n    out = [x]\nsay(T, out)  # !", "out changes in the loop"),
+    ("out = []\nfor x in xs:\n    out = [x, *out]\nsay(T, out)  # !", "out changes in the loop"),
+    ("out = []\nfor x in xs:\n    out = out + [x]\n    say(T, out)  # !", "out changes in the loop"),
+    ("out = [0]\nfor x in xs:\n    say(T, out[-1])  # !\n    out.append(x)", "out changes in the loop"),
+    ("a = out = []\nfor x in xs:\n    out = out + [x]\na.append(1)\nsay(T, out)  # !", "changed afterwards"),
+    ("a = out = []\nfor x in xs:\n    a.append(1)\n    out = out + [x]\nsay(T, out)  # !", "out changes in the loop"),
+    ("d = {}\nfor x in xs:\n    d.setdefault('a', []).append(x)\nsay(T, d)  # !", "exists before the loop"),
+    ("d = collections.defaultdict(list)\nfor x in xs:\n    d['a'] = [x]\nsay(T, d['a'])  # !", "d changes in the loop"),
+    ("class Quiet:\n    def __enter__(self): pass\n    def __exit__(self, *_): return self.close()\n    def close(self): return True\n"
+     "with Quiet():  # !\n    say(T, n)", "retries="),
+    ("@contextlib.contextmanager\ndef alert():\n    try:\n        yield\n    except Exception:\n        say(T, 0)\n        raise\n"
+     "with alert():  # !\n    say(T, n)", "on_failure="),
+    ("import subprocess\nif n:\n    subprocess.check_output(['true'])  # !", "Move it into a step"),
+    ("import subprocess\nif n:\n    code = subprocess.call(['true'])  # !", "Move it into a step"),
+    ("import sqlite3\ndb = sqlite3.connect(':memory:')\nif n:\n    db.execute('create table t(x)')  # !", "changes a database"),
+    ("import joblib\njoblib.Parallel(n_jobs=2)(joblib.delayed(inc)(T, k) for k in (1, 2))  # !", "Call it directly"),
+    ("@tutti.step\ndef row() -> dict[str, int]:\n    return {}\nsay(T, row().a)  # !", "write ['a']"),
     ("a = [n]\na.append({'a': a})\nsay(T, a)  # !", "contains itself"),
     ("a = []\nfor _ in range(2000):\n    a = [a]\nsay(T, a)  # !", "levels"),
 ]
@@ -163,6 +194,21 @@ def test_a_change_to_a_library_gets_a_warning(body, warning, tmp_path, monkeypat
     monkeypatch.syspath_prepend(tmp_path)  # Restores sys.path.
     with pytest.warns(DefinitionWarning, match=warning):
         load(tmp_path, f"{body}\nsay(T, n)", LIBRARY_OBJECTS)[1].definition()
+
+
+@pytest.mark.parametrize("read", ["subprocess.check_output(['echo', 'a'], text=True).strip()", "bool(tempfile.TemporaryFile().close())",
+                                  "sqlite3.connect(':memory:').execute('select 1').fetchone()"])
+def test_a_read_in_a_branch_or_a_loop_gets_only_a_warning(read, tmp_path):
+    body = "for x in tutti.each(xs):\n    if x:\n        say(T, read())"
+    with pytest.warns(DefinitionWarning, match="when the workflow is pushed"):
+        load(tmp_path, body, f"import sqlite3, subprocess, tempfile\ndef read():\n    return {read}\n")[1].definition()
+
+
+@pytest.mark.parametrize(("total", "steps"), [(True, ["row"]), (False, ["row", "check"])])
+def test_a_run_reads_a_key_that_may_be_missing(total, steps, tmp_path):
+    head = f"import typing\nclass Row(typing.TypedDict, total={total}):\n    a: int\n@tutti.step\ndef row() -> Row:\n    return {{}}\n"
+    definition = load(tmp_path, "row()['a']", head)[1].definition()
+    assert [entry["step"]["id"] for entry in definition["workflow"]["steps"] if entry["step"]["id"] != "result"] == steps
 
 
 @pytest.mark.parametrize("change", ["TABLE[0] = 1", "TABLE.append(1)"])

@@ -95,3 +95,31 @@ def test_work_that_would_happen_at_the_push_is_refused(source, line, remedy, tmp
     assert done.returncode == 2
     assert done.stderr.startswith(f"case.py:{number}: error: ") and remedy in done.stderr, done.stderr
     assert not (tmp_path / "journal").exists()
+
+
+SCRIPT = """import tutti
+RATE, SETTINGS, LIMIT = 1, {"a": 1}, 1
+SCALE = 1
+@tutti.step
+def scaled() -> int:
+    return SCALE * RATE * SETTINGS["a"]
+@tutti.workflow
+def flow() -> int:
+    return scaled() + LIMIT
+def configure():
+    global SCALE
+    SCALE = 2
+if __name__ == "__main__":
+    CHANGE
+    flow.definition()
+"""
+
+
+@pytest.mark.parametrize(("change", "code", "text"), [
+    ("SCALE = 2", 1, "case.py:14: error: scaled reads SCALE"), ("configure()", 1, "case.py:12: error: scaled reads SCALE"),
+    ("SETTINGS.update(a=2)", 0, "case.py:14: DefinitionWarning: scaled reads SETTINGS"), ("SCALE = 1; LIMIT = SETTINGS['b'] = 2; flow()", 0, ""),
+])
+def test_a_step_would_miss_a_global_that_only_the_script_changes(change, code, text, tmp_path):
+    (tmp_path / "case.py").write_text(SCRIPT.replace("CHANGE", change))
+    done = subprocess.run([sys.executable, "case.py"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == code and (text in done.stderr if text else not done.stderr), done.stderr

@@ -56,7 +56,7 @@ def _find(statement: ast.stmt, line: int, name: str) -> ast.AST | None:
                  and min(part.lineno for part in (node, *getattr(node, "decorator_list", ()))) == line), None)
 
 
-def _definition(code: CodeType) -> ast.AST | None:
+def definition_of(code: CodeType) -> ast.AST | None:
     statement = source_of(code.co_filename).statement_at(code.co_firstlineno)
     return statement and _find(statement, code.co_firstlineno, code.co_name)
 
@@ -92,7 +92,7 @@ class _Reader:
             if (function := inspect.getattr_static(function, "__wrapped__", None)) is None:
                 return
         key = (id(function), *((name, id(binding.value)) for name, binding in bound.items()))
-        if not isinstance(function, FunctionType) or key in self._seen or (definition := _definition(code := original(function.__code__))) is None:
+        if not isinstance(function, FunctionType) or key in self._seen or (definition := definition_of(code := original(function.__code__))) is None:
             return
         self._seen.add(key)
         local = {name for inner in nested_code(code) for name in (*inner.co_varnames, *inner.co_cellvars)}
@@ -204,6 +204,16 @@ def accesses_of(function: Any) -> list[Access]:
     return reader.accesses
 
 
+def accesses_in(statements: list[ast.stmt], module: ModuleType) -> list[Access]:
+    """Of statements at the top level of the module. Steps do not count."""
+    reader, namespace = _Reader(into_steps=False), vars(module)
+    for statement in statements:
+        nodes = list(_names_in(statement))
+        names = {node.id: _global(namespace, node.id) for node in nodes if node.id in namespace}
+        reader.read(nodes, names, _parents(statement), namespace["__file__"], set())
+    return reader.accesses
+
+
 def _names_in(node: ast.AST) -> Iterator[ast.Name]:
     """In the order of their evaluation. The body of a function that is only defined does not run."""
     if isinstance(node, ast.Name):
@@ -231,7 +241,7 @@ def _later_names(block: list[Any], line: int, end: tuple[int, int]) -> list[ast.
 def later_accesses(frame: FrameType) -> list[Access]:
     """What the frame may do with its present variables after the call that it is in. Steps do not count."""
     code = frame.f_code
-    definition = _definition(code)
+    definition = definition_of(code)
     if definition is None:
         return []
     position = call_position(code, frame.f_lasti)

@@ -12,7 +12,7 @@ from tutti._trace.frames import error_here
 from tutti._trace.heap import has_placeholders, placeholders_in
 from tutti._trace.loops import Each, Pending, as_list, chained_iterators, collect, loop_over
 from tutti._trace.ownership import is_own_function
-from tutti._trace.placeholder import Placeholder, Spread, is_open, is_tuple, is_unknown
+from tutti._trace.placeholder import Placeholder, Spread, is_open, is_tuple, is_unknown, ungrouped
 from tutti._trace.tracer import OPERATIONS, Tracer, view_method
 
 Call = Callable[[], Any]
@@ -150,6 +150,9 @@ def container_method(tracer: Tracer, call: functools.partial[Any], receiver: Any
     if name in ("sort", "reverse") and is_open(receiver) and kwargs.get("key") is None:
         ordered = tracer.invoke("builtins:sorted" if name == "sort" else "builtins:reversed", (receiver,), kwargs)
         return functools.partial(receiver.__setitem__, slice(None), [Spread(ordered)])
+    has_empty_default = name in ("get", "setdefault") and len(args) == 2 and type(args[1]) is list and not args[1]
+    if has_empty_default and is_open(receiver) and not has_placeholders((args[0], list(receiver))):
+        return lambda: ungrouped(call()) if name == "setdefault" else lift(tracer, ungrouped(call()))
     if is_open(receiver) or (name == "sort" and kwargs.get("key") is None and has_open_parts(receiver)):
         return None
     if name in ("items", "keys", "values", "reverse", "sort", "popitem", "popleft"):

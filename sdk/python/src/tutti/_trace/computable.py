@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 from tutti._trace.expr import COMPARISONS, Argument, Builtin, Collection, Expr, Invocation, Item, Literal, Operation, Output, Select
+from tutti._values.names import resolve
 from tutti._values.params import native_problem, output_fields
 from tutti._values.schema import BOOL, DATE, DATETIME, FLOAT, INT, STR, TIMEDELTA, Schema
 
@@ -71,6 +72,8 @@ def _is_total_operation(expr: Operation) -> bool:
     if expr.name in ("eq", "ne", "is_none", "is_", "truth"):
         return True
     if expr.name == "field":
+        if first.kind == "typeddict" and first.cls and expr.key in getattr(resolve(first.cls), "__optional_keys__", ()):
+            return False
         return expr.key in first.fields or (first in (DATE, DATETIME) and expr.schema == INT)
     if expr.name == "getitem":
         key = expr.parts[1]

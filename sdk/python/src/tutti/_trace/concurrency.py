@@ -1,4 +1,4 @@
-"""The functions of asyncio that need more than being called."""
+"""The functions of asyncio and joblib that need more than being called."""
 
 from __future__ import annotations
 
@@ -7,11 +7,14 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+from tutti._api.configurable import Configurable
 from tutti._trace.builtin_calls import Prepare
 from tutti._trace.frames import error_at, error_here, user_location
+from tutti._trace.heap import has_placeholders
+from tutti._trace.loops import collect
 from tutti._trace.outside import add_sleep, follows_run
 from tutti._trace.placeholder import is_unknown
-from tutti._trace.tracer import CATCH_IN_STEP, Tracer
+from tutti._trace.tracer import CATCH_IN_STEP, OTHER_THREAD, Tracer
 
 
 async def _inline(tracer: Tracer, prepare: Prepare, function: Any, /, *args: Any, **kwargs: Any) -> Any:
@@ -47,6 +50,16 @@ def asyncio_call(tracer: Tracer, name: str, args: tuple[Any, ...], kwargs: dict[
     if name == "asyncio.tasks:gather" and kwargs.get("return_exceptions"):
         return functools.partial(_gather_exceptions, tracer, args)
     return None
+
+
+def joblib_call(tracer: Tracer, parallel: Any, tasks: Any, prepare: Prepare) -> Any:
+    """With one job, `joblib.Parallel` makes the calls in order, in this thread."""
+    if parallel.n_jobs == 1 and not getattr(parallel, "return_generator", False) and not is_unknown(tasks):
+        return collect(tracer, (prepare(tracer, function, args, kwargs)() for function, args, kwargs in tasks))
+    tasks = collect(tracer, tasks)
+    if has_placeholders(tasks) or any(isinstance(task[0], Configurable) for task in tasks):
+        raise error_here(OTHER_THREAD)
+    return parallel(tasks)
 
 
 def check_awaited(tracer: Tracer, value: Any) -> None:

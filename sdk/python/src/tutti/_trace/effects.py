@@ -1,4 +1,4 @@
-"""What a workflow function does besides calling steps happens at the push. It gets a warning, and must not depend on the run."""
+"""What a workflow function does besides calling steps happens at the push. It gets a warning, and only a read may depend on the run."""
 
 from __future__ import annotations
 
@@ -6,13 +6,14 @@ import dis
 import functools
 import logging
 import os
+import re
 import sys
 from collections.abc import Callable, Hashable
-from types import FunctionType, ModuleType
+from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
 from tutti._trace.frames import calling_frames, error_here, user_location
-from tutti._trace.heap import ATOMS, Place, walk
+from tutti._trace.heap import ATOMS, Place, has_placeholders, walk
 from tutti._trace.ownership import is_importable, is_own_function, is_own_module, nested_code
 from tutti._trace.placeholder import Placeholder
 from tutti._trace.recompile import original
@@ -24,20 +25,50 @@ _EVENTS = {
     **dict.fromkeys(("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork", "os.exec"), "starts a process"),
     **dict.fromkeys(("socket.connect", "socket.sendto", "sqlite3.connect"), "opens a connection"),
     **dict.fromkeys(("os.putenv", "os.unsetenv"), "changes an environment variable"),
+    **dict.fromkeys(("http.client.send", "smtplib.send"), "sends data"),
     "os.chdir": "changes the working directory",
 }
 # Their functions that return nothing change no setting, or are traced.
 _WITHOUT_SETTINGS = frozenset({"builtins", "tutti", "time", "gc", "typing"})
 _OUTPUT_FUNCTIONS = frozenset({"debug", "info", "warn", "warning", "error", "critical"})
+_SENDING = ("post", "put", "patch", "delete")
+_QUERY = re.compile(r"(\s|\(|--.*\n)*(select|with|values|show|describe|explain|pragma)\b", re.IGNORECASE)
+_PIPE = -1  # That of the module subprocess.
 DEPENDS_ON_RUN = "at the push, whatever the run decides. Move it into a step"
 
 
-def note_effect(tracer: Tracer, effect: str) -> None:
+def note_effect(tracer: Tracer, effect: str, is_harmless: bool = False) -> None:
     frames = tracer.frames()
-    if tracer.open_loops or any(frame.f_lineno in lines for frame, lines in tracer.branches if frame in frames):
-        raise error_here(f"this {effect} {DEPENDS_ON_RUN}")
-    tracer.effects[user_location()] = effect
+    if not is_harmless:
+        if tracer.open_loops or any(frame.f_lineno in lines for frame, lines in tracer.branches if frame in frames):
+            raise error_here(f"this {effect} {DEPENDS_ON_RUN}")
+        tracer.effects[user_location()] = effect
     tracer.warn(f"this {effect} when the workflow is pushed, and not in a run. Move it into a step, unless that is intended")
+
+
+def note_statement(tracer: Tracer, receiver: Any, statement: Any) -> None:
+    """For a call of `execute`. The connection may be older than the trace, so that no event shows its use."""
+    if any(hasattr(type(receiver), name) for name in ("commit", "fetchone")) and not has_placeholders(statement) and not _QUERY.match(str(statement)):
+        note_effect(tracer, "changes a database")
+
+
+def _uses_result(frames: list[FrameType]) -> bool:
+    """Whether the user's code does anything with the result of the call that it is in."""
+    for frame in frames:
+        following = next((found.opname for found in dis.get_instructions(frame.f_code) if found.offset > frame.f_lasti), "")
+        if following != "RETURN_VALUE":
+            return following != "POP_TOP"
+    return True
+
+
+def _is_harmless(event: str, frames: list[FrameType]) -> bool:
+    """A temporary file, or what looks like a read: a process whose output is used, or a connection that is kept or gives a result."""
+    library = [(frame.f_globals.get("__name__"), frame) for frame in calling_frames(frames[0])]
+    if _EVENTS[event] == "changes files":
+        return any(module == "tempfile" for module, _ in library)
+    if _EVENTS[event] == "starts a process":
+        return _uses_result(frames) and any(module == "subprocess" and frame.f_locals.get("stdout") == _PIPE for module, frame in library)
+    return event.endswith(".connect") and _uses_result(frames) and not any(frame.f_code.co_name in _SENDING for _, frame in library)
 
 
 def _audit(event: str, args: tuple[Any, ...]) -> None:
@@ -45,13 +76,15 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
         return
     if event == "open" and (not args[2] & _WRITE_FLAGS or isinstance(args[0], int) or args[0] == os.devnull):
         return
+    if event == "http.client.send" and not (isinstance(args[1], bytes) and args[1].partition(b" ")[0].decode("latin-1").lower() in _SENDING):
+        return
     frames = tracer.frames()
     if not frames or any(frame.f_code.co_filename.startswith("<frozen importlib") for frame in calling_frames(frames[-1])):
         return
     if event in ("os.putenv", "os.unsetenv"):
         name = os.fsdecode(args[0])
         tracer.environment.setdefault(name, os.environ.get(name))
-    note_effect(tracer, _EVENTS[event])
+    note_effect(tracer, _EVENTS[event], _is_harmless(event, frames))
 
 
 @functools.cache

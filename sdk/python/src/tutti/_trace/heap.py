@@ -180,7 +180,7 @@ def _parts(value: Any, into_steps: bool) -> Iterator[tuple[Hashable, Any]]:
         yield from () if isinstance(value.target, set) or len(keys) > _SEARCHED_ITEMS_MAX else zip(keys, value.values, strict=True)
         yield from ((("key", index), key) for index, key in enumerate(value.keys) if type(key) is Spread)
     elif isinstance(value, Placeholder):
-        yield ("entries", value._entries) if isinstance(value, Spread) else ("value", Variable(value, "_expr"))
+        yield from (("entries", value._entries), ("group", value._group)) if isinstance(value, Spread) else (("value", Variable(value, "_expr")),)
     elif isinstance(value, Configurable):
         yield "self", getattr(value, "_bound", None)
         yield "function", getattr(value, "function", None) if into_steps else None

@@ -6,7 +6,7 @@ import contextlib
 import enum
 import functools
 import operator
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Callable, Iterator
 from types import FunctionType
 from typing import Any
@@ -19,7 +19,7 @@ from tutti._trace.heap import contents, has_placeholders
 from tutti._trace.loops import chained_iterators, check_loop_variable, collect, loop_over
 from tutti._trace.managers import AsyncManaged, Managed
 from tutti._trace.ownership import is_own_class
-from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown
+from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown, ungrouped
 from tutti._trace.result_types import item_schema
 from tutti._trace.tracer import OPERATIONS, Tracer, current_tracer, selected_key
 from tutti._values.schema import STR, Schema, list_of
@@ -261,12 +261,14 @@ class Items:
             return False
         if isinstance(target, dict):
             return not Spread.exist or Spread not in map(type, target)
-        return not is_open(target) or (type(key) is int and key >= 0 and not isinstance(target, deque) and not is_open(target[:key + 1]))
+        if not is_open(target):
+            return True
+        return type(key) is int and not isinstance(target, deque) and not is_open(target[:key + 1] if key >= 0 else target[key:])
 
     def __getitem__(self, key: Any) -> Any:
         tracer, target = current_tracer(), self._target
         if tracer is None or self._is_known(key, "getitem"):
-            return target[key]
+            return ungrouped(target[key]) if type(target) is defaultdict and target.default_factory is list else target[key]
         if type(target) not in (list, tuple, dict, str, bytes, range):
             raise error_here(f"cannot index a {type(target).__name__} here: {UNKNOWN}. Pass both to a step")
         tracer.aliases.note(expr := tracer.expression(target), [target])

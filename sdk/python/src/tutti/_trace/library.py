@@ -15,7 +15,7 @@ from types import BuiltinMethodType, FunctionType, GeneratorType, MappingProxyTy
 from typing import Any
 
 from tutti._api.configurable import Configurable
-from tutti._trace import builtin_calls, caches, concurrency
+from tutti._trace import builtin_calls, caches, concurrency, effects
 from tutti._trace.frames import error_here, is_package_file
 from tutti._trace.heap import has_placeholders
 from tutti._trace.iterators import iterator_call
@@ -139,6 +139,12 @@ def prepare(tracer: Tracer, function: Any, args: tuple[Any, ...], kwargs: dict[s
         return caches.checked_call(tracer, function, call)
     name, receiver = _identify(function)
     check_ambient(tracer, function, name, args)
+    if receiver and args and name in ("execute", "executemany", "executescript"):
+        effects.note_statement(tracer, receiver[0], args[0])
+    if name == "joblib.parallel:Parallel" and not isinstance(function, type) and len(args) == 1:
+        return functools.partial(concurrency.joblib_call, tracer, function, args[0], prepare)
+    if name == "joblib.parallel:delayed":
+        return call
     if special := (output_call(tracer, function, name, args, kwargs) or iterator_call(tracer, function, name, args, kwargs)
                    or builtin_calls.special(tracer, name, args, kwargs, prepare) or concurrency.asyncio_call(tracer, name, args, kwargs, prepare)):
         return special

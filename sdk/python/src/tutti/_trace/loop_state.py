@@ -2,7 +2,8 @@
 
 A trace goes through the body once, for all iterations. That is right only if the body reads nothing that the body also changes. So
 whatever it changes, on any path, holds an unusable value when the body starts and after the loop. The exception is a list or a dict that
-only grows: after the loop, it has the entries of all iterations. For constants, tutti._trace.presets has a second way."""
+only grows, in place or as in `out = out + [x]`: after the loop, it has the entries of all iterations.
+For constants, tutti._trace.presets has a second way."""
 
 from __future__ import annotations
 
@@ -20,15 +21,26 @@ from tutti._trace.frozen import dumps
 from tutti._trace.graph import Node
 from tutti._trace.heap import ATOMS, MISSING, Place, Route, Variable, placeholders_in, walk
 from tutti._trace.library_state import is_library_object, state_of
-from tutti._trace.placeholder import Placeholder, Spread
+from tutti._trace.placeholder import Placeholder, Spread, ungrouped
 from tutti._trace.presets import WHOLE, Presets, Slot
 from tutti._trace.tracer import LEAVES_LOOP, Tracer
 
 _GROWS, _IS_REARRANGED, _ENTRY = "grows", "is rearranged", "entry"
+_EXTENDED = "extended"  # A variable or an entry of a dict gets a longer list or tuple. This holds until a pass shows _ENTRY.
 
 
 def _starts_with(items: list[Any], start: list[Any]) -> bool:
     return len(items) >= len(start) and all(map(operator.is_, items, start))
+
+
+def _extends(new: Any, old: Any) -> bool:
+    """A missing key counts as an empty list."""
+    new, old = ungrouped(new), [] if old is MISSING else ungrouped(old)
+    return type(new) in (list, tuple) and type(new) is type(old) and _starts_with(new, old)
+
+
+def _entry(place: Place, key: Hashable) -> Any:
+    return place.read()[1][0] if isinstance(place, Variable) else dict.get(place.target, key, MISSING)
 
 
 def _name(route: Route) -> str:
@@ -48,28 +60,53 @@ class LoopState:
         self._before = {route: (place.keys, place.values) for route, place in self._places.items()}
         self._library_objects = [(route, value, state_of(value)) for route, value in found if is_library_object(value)]
         self._changes = tracer.shared.changes[loop]
+        self._extended: dict[tuple[Route, Hashable], tuple[Place, bool]] = {}  # What each starts a pass with, and whether its key is new.
 
     def _unknown(self, route: Route) -> Expr:
         return Unknown(f"{_name(route)} changes in the loop at {self._loop.location}, so its value depends on other iterations or on their "
-                       "number. Collect the values in a list and use the list after the loop, take an index from enumerate(), or use tutti.repeat")
+                       "number. Collect the values in a list that exists before the loop and use it after the loop, take an index from enumerate(), "
+                       "or use tutti.repeat")
+
+    def _hidden(self, route: Route, key: Hashable, value: Any, gathered: dict[Route, Spread] | None) -> Any:
+        """What a variable or an entry holds that the body assigns to. `value` is MISSING for a key that only the loop adds."""
+        unknown = Placeholder(self._unknown(route))
+        entries = (gathered or {}).get((route, key), Spread(unknown))
+        is_changed = any(place.target is value and any(change[0] == other for change in self._changes) for other, place in self._places.items())
+        if (route, _ENTRY, key) in self._changes or is_changed or not (value is MISSING or type(value) in (list, tuple)):
+            # After an earlier or enclosing loop, the key may still be missing, and its list grows in place.
+            is_group = ungrouped(value) is not value and (route, _ENTRY, key) not in self._changes
+            return value if is_group else Spread(unknown) if value is MISSING else unknown
+        items = [entries] if value is MISSING else type(value)([*value, entries])
+        self._extended[route, key] = Place(items), value is MISSING
+        if gathered is not None and type(value) is list and self._is_shared(value):
+            # Without iterations, it is still the list that other variables refer to.
+            self._tracer.aliases.note(expr := self._tracer.expression(items), [items], kept=[value])
+            return Placeholder(expr)
+        return Spread(unknown, group=items) if value is MISSING else items
+
+    def _is_shared(self, value: Any) -> bool:
+        holders = [*(values for _, values in self._before.values()), *(found for found in self.objects.values() if type(found) is tuple)]
+        return sum(item is value for holder in holders for item in holder) > 1
 
     def hide(self, gathered: dict[Route, Spread] | None = None) -> None:
         """Makes everything that the body changes unusable, except the lists with `gathered` entries."""
-        for route in {change[0] for change in self._changes} & self._places.keys():
-            assert isinstance(route, tuple)
+        self._extended, changed = {}, {change[0] for change in self._changes}
+        for route in filter(changed.__contains__, self._places):
             place, unknown = self._places[route], self._unknown(route)
             keys, values = (list(part) for part in self._before[route])
             if isinstance(place, Variable):
-                place.write(0, unknown if isinstance(place.target, Placeholder) else Placeholder(unknown))
+                is_plain = isinstance(place.target, Placeholder) or values[0] is MISSING
+                hidden = Placeholder(unknown) if is_plain else self._hidden(route, 0, values[0], gathered)
+                place.write(0, unknown if isinstance(place.target, Placeholder) else hidden)
                 continue
             is_dict = isinstance(place.target, dict)
             marker = Spread(Placeholder(unknown))
-            for key in sorted((change[2] for change in self._changes if change[:2] == (route, _ENTRY)), key=repr):
+            for key in sorted({change[2] for change in self._changes if change[:2] in ((route, _ENTRY), (route, _EXTENDED))}, key=repr):
                 index = next((index for index, known in enumerate(keys) if type(known) in ATOMS and known == key), None) if is_dict else key
                 if isinstance(index, int) and index < len(values):
-                    values[index] = Placeholder(unknown)
+                    values[index] = self._hidden(route, key, values[index], gathered)
                 elif is_dict:  # The key exists only if the loop has iterations.
-                    keys, values = [*keys, key], [*values, marker]
+                    keys, values = [*keys, key], [*values, self._hidden(route, key, MISSING, gathered)]
             if (route, _IS_REARRANGED) in self._changes:
                 keys, values = [marker], [marker]
             elif (route, _GROWS) in self._changes:
@@ -94,6 +131,12 @@ class LoopState:
         added: dict[Route, list[Any]] = {}
         found: set[tuple[Hashable, ...]] = set()
         presets, stored = self._tracer.shared.presets, set[Slot]()
+        for (route, key), (start, is_new) in self._extended.items():
+            items = ungrouped(_entry(self._places[route], key))
+            if _extends(items, type(start.target)(start.values)) and (is_new or not start.has_changed()):
+                added[route, key] = list(items[len(start.values):])
+            else:
+                found.add((route, _ENTRY, key))
         for route, place in self._places.items():
             if isinstance(place, Variable) and self._before[route][1][0] is MISSING:
                 self._hide_new_variable(place)
@@ -103,7 +146,7 @@ class LoopState:
                 stored |= slots
                 place.reset(place.keys, place.values)
             else:
-                found |= {(route, *change) for change in self._compare(place, added.setdefault(route, []))}
+                found |= {(route, *change) for change in self._compare(route, place, added.setdefault(route, []))}
         if presets:
             presets.add(stored)
         if not found <= self._changes:
@@ -144,12 +187,19 @@ class LoopState:
         if any(isinstance(part, Spread) or self._loop in part._expr.loops() for part in placeholders_in(variable.read())):
             variable.write(0, Placeholder(Unknown(LEAVES_LOOP)))
 
-    def _compare(self, place: Place, added: list[Any]) -> list[tuple[Hashable, ...]]:
+    def _compare(self, route: Route, place: Place, added: list[Any]) -> list[tuple[Hashable, ...]]:
         keys, values = place.read()
         count = len(place.values)
-        if isinstance(place, Variable):
-            return [(_ENTRY, 0)]
         can_grow = self._loop.kind == "foreach"
+
+        def assigned(key: Hashable, index: int) -> tuple[Hashable, ...]:
+            old = place.values[index] if index < count else MISSING
+            is_first = (route, _EXTENDED, key) not in self._changes and not isinstance(old, Placeholder)
+            is_extended = (route, key) in self._extended or (can_grow and is_first and _extends(values[index], old))
+            return _EXTENDED if is_extended else _ENTRY, key
+
+        if isinstance(place, Variable):
+            return [assigned(0, 0)]
         if isinstance(place.target, list) or (isinstance(place.target, deque) and place.target.maxlen is None):
             if len(values) == count and Spread not in map(type, place.values):
                 return [(_ENTRY, index) for index in range(count) if values[index] is not place.values[index]]
@@ -157,13 +207,15 @@ class LoopState:
             return [(_GROWS if can_grow and _starts_with(values, place.values) else _IS_REARRANGED,)]
         if not isinstance(place.target, dict) or not _starts_with(keys, place.keys):
             return [(_IS_REARRANGED,)]
-        changed = [key for index, key in enumerate(keys) if index >= count or values[index] is not place.values[index]]
-        added += [key for key in changed if isinstance(key, Spread)]
-        return [(_GROWS,) if can_grow and isinstance(key, Spread) else (_ENTRY, key) if type(key) in ATOMS else (_IS_REARRANGED,) for key in changed]
+        changed = [(key, index) for index, key in enumerate(keys) if index >= count or values[index] is not place.values[index]]
+        added += [key for key, _ in changed if isinstance(key, Spread)]
+        return [(_GROWS,) if can_grow and isinstance(key, Spread) else assigned(key, index) if type(key) in ATOMS else (_IS_REARRANGED,)
+                for key, index in changed]
 
     def finish(self, added: dict[Route, list[Any]], gather: Callable[[list[Any], Route], Spread]) -> list[Spread]:
         """Returns what stands for the entries of all iterations in each list and dict."""
         routes = [route for route in self._places if (route, _GROWS) in self._changes]
+        routes += [slot for slot in self._extended if slot in added]
         gathered = {route: gather(added.get(route, []), route) for route in routes}
         self.hide(gathered)
         return list(gathered.values())

@@ -9,6 +9,7 @@ from typing import Any
 from tutti._trace.frames import user_location
 from tutti._trace.handlers import can_swallow
 from tutti._trace.ownership import is_own_class
+from tutti._trace.source import acting_tries
 from tutti._trace.tracer import Manager, Tracer
 
 
@@ -16,7 +17,7 @@ def _reaction(tracer: Tracer, manager: Any, method: str = "__exit__") -> tuple[b
     """Whether an entered manager can swallow an exception, and whether its exit runs after one."""
     if isinstance(manager, (contextlib._GeneratorContextManager, contextlib._AsyncGeneratorContextManager)):
         frame = getattr(manager.gen, "gi_frame", None) or getattr(manager.gen, "ag_frame", None)
-        tries = tracer.tries(frame) if frame else []
+        tries = [] if not frame else tracer.tries(frame) if frame.f_code in tracer.shared.program.unread_code else acting_tries(frame)
         return any(tries), bool(tries)
     if type(manager) in (contextlib.ExitStack, contextlib.AsyncExitStack):
         exits = [leave for _, leave in vars(manager)["_exit_callbacks"]]

@@ -74,6 +74,8 @@ class Placeholder:
         if schema.kind in RECORD_KINDS and (name not in schema.fields or schema.kind == "typeddict") and not hasattr(resolve(schema.cls), name):
             advice = f"write [{name!r}]" if name in schema.fields else f"its fields are {', '.join(schema.names)}"
             raise error_here(f"{schema} has no attribute {name}; {advice}")
+        if schema.kind == "dict" and not hasattr(dict, name):
+            raise error_here(f"{schema} has no attribute {name}; write [{name!r}]")
         return self._field(name)
 
     def __getitem__(self, key: object) -> Any:
@@ -142,26 +144,34 @@ for _name in _OPERATORS:
 class Spread(Placeholder):
     """An entry of an ordinary container that stands for any number of entries. In a dict it is a key, and stands for pairs.
 
-    `_wrap` makes the expression for all of them from that of `_entries`."""
+    `_wrap` makes the expression for all of them from that of `_entries`. As the value of a key that only a loop adds to a dict, it may have
+    a `_group`: the list that the key has if it exists, and which is otherwise empty."""
 
-    __slots__ = ("_entries", "_wrap")
+    __slots__ = ("_entries", "_group", "_wrap")
     exist: ClassVar[bool] = False  # Until the trace has made one, no container needs to be searched.
     _entries: Any
+    _group: list[Any] | None
     _wrap: Callable[[Expr], Expr]
 
-    def __init__(self, entries: Any, wrap: Callable[[Expr], Expr] = lambda items: Splice((items,))) -> None:
+    def __init__(self, entries: Any, wrap: Callable[[Expr], Expr] = lambda items: Splice((items,)), group: list[Any] | None = None) -> None:
         Spread.exist = True
         is_unknown = isinstance(entries, Placeholder) and isinstance(entries._expr, Unknown)
         super().__init__(entries._expr if is_unknown else Unknown(
             "the length of this list is known only when the workflow runs, so pass the whole list to a step, and use it there"))
         object.__setattr__(self, "_entries", entries)
         object.__setattr__(self, "_wrap", wrap)
+        object.__setattr__(self, "_group", group)
 
     def __hash__(self) -> int:  # type: ignore[override]
         return id(self)
 
     def __copy__(self) -> Placeholder:
         return self
+
+
+def ungrouped(value: Any) -> Any:
+    """The list that the value stands for in a dict, or else the value."""
+    return value._group if isinstance(value, Spread) and value._group is not None else value
 
 
 def is_open(value: Any) -> bool:

@@ -26,6 +26,7 @@ class Program:
         self.objects: dict[Hashable, tuple[str, Place | LibraryObject]] = {}  # What libraries own. No trace can restore it.
         self.assigned: set[Hashable] = set()
         self.accesses: dict[Any, list[Any]] = {}  # What each step at the top level of a module reads and changes.
+        self.script_changes: dict[str, list[Any]] = {}  # What the steps of each module miss of the script that pushes them.
         self.without_source: list[FunctionType] = []
         self.unread_code: set[CodeType] = set()  # That of these functions.
         self.called: set[FunctionType] = set()  # The functions from before the trace that it has called.

@@ -14,6 +14,8 @@ from types import FrameType
 
 from tutti._trace.frames import is_package_file
 
+_OUTPUT_FUNCTIONS = frozenset({"print", "print_exc", "log", "debug", "info", "warning", "error", "exception", "critical"})
+
 
 class Source:
     def __init__(self, text: str) -> None:
@@ -23,6 +25,7 @@ class Source:
             self.statements = ast.parse(text).body
         self.tries: dict[int, list[tuple[int, bool]]] = defaultdict(list)  # For a line of a body: the line of `try`, and if it has handlers.
         self.caught_lines: set[int] = set()  # Those in the body of a `try` with a handler that does not end with `raise`.
+        self.reporting: dict[int, bool] = {}  # For the line of a `try` whose handlers only log and raise, whether it has `finally`.
         self.while_tests: set[int] = set()
         self.branches: dict[int, range] = {}  # For a line of a test, the lines that depend on it.
         for statement in self.statements:
@@ -38,6 +41,8 @@ class Source:
                 self.branches.setdefault(line, _lines(node))
         elif type(node).__name__ in ("Try", "TryStar"):
             fields = vars(node)
+            if all(isinstance(handler.body[-1], ast.Raise) and all(map(_is_output, handler.body[:-1])) for handler in fields["handlers"]):
+                self.reporting[fields["lineno"]] = bool(fields["finalbody"])
             for line in (line for statement in fields["body"] for line in _lines(statement)):
                 self.tries[line].append((fields["lineno"], bool(fields["handlers"])))
                 if not all(isinstance(handler.body[-1], ast.Raise) for handler in fields["handlers"]):
@@ -49,6 +54,11 @@ class Source:
     def statement_at(self, line: int) -> ast.stmt | None:
         """The statement at the top level of the module that has the line, or whose decorators have it."""
         return next((statement for statement in self.statements if line <= _lines(statement)[-1]), None)
+
+
+def _is_output(statement: ast.stmt) -> bool:
+    return isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call) \
+        and ast.unparse(statement.value.func).rpartition(".")[2] in _OUTPUT_FUNCTIONS
 
 
 def _lines(node: ast.expr | ast.stmt | ast.pattern) -> range:
@@ -70,6 +80,13 @@ def enclosing_tries(frame: FrameType) -> list[bool]:
     """For each `try` that would see an exception in the frame, whether it has handlers. One around the function's definition would not."""
     tries = source_of(frame.f_code.co_filename).tries.get(frame.f_lineno, ())
     return [has_handlers for line, has_handlers in tries if line > frame.f_code.co_firstlineno]
+
+
+def acting_tries(frame: FrameType) -> list[bool]:
+    """Like `enclosing_tries`, but a handler that only logs and raises counts as none."""
+    source = source_of(frame.f_code.co_filename)
+    return [has_handlers and line not in source.reporting for line, has_handlers in source.tries.get(frame.f_lineno, ())
+            if line > frame.f_code.co_firstlineno and source.reporting.get(line, True)]
 
 
 def compiled_tries(frame: FrameType) -> list[bool]:

@@ -9,6 +9,7 @@ from tutti._trace.accesses import ANY_KEY, Access, accesses_of, later_accesses
 from tutti._trace.frames import error_at, error_here
 from tutti._trace.heap import ATOMS, contents
 from tutti._trace.ownership import is_importable
+from tutti._trace.script import differs_from_import, script_changes
 from tutti._trace.tracer import Tracer
 
 _REMEDY = "but a step changes only its own copy. Return the value from the step"
@@ -40,10 +41,26 @@ def _stale_reads(accesses: list[Access], changes: Iterable[tuple[str, Access]]) 
             yield from ((read, step, bool(kinds)) for read, inside in reads if _touches(read, change) or change.slots[-1][0] in inside)
 
 
+def _check_script_changes(tracer: Tracer, module: str, accesses: list[Access], name: str) -> None:
+    known = tracer.shared.program.script_changes
+    if module not in known:
+        known[module] = script_changes(module)
+    changes = [(change.location, change) for change in known[module]]
+    for read, location, changes_it in _stale_reads(accesses, changes) if changes else ():
+        problem = f"{name} reads {read.name}, but a step imports its module again and does not see this change. Pass the value as an " \
+                  "argument of the workflow, or set it at the top level of the step's module"
+        differs = differs_from_import(read)
+        if differs and not changes_it:
+            raise error_at(problem, location)
+        if differs is not False:
+            tracer.warn(problem, location)
+
+
 def check_step_changes(tracer: Tracer, function: Any, name: str) -> None:
     known = tracer.shared.program.accesses
     accesses = known[function] if function in known else accesses_of(function)
     if is_importable(function):
+        _check_script_changes(tracer, function.__module__, accesses, name)
         known[function] = accesses
     for read, step, changes_it in _stale_reads(accesses, tracer.step_changes.values()) if tracer.step_changes else ():
         problem = f"{name} reads {read.name}, which an earlier call of {step} changes, {_REMEDY}"

@@ -221,7 +221,7 @@ class Tracer:
         for frame in [*self.frames(), *waiting_frames(self.scopes[0].older_tasks)]:
             if frame.f_globals.get("__name__", "").startswith("asyncio."):
                 if is_step and frame.f_code.co_name == "wait":
-                    raise error_here(f"asyncio.wait cannot catch the failure of {what}. {CATCH_IN_STEP}")
+                    raise error_here(f"asyncio.wait cannot catch the failure of {what}. To wait for all results, use asyncio.gather. {CATCH_IN_STEP}")
             elif any(is_step or has_handlers for has_handlers in self.tries(frame)):
                 raise error_at(f"`try` cannot catch the failure of {what}. {CATCH_IN_STEP}",
                                format_location(frame.f_code.co_filename, frame.f_lineno))
