@@ -3,6 +3,7 @@
 import json
 import random
 
+from database_clients import client_of
 from native_values import PIECES
 
 from tutti._data import drivers
@@ -66,3 +67,17 @@ def test_an_interval_does_not_depend_on_the_style_of_its_source(copy, postgres):
     source["options"]["options"] = "-c IntervalStyle=sql_standard"
     copy({"connection": source, "table": "terms"}, {"connection": postgres.connection(), "table": "terms_copy"}, mode="replace")
     assert postgres.psql("table terms_copy") == postgres.psql("table terms")
+
+
+def test_an_interval_does_not_depend_on_the_style_of_its_target(copy, postgres, request, tmp_path):
+    values = ["-1 day 02:00:00", "-1 month 3 days", "-1 year 2 days 00:00:00.5", "-1 day -02:00:00", "1 day 02:00:00"]
+    query = f"select i, array[i] as a from unnest(array{values}::interval[]) as t (i)"
+    postgres.psql(f"create table signs as {query}; create table signs_copy (like signs)")
+    duck = client_of("duckdb", request, tmp_path)
+    duck.run(f"create table signs as {query}; create table twin (i interval)")
+    target = postgres.connection()
+    target["options"]["options"] = "-c IntervalStyle=sql_standard"
+    copy(duck.place("signs"), {"connection": target, "table": "signs_copy"}, mode="replace")
+    assert postgres.psql("table signs_copy") == postgres.psql("table signs")
+    copy({"connection": postgres.connection(), "query": "select i from signs"}, duck.place("twin"), mode="replace")
+    assert duck.rows("twin", "i::text") == duck.rows("signs", "i::text")

@@ -10,6 +10,7 @@ import pyarrow.compute as pc
 from tutti._data.copy.arrays import Array, mapped
 
 _DAYS_AND_TIME = re.compile(r"(?:(-?\d+) days?)? ?(?:(-?)(\d+):(\d\d):([\d.]+))?")
+_NEGATIVE_WITH_UNIT = re.compile(r"\s*-[\d.]+\s*[a-z]", re.IGNORECASE)
 _SECONDS = re.compile(r"(-?)PT(\d+)(\.\d+)?S")
 
 
@@ -36,5 +37,11 @@ def for_database(array: Array) -> Array:
         minutes, seconds = divmod(int(match[2]), 60)
         return f"{match[1]}{minutes // 60:02}:{minutes % 60:02}:{seconds:02}{match[3] or ''}"
 
-    array = pc.replace_substring_regex(array, r"^(\d+ days?), ", r"\1 ")
+    array = pc.replace_substring_regex(array, r"^(-?\d+ days?), ", r"\1 ")
+    array = pc.replace_substring_regex(array, r"([a-z]) \+(\d)", r"\1 \2")  # DuckDB rejects the sign.
     return mapped(array, respelled) if pc.any(pc.match_substring(array, "PT")).as_py() else array
+
+
+def with_plus_signs(text: str) -> str:
+    """In PostgreSQL's IntervalStyle sql_standard, the sign of `-1 day 02:00:00` would also apply to the time. That style has no units."""
+    return re.sub(r"(?<=[a-z,])\s+(?=\.?\d)", " +", text, flags=re.IGNORECASE) if _NEGATIVE_WITH_UNIT.match(text) else text

@@ -9,6 +9,7 @@ from typing import Any, ClassVar
 
 import pyarrow.compute as pc
 
+from tutti._data.copy import intervals
 from tutti._data.copy.arrays import JsonNumber, data_bytes, joined, json_text, mapped
 from tutti._data.copy.cells import BadCell
 from tutti._data.copy.databases import postgresql_checks
@@ -152,17 +153,20 @@ def _check_name(name: str) -> None:
 
 
 def _literals(rows: Rows, batch: Batch, index: int) -> Array:
-    cells = text(rows, batch, index)
-    return mapped(cells, _array_literal) if rows.columns[index].native_type.endswith("[]") else cells
+    cells, column = text(rows, batch, index), rows.columns[index]
+    if column.native_type.endswith("[]"):
+        return mapped(cells, lambda cell: _array_literal(cell, has_intervals=column.native_type == "interval[]"))
+    return mapped(cells, intervals.with_plus_signs) if column.is_interval and b"-" in data_bytes(cells) else cells
 
 
-def _array_literal(cell: str) -> str:
+def _array_literal(cell: str, *, has_intervals: bool) -> str:
     """Converts a JSON array. PostgreSQL judges any other text."""
 
     def literal(value: Any) -> str:
         if isinstance(value, list):
             return "{" + ",".join(map(literal, value)) + "}"
         element = value if isinstance(value, str) else json_text(value)
+        element = intervals.with_plus_signs(element) if has_intervals else element
         return "NULL" if value is None else '"' + element.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
     try:
