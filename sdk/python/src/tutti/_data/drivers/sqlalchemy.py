@@ -43,6 +43,7 @@ class Driver(Database):
         self._driver_connection = self.native.connection.dbapi_connection
         self._in_transaction = False
         self._autocommits = False
+        self._reads_committed = False
         self._cursor: Any = None
         self._changed = 0
         preparer = self.native.dialect.identifier_preparer
@@ -97,12 +98,17 @@ class Driver(Database):
         self.native.execution_options(isolation_level="AUTOCOMMIT" if enabled else self.native.default_isolation_level)
         self._autocommits = enabled
 
+    def use_read_committed(self) -> None:
+        self._reads_committed = self.native.dialect.name == "postgresql" and self.capabilities.transactions
+
     def begin(self, *, read_only: bool) -> None:
         if self._autocommits:
             self._set_autocommit(enabled=False)
         self._in_transaction = True
         if not self.native.in_transaction():
             self.native.begin()
+        if self._reads_committed:
+            self.execute("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
 
     def commit(self) -> None:
         self.native.commit()

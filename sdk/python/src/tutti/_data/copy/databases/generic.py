@@ -7,6 +7,7 @@ from typing import Any
 
 from tutti._data import drivers
 from tutti._data.copy.conversion import with_decimal_digits
+from tutti._data.copy.databases import postgresql
 from tutti._data.copy.databases.table import Table
 from tutti._data.copy.key_index import KeyIndex
 from tutti._data.copy.rows import Column, Rows, quoted
@@ -24,8 +25,24 @@ class GenericTable(Table):
         self._sql = drivers.require("sqlalchemy", "sqlalchemy")
         schema, _, self._table_name = name.rpartition(".")
         self._schema = schema or None
+        self._can_lock = database.native.dialect.name == "postgresql" and database.capabilities.transactions
 
     def columns(self) -> list[Column] | None:
+        if (columns := self._describe()) is None and self._can_lock:
+            postgresql.lock_name(self.database, self.name)
+            return self._describe()
+        return columns
+
+    def lock(self) -> None:
+        if not self._can_lock:
+            return
+        query = f"SELECT relkind = 'f' FROM pg_class WHERE oid = to_regclass({self.database.placeholder(1)})"
+        if self.database.one_row(query, [self.quoted_name])[0]:  # A foreign table cannot be locked.
+            postgresql.lock_name(self.database, self.name)
+        else:
+            postgresql.lock_table(self.database, self.quoted_name)
+
+    def _describe(self) -> list[Column] | None:
         sql = self._sql
         try:
             described = sql.inspect(self.database.native).get_columns(self._table_name, self._schema)

@@ -46,6 +46,16 @@ def find_table(database: Database, name: str) -> str | None:
     return found
 
 
+def lock_name(database: Database, name: str) -> None:
+    """Steps that would create the same table take turns, and all but the first then find it."""
+    database.one_row(f"SELECT pg_advisory_xact_lock(hashtext({database.placeholder(1)}))", [f"tutti copy {name}"])
+    database.execute("LOCK TABLE pg_catalog.pg_class IN ACCESS SHARE MODE")  # Refreshes the session's cache of names.
+
+
+def lock_table(database: Database, quoted_name: str) -> None:
+    database.execute(f"LOCK TABLE {quoted_name} IN SHARE ROW EXCLUSIVE MODE")
+
+
 class PostgresTable(Table):
     TYPES: ClassVar = {"text": "text", "integer": "bigint", "float": "double precision", "decimal": "numeric", "boolean": "boolean", "date": "date",
                        "timestamp": "timestamp", "timestamptz": "timestamptz", "time": "time", "json": "jsonb", "binary": "bytea"}
@@ -59,9 +69,7 @@ class PostgresTable(Table):
     def columns(self) -> list[Column] | None:
         found = find_table(self.database, self.name)
         if found is None:
-            # Steps that would create the same table take turns, and all but the first then find it.
-            self.database.one_row("SELECT pg_advisory_xact_lock(hashtext($1))", [f"tutti copy {self.name}"])
-            self.database.execute("LOCK TABLE pg_catalog.pg_class IN ACCESS SHARE MODE")  # Refreshes the session's cache of names.
+            lock_name(self.database, self.name)
             if (found := find_table(self.database, self.name)) is None:
                 return None
         self.quoted_name = found
@@ -73,7 +81,7 @@ class PostgresTable(Table):
         return columns
 
     def lock(self) -> None:
-        self.database.execute(f"LOCK TABLE {self.quoted_name} IN SHARE ROW EXCLUSIVE MODE")
+        lock_table(self.database, self.quoted_name)
 
     def dependent(self, *, including_itself: bool) -> str | None:
         return min((name for (name,) in self.database.execute(_DEPENDENTS_QUERY, [self.quoted_name, including_itself]).rows), default=None)
