@@ -45,10 +45,15 @@ def copy_what_fits(copy, source, table, target, target_table, kinds):
             source.run(f"update {table} set {found[2]} = null where id = {found[1]}")
 
 
+def without_decimal_quotes(native, text):
+    """The decimals inside a map are strings in JSON."""
+    return re.sub(r'"([\d.]+)"', r"\1", text) if text and native.startswith("map(varchar, decimal") else text
+
+
 def differences(source, table, target, target_table, kinds, natives):
     rows = zip(source.texts(table, kinds), target.texts(target_table, kinds), strict=True)
     return [(natives[name], before, after) for row in rows for (name, kind), before, after in zip(kinds.items(), *row, strict=True)
-            if meaning(kind, before) != meaning(kind, after)]
+            if meaning(kind, before) != meaning(kind, without_decimal_quotes(natives[name], after))]
 
 
 def check_pair(copy, request, tmp_path, source_kind, target_kind, seed):

@@ -102,6 +102,34 @@ def test_intervals_keep_their_released_spelling_and_return_to_a_database(copy, p
     assert [record["i"] for record in copy.records({"path": "in.parquet"})] == [*map(str, durations[:3]), "-01:00:00"]
 
 
+# What release 0.3.0 writes for them.
+RELEASED_SPELLINGS = {
+    "timetz '10:00:00+02'": '"10:00:00+02:00"', "[timetz '10:00:00.5-02:30', null]": '["10:00:00.500000-02:30", null]',
+    "1e-7::double": "1e-07", "-1.5e-5::double": "-1.5e-05", "[1e-4, 1e-6, 1e-10]": "[0.0001, 1e-06, 1e-10]",
+    "[interval 26 hours, null]": '["1 day, 2:00:00", null]', "[[interval '1.5 seconds']]": '[["0:00:01.500000"]]',
+    "{'a': interval '-90 minutes', 'b': '01:00:00'}": '{"a": "-1 day, 22:30:00", "b": "01:00:00"}',
+    "map {'k,\":': interval 1 day}": r'{"k,\":": "1 day, 0:00:00"}', "map {1: [1e-7, 1e16], 2: null}": '{"1": [1e-07, 1e+16], "2": null}',
+    "map {'ü': {'m': 1.50, 'b': 'a\\x00'::blob}}": r'{"ü": {"m": "1.50", "b": "\\x6100"}}',
+    "map {1: timestamp '2026-01-01 10:00:00.5'}": '{"1": "2026-01-01 10:00:00.500000"}', "{'a': 1::hugeint, 'b': true}": '{"a": 1, "b": true}',
+}
+
+
+def test_the_values_of_duckdb_keep_their_released_spelling(copy, request, tmp_path):
+    duck = client_of("duckdb", request, tmp_path)
+    selected = ", ".join(f"{value} as c{index}" for index, value in enumerate(RELEASED_SPELLINGS))
+    duck.run(f"create table spelled as select {selected}; insert into spelled (c0) values (null); create table twin as from spelled limit 0")
+    fields = ", ".join(f'"c{index}": {text}' for index, text in enumerate(RELEASED_SPELLINGS.values()))
+    for path in ("out.jsonl", "out.parquet"):
+        copy(duck.place("spelled"), {"path": path})
+    assert (tmp_path / "out.jsonl").read_text().splitlines()[0] == f"{{{fields}}}"
+    assert pyarrow.parquet.read_table("out.parquet")["c5"].to_pylist() == [["1 day, 2:00:00", None], None]
+    copy(duck.place("spelled"), duck.place("twin"), mode="replace")
+    assert duck.rows("twin", "columns(*)::text") == duck.rows("spelled", "columns(*)::text")
+    for source, expected in ((duck.place("spelled"), ["1e-07", "-1.5e-05"]), ({"path": "out.parquet"}, ["1e-7", "-0.000015"])):
+        copy(source, {"path": "out.csv"}, columns={"c1": "skip"})
+        assert (tmp_path / "out.csv").read_text().splitlines()[1].split(",")[1:3] == expected
+
+
 def test_a_preview_abandons_a_long_query_and_a_late_error_fails_the_step(copy, pg, mariadb):
     duck = {"name": "duck", "kind": "duckdb", "url": "duckdb://", "options": {}}
     for link, rows in ((pg("t")["connection"], "generate_series(1, 30000) t(seq)"), (duck, "generate_series(1, 30000) t(seq)"),

@@ -162,16 +162,24 @@ def to_text(array: Array) -> Array:
         return strings(_json_texts(array))
     if is_binary(kind) or isinstance(kind, pa.BaseExtensionType):
         return mapped(array, canonical_text)
+    if _types.is_floating(kind):
+        return float_text(array)
     text = array.cast(pa.string())
     if _types.is_decimal(kind) and b"E" in data_bytes(text):
         return mapped(array, canonical_text)
-    if _types.is_floating(kind):
-        if b"e+1" in data_bytes(text):  # Arrow has an exponent from ten billion on, which ordinary sums reach.
-            is_large = pc.match_substring(text, "e+1").fill_null(False)
-            text = pc.replace_with_mask(text, is_large, mapped(text.filter(is_large), lambda number: repr(float(number))))
-        # Without a fraction, the number would be read back as an integer.
-        return pc.if_else(pc.ascii_is_decimal(pc.ascii_ltrim(text, "-")), joined(text, ".0"), text)
     return text
+
+
+def float_text(array: Array, *, pads_exponent: bool = True) -> Array:
+    """As Python writes it. Without `pads_exponent`, 1e-07 is `1e-7` and 1e-05 is `0.00001`, as Arrow writes them."""
+    text = array.cast(pa.string())
+    data = data_bytes(text)
+    # Arrow has an exponent from ten billion on, which ordinary sums reach.
+    if b"e+1" in data or (pads_exponent and (b"e-" in data or b"0.0000" in data)):
+        differs = pc.match_substring_regex(text, r"e\+1|e-\d$|^-?0\.0000" if pads_exponent else r"e\+1").fill_null(False)
+        text = pc.replace_with_mask(text, differs, mapped(text.filter(differs), lambda number: repr(float(number))))
+    # Without a fraction, the number would be read back as an integer.
+    return pc.if_else(pc.ascii_is_decimal(pc.ascii_ltrim(text, "-")), joined(text, ".0"), text)
 
 
 def _json_texts(array: Array) -> list[str | None]:

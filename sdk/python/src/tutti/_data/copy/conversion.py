@@ -137,7 +137,7 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
     read_columns = _read_columns(rows, targets, readers)
     keys = key_indexes(dataclasses.replace(rows, columns=targets), key or []) if targets else []
     columns = [dataclasses.replace(target if target.type else read, name=target.name, not_null=target.not_null or index in keys,
-                                   native_type=target.native_type, is_interval=target.is_interval)
+                                   native_type=target.native_type, is_interval=target.is_interval, respell=None)
                for index, (read, target) in enumerate(zip(read_columns, targets, strict=True))]
     read = Rows(rows.name, Location("from", timezone=rows.location.timezone), read_columns, lambda: iter(()), row_word=rows.row_word,
                 file_names=rows.file_names, declared_types=rows.declared_types)
@@ -159,8 +159,10 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
                 limits.check(array, read_columns[index], may_round=True)
             if read_columns[index].type != column.type:
                 array = second_readers[index].convert(array, column)
-            if column.is_interval or (source.is_interval and column.type == "text"):
-                array = intervals.for_database(array) if column.is_interval else intervals.as_seconds(array)
+            if column.is_interval:
+                array = intervals.for_database(array)
+            elif source.respell and column.type in ("text", "json") and not column.is_nested:
+                array = source.respell(array)
             is_own_type = read_columns[index] is source and not targets[index].type
             limits.check(array, Column("", not_null=column.not_null) if is_own_type else column, may_round=declared == "float")
         except BadCell as error:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import decimal
 import re
 
@@ -14,18 +15,31 @@ _NEGATIVE_WITH_UNIT = re.compile(r"\s*-[\d.]+\s*[a-z]", re.IGNORECASE)
 _SECONDS = re.compile(r"(-?)PT(\d+)(\.\d+)?S")
 
 
+def _seconds(text: str) -> decimal.Decimal | None:
+    """None for an interval with months, which have no fixed length."""
+    if not (match := _DAYS_AND_TIME.fullmatch(text)):
+        return None
+    days, sign, hours, minutes, seconds = match.groups("")
+    time = int(hours or 0) * 3600 + int(minutes or 0) * 60 + decimal.Decimal(seconds or 0)
+    return int(days or 0) * 86_400 + (-time if sign else time)
+
+
 def as_seconds(array: Array) -> Array:
-    """DuckDB's intervals as ISO 8601 durations, such as `PT90S`. A month has no fixed length, so intervals with months stay as they are."""
+    """DuckDB's intervals as ISO 8601 durations, such as `PT90S`. Those with months stay as they are."""
 
     def respelled(text: str) -> str:
-        if not (match := _DAYS_AND_TIME.fullmatch(text)):
-            return text
-        days, sign, hours, minutes, seconds = match.groups("")
-        time = int(hours or 0) * 3600 + int(minutes or 0) * 60 + decimal.Decimal(seconds or 0)
-        total = int(days or 0) * 86_400 + (-time if sign else time)
-        return f"{'-' * (total < 0)}PT{abs(total).normalize():f}S"
+        total = _seconds(text)
+        return text if total is None else f"{'-' * (total < 0)}PT{abs(total).normalize():f}S"
 
     return mapped(array, respelled)
+
+
+def as_days_and_time(text: str) -> str:
+    """One of DuckDB's intervals as Python writes it, such as `1 day, 2:00:00`. One with months stays as it is."""
+    total = _seconds(text)
+    if total is None or abs(total) >= datetime.timedelta.max.days * 86_400:
+        return text
+    return str(datetime.timedelta(microseconds=int(total * 10**6)))
 
 
 def for_database(array: Array) -> Array:

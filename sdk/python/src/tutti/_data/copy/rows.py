@@ -44,8 +44,9 @@ class Column:
     precision: int | None = None
     scale: int | None = None
     is_stored_as_text: bool = False  # Whether the arrays have the source's own spelling of a typed value.
-    is_interval: bool = False  # A target's column of that type, or one that DuckDB has spelled. See `intervals.py`.
+    respell: Callable[[Array], Array] | None = None  # Replaces the source's spelling, for a target that keeps the values as text or JSON.
     # What a target demands of the values.
+    is_interval: bool = False
     not_null: bool = False
     has_default: bool = False
     max_length: int | None = None
@@ -56,6 +57,11 @@ class Column:
     has_unique_keys: bool = False  # Whether a JSON object keeps only one value for each key.
     is_generated: bool = False
     native_type: str = ""
+
+    @property
+    def is_nested(self) -> bool:
+        """Whether the native type is an array, a struct, a map or a union."""
+        return self.native_type.endswith("]") or self.native_type.startswith(("STRUCT(", "MAP(", "UNION("))
 
 
 @dataclasses.dataclass

@@ -31,10 +31,6 @@ _EXISTS_QUERY = """SELECT count(*) FROM information_schema.tables WHERE lower($1
     CASE WHEN table_catalog = current_database() AND table_schema = current_schema() THEN lower(table_name) END)"""
 
 
-def is_nested(native: str) -> bool:
-    return native.endswith("]") or native.startswith(("STRUCT(", "MAP(", "UNION("))
-
-
 def column_of(name: str, native: str) -> Column:
     limits: dict[str, Any] = {"type": _TYPES.get(native, "text")}
     if native in _LARGE_INTEGERS:
@@ -97,14 +93,14 @@ class DuckTable(Table):
             native, value = column.native_type, field.name
             if native not in ("", "VARCHAR") and field.type == pa.string():
                 value = f"TRY_CAST({field.name} AS {native})"
-                if is_nested(native):
+                if column.is_nested:
                     from_json, from_text = (f"TRY(CAST({cell} AS {native}))" for cell in (f"CAST({field.name} AS JSON)", field.name))
                     value = f"CASE WHEN json_valid({field.name}) THEN {from_json} ELSE {from_text} END"
                 # A failing INSERT would not name the row.
                 query = f"SELECT {ROW_NUMBER}, {field.name} FROM {_BATCH} WHERE {field.name} IS NOT NULL AND ({value}) IS NULL ORDER BY 1 LIMIT 1"
                 for number, cell in list(self.database.execute(query).rows):
                     raise rows.cell_error(number, column.name, f"{quoted(cell)} is not a valid {native}")
-                if is_nested(native):
+                if column.is_nested:
                     self._check_fractions(rows, column, field.name, value)
             selected.append(value)
         self.database.execute(f"INSERT INTO {quoted_name} ({self.column_list(rows.columns)}) SELECT {', '.join(selected)} FROM {_BATCH}")

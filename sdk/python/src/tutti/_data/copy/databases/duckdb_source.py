@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from typing import Any
 
 import pyarrow as pa
 
-from tutti._data.copy.arrays import is_ordinary, to_text, typed_if_possible
-from tutti._data.copy.databases.duckdb import column_of, is_nested
+from tutti._data.copy import intervals
+from tutti._data.copy.arrays import is_ordinary, mapped, to_text, typed_if_possible
+from tutti._data.copy.databases import duckdb_text
+from tutti._data.copy.databases.duckdb import column_of
 from tutti._data.copy.databases.query import Parts, Query
 from tutti._data.copy.rows import Array, Column, arrow_type_of, sized
 from tutti._data.drivers.base import Database
 
 # DuckDB produces no fewer rows at a time.
 _VECTOR_ROWS = 2048
+_TIMETZ = "TIME WITH TIME ZONE"
 # Arrow has no exact equivalent of these. The first alternative skips the names of fields and the values of enums.
 _INEXACT = re.compile(r"""("(?:[^"]|"")*")|ENUM\((?:'(?:[^']|'')*'|[, ])*\)|\b(?:INTERVAL|U?HUGEINT|BIT|BIGNUM|VARINT|TIME WITH TIME ZONE)\b""")
 
@@ -27,7 +31,7 @@ def read(database: Database, query: Query) -> tuple[list[Column], Parts]:
     text = f"SELECT {selected} FROM {query.nested} AS q ({', '.join(names)}){query.filter(database, columns, names)}"
     relation = native.sql(text, params=list(query.values) or None)  # `execute` would hold the whole result.
     reader = (getattr(relation, "to_arrow_reader", None) or relation.fetch_arrow_reader)(_VECTOR_ROWS)
-    columns = [Column(column.name, "json", field.type) if pa.types.is_nested(field.type) else column
+    columns = [_nested_column(database, column, field.type) if column.is_nested else column
                for column, field in zip(columns, reader.schema, strict=True)]
 
     def parts() -> Parts:
@@ -45,8 +49,16 @@ def _column(name: str, native: str) -> Column:
         return Column(name, "integer", native_type=native)
     column = column_of(name, native)
     arrow_type: Any = {"TIMESTAMP_NS": pa.timestamp("ns"), "TIME_NS": pa.time64("ns")}.get(native)
-    return Column(name, "json" if is_nested(native) else column.type, arrow_type, column.precision, column.scale, native_type=native,
-                  is_interval=column.is_interval)
+    return Column(name, "json" if column.is_nested else column.type, arrow_type, column.precision, column.scale, native_type=native,
+                  respell=intervals.as_seconds if column.is_interval else None)
+
+
+def _nested_column(database: Database, column: Column, arrow_type: Any) -> Column:
+    is_from_json = not pa.types.is_nested(arrow_type)
+    if is_from_json or any(match[0] in ("INTERVAL", _TIMETZ) for match in _INEXACT.finditer(column.native_type)):
+        respell = duckdb_text.nested_respelling(database.native.sqltype(column.native_type), is_from_json=is_from_json)
+        column = dataclasses.replace(column, respell=respell)
+    return column if is_from_json else dataclasses.replace(column, arrow_type=arrow_type)
 
 
 def _has_exact_json_integers(database: Database) -> bool:
@@ -56,7 +68,7 @@ def _has_exact_json_integers(database: Database) -> bool:
 
 def _expression(database: Database, name: str, column: Column) -> str:
     native = column.native_type
-    if is_nested(native):
+    if column.is_nested:
         # Sums have these types, and are numbers in JSON.
         kept = {match[0] for match in _INEXACT.finditer(native)} & {"HUGEINT", "UHUGEINT"}
         kept = kept if kept and _has_exact_json_integers(database) else set()
@@ -66,6 +78,8 @@ def _expression(database: Database, name: str, column: Column) -> str:
 
 
 def _typed(array: Array, column: Column) -> Array:
+    if column.native_type == _TIMETZ:
+        return mapped(array, duckdb_text.padded_clock)
     if not is_ordinary(array):
         return to_text(array)
     typed = typed_if_possible(array, arrow_type_of(column))

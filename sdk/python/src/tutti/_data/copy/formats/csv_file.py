@@ -15,7 +15,7 @@ from typing import IO
 import pyarrow.compute as pc
 
 from tutti._data.copy import layout
-from tutti._data.copy.arrays import data_bytes, joined, strings, to_text, typed_if_possible
+from tutti._data.copy.arrays import data_bytes, float_text, joined, strings, to_text, typed_if_possible
 from tutti._data.copy.cells import FORMULA
 from tutti._data.copy.formats import text_file
 from tutti._data.copy.formats.csv_parser import RECORD_CHARACTERS_MAX, Parser
@@ -79,7 +79,8 @@ def rendered(rows: Rows, location: Location) -> Rows:
         if column.type in ("timestamp", "timestamptz"):
             array = to_text(typed_if_possible(batch.arrays[index], arrow_type_of(column)))
             return pc.replace_substring(array, "+00:00", "Z") if column.type == "timestamptz" else array
-        array = text(rows, batch, index)
+        is_from_parquet = column.type == "float" and batch.arrays[index].type == column.arrow_type  # Programs read its released notation.
+        array = float_text(batch.arrays[index], pads_exponent=False) if is_from_parquet else text(rows, batch, index)
         if column.type in ("float", "decimal") and location.decimal == ",":
             return pc.replace_substring(array, ".", ",")
         return _escaped(array, location) if column.type == "text" else array
