@@ -146,6 +146,11 @@ def _temporal_text(array: Array) -> Array:
     return joined(text, "+00:00") if getattr(kind, "tz", None) else text
 
 
+def without_zone(array: Array) -> Array:
+    """Timestamps in UTC, without saying so."""
+    return array.view(pa.timestamp(array.type.unit)) if _types.is_timestamp(array.type) else pc.replace_substring(array, "+00:00", "")
+
+
 def is_binary(kind: Any) -> bool:
     return bool(_types.is_binary(kind) or _types.is_large_binary(kind) or _types.is_fixed_size_binary(kind) or _types.is_binary_view(kind))
 

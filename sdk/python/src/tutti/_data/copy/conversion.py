@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 import pyarrow.compute as pc
 
 from tutti._data import stop
 from tutti._data.copy import intervals, limits
-from tutti._data.copy.arrays import to_text
+from tutti._data.copy.arrays import to_text, without_zone
 from tutti._data.copy.cells import BadCell, CellReader
 from tutti._data.copy.conventions import Conventions
 from tutti._data.copy.inference import infer_types
@@ -129,15 +129,37 @@ def _read_columns(rows: Rows, targets: list[Column], readers: list[CellReader]) 
     return columns
 
 
+def _stored_form(rows: Rows, source: Column, read: Column) -> Callable[[Array], Array] | None:
+    """For a column whose type is the one in Spark's Parquet file, and not the one in Spark's schema."""
+    if source.has_implied_utc and read.type in ("timestamp", "date") and rows.location.timezone in ("", "UTC"):
+        return without_zone
+    if source.is_counted_interval and read.type in ("integer", "decimal", "float"):
+        print(f'warning: the column "{source.name}" has intervals, which are copied as numbers of months or microseconds')
+        return intervals.as_counts
+    return None
+
+
+def with_zones_of(old: Rows, rows: Rows) -> Rows:
+    """For a file or sheet whose columns have no types. Timestamps with an implied zone are spelled like its own, so that keys match."""
+    declared = list(rows.declared_types or [""] * len(rows.columns))
+    for index, column in enumerate(rows.columns):
+        own = find_name(column.name, [other.name for other in old.columns]) if column.has_implied_utc and not declared[index] else None
+        if own is not None and not old.columns[own].type:
+            first = next((cells[0].as_py() for batch in old.batches() if len(cells := batch.arrays[own].drop_null())), "Z")
+            declared[index] = "" if re.search(r"(?:Z|[-+]\d\d:\d\d)$", first) else "timestamp"
+    return dataclasses.replace(rows, declared_types=declared)
+
+
 def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | None = None, conventions: Conventions | None = None) -> Rows:
     """Rows with checked values. A column gets the type of its target, else the declared type, else its own, else an inferred one."""
     targets = targets or [Column(column.name) for column in rows.columns]
     conventions = conventions or Conventions(rows)
     readers = [CellReader(rows, index, conventions) for index in range(len(targets))]
     read_columns = _read_columns(rows, targets, readers)
+    stored_forms = [_stored_form(rows, source, read) for source, read in zip(rows.columns, read_columns, strict=True)]
     keys = key_indexes(dataclasses.replace(rows, columns=targets), key or []) if targets else []
     columns = [dataclasses.replace(target if target.type else read, name=target.name, not_null=target.not_null or index in keys,
-                                   native_type=target.native_type, is_interval=target.is_interval, respell=None)
+                                   native_type=target.native_type, is_interval=target.is_interval, respell=None, is_counted_interval=False)
                for index, (read, target) in enumerate(zip(read_columns, targets, strict=True))]
     read = Rows(rows.name, Location("from", timezone=rows.location.timezone), read_columns, lambda: iter(()), row_word=rows.row_word,
                 file_names=rows.file_names, declared_types=rows.declared_types)
@@ -147,6 +169,8 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
         source, column, array = rows.columns[index], columns[index], batch.arrays[index]
         if source.type == "json" != read_columns[index].type:
             array = text(rows, batch, index)
+        if as_stored := stored_forms[index]:
+            array = as_stored(array)
         declared = rows.declared_types[index] if rows.declared_types else ""
         is_narrow = read_columns[index].type in ("integer", "decimal") or column.float_bits == 32
         if rows.is_grid and rows.has_typed_cells and is_narrow and (declared or targets[index].type):

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pyarrow as pa
 
 from tutti._data.copy import files, partitions, settings, storage, table_formats
-from tutti._data.copy.arrays import mapped, to_text
+from tutti._data.copy.arrays import mapped, to_text, without_zone
 from tutti._data.copy.rows import FILE_ROWS, Array, Batch, Column, Rows, find_name, limited
 from tutti._data.copy.settings import Location
 from tutti._data.datasets import Dataset
@@ -134,9 +134,10 @@ def _common(column: Column, other: Column, rows: Rows) -> Column:
         return column
     if column.arrow_type == pa.null():
         return other
-    if len(types) == 1 or types == {"integer", "decimal"}:
+    has_optional_zone = types == {"timestamp", "timestamptz"} and (column.has_implied_utc or other.has_implied_utc)
+    if len(types) == 1 or types == {"integer", "decimal"} or has_optional_zone:
         finest = next((each.arrow_type for each in (column, other) if getattr(each.arrow_type, "unit", "") == "ns"), None)
-        return Column(column.name, min(types), finest)
+        return Column(column.name, min(types), finest, has_implied_utc=column.has_implied_utc and other.has_implied_utc)
     if types == {"integer", "float"}:
         return Column(column.name, "decimal")
     raise DataError(f'{rows.name}: the column "{other.name}" has the type {other.type or "text"}, but {column.type or "text"} in an earlier file; '
@@ -184,5 +185,5 @@ def _union(name: str, location: Location, parts: list[Rows]) -> Rows:
 def _as(array: Array, own: Column, common: Column) -> Array:
     if (own.type, own.arrow_type) == (common.type, common.arrow_type):
         return array
-    text = to_text(array)
+    text = to_text(without_zone(array) if own.type == "timestamptz" != common.type else array)
     return mapped(text, lambda number: format(decimal.Decimal(number), "f")) if own.type == "float" != common.type else text

@@ -123,7 +123,7 @@ def _with_dialect_of(old: Rows, location: Location) -> Location:
 def _write_combined(existing: str, old: Rows, new: Rows, path: str, location: Location, settings: Settings, tally: Tally) -> None:
     # The objects of JSON Lines need not have the same keys.
     new, targets = conversion.fit_columns(new, old.columns, old.name, settings.new_columns or ("add" if location.format == "jsonl" else ""))
-    new = conversion.convert(new, targets, settings.key)
+    new = conversion.convert(conversion.with_zones_of(old, new), targets, settings.key)
     new = tally.count(parquet_file.with_digits(new) if location.format == "parquet" else new)
     columns = old.columns + [column for column, target in zip(new.columns, targets, strict=True) if target not in old.columns]
     positions = [columns.index(target if target in old.columns else column) for column, target in zip(new.columns, targets, strict=True)]

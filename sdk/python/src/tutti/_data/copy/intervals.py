@@ -8,9 +8,9 @@ import re
 
 import pyarrow.compute as pc
 
-from tutti._data.copy.arrays import Array, mapped
+from tutti._data.copy.arrays import Array, mapped, to_text
 
-_DAYS_AND_TIME = re.compile(r"(?:(-?\d+) days?)? ?(?:(-?)(\d+):(\d\d):([\d.]+))?")
+_DAYS_AND_TIME = re.compile(r"(?:(-?\d+) days?)?,? ?(?:(-?)(\d+):(\d\d):([\d.]+))?")
 _NEGATIVE_WITH_UNIT = re.compile(r"\s*-[\d.]+\s*[a-z]", re.IGNORECASE)
 _SECONDS = re.compile(r"(-?)PT(\d+)(\.\d+)?S")
 
@@ -40,6 +40,11 @@ def as_days_and_time(text: str) -> str:
     if total is None or abs(total) >= datetime.timedelta.max.days * 86_400:
         return text
     return str(datetime.timedelta(microseconds=int(total * 10**6)))
+
+
+def as_counts(array: Array) -> Array:
+    """Spark's intervals as the months or microseconds that it stores."""
+    return mapped(to_text(array), lambda text: text.removesuffix(" months") if (total := _seconds(text)) is None else str(int(total * 10**6)))
 
 
 def for_database(array: Array) -> Array:

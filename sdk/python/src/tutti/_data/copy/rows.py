@@ -45,6 +45,8 @@ class Column:
     scale: int | None = None
     is_stored_as_text: bool = False  # Whether the arrays have the source's own spelling of a typed value.
     respell: Callable[[Array], Array] | None = None  # Replaces the source's spelling, for a target that keeps the values as text or JSON.
+    has_implied_utc: bool = False  # Timestamps that a file stores without a zone. A column without one gets their time in UTC.
+    is_counted_interval: bool = False  # Intervals that a file stores as numbers. A numeric column gets these numbers.
     # What a target demands of the values.
     is_interval: bool = False
     not_null: bool = False

@@ -51,7 +51,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
     if old and not old.columns:
         old = None
     rows, targets = conversion.fit_columns(rows, old.columns, old.name, settings.new_columns) if old and rows.columns else (rows, [])
-    rows = tally.count(conversion.convert(rows, targets, settings.key))
+    rows = tally.count(conversion.convert(conversion.with_zones_of(old, rows) if old else rows, targets, settings.key))
     for _ in _values(rows):  # Checks all cells and counts the rows before anything is uploaded.
         pass
     header = [] if old or not rows.columns else [[column.name for column in rows.columns]]

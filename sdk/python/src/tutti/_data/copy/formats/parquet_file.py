@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,6 +13,7 @@ import pyarrow.parquet
 
 from tutti._data.copy.arrays import is_binary
 from tutti._data.copy.conversion import with_decimal_digits
+from tutti._data.copy.formats import spark_schema
 from tutti._data.copy.limits import second_digits
 from tutti._data.copy.rows import BATCH_BYTES, Batch, Column, Rows, arrow_type_of, cast, limited, numbered, sized
 from tutti._data.copy.settings import Location
@@ -41,6 +43,13 @@ def _column(name: str, arrow_type: Any) -> Column:
         if test(arrow_type):
             return Column(name, type_name, arrow_type)
     return Column(name, "binary" if is_binary(arrow_type) else "date" if types.is_date(arrow_type) else "text")
+
+
+def _restored_column(field: Any, restoration: spark_schema.Restoration | None) -> Column:
+    if restoration is None:
+        return _column(field.name, field.type)
+    column = _column(field.name, restoration.apply(pa.array([], field.type)).type)
+    return dataclasses.replace(column, has_implied_utc=column.type == "timestamptz", is_counted_interval=column.type == "text")
 
 
 @contextlib.contextmanager
@@ -98,7 +107,13 @@ def _record_batches(file: Any) -> Iterator[Any]:
 def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
     unit = _legacy_unit(path, name)
     with _open(path, name, unit) as file:
-        columns = [_column(field.name, field.type) for field in file.schema_arrow]
+        fields, restorations = list(file.schema_arrow), spark_schema.restorations(file)
+    if location.side == "to":
+        for field, restoration in zip(fields, restorations, strict=True):
+            if restoration and restoration.has_interval:
+                raise DataError(f'{name}: the column "{field.name}" has the intervals of Spark, which Copy cannot write; write to another path')
+        restorations = [None] * len(fields)
+    columns = list(map(_restored_column, fields, restorations))
     if location.side == "to":  # A column that has had no values yet accepts any.
         columns = [Column(column.name, "text") if column.arrow_type == pa.null() else column for column in columns]
 
@@ -108,7 +123,8 @@ def read(path: str, name: str, location: Location, limit: int | None) -> Rows:
             for batch in numbered(sized(_record_batches(file))):
                 if has_legacy_calendar:
                     _reject_early_dates(rows, batch)
-                yield Batch([array.cast(pa.string()) if array.type == pa.null() else array for array in batch.arrays], batch.row_numbers)
+                arrays = (restoration.apply(array) if restoration else array for array, restoration in zip(batch.arrays, restorations, strict=True))
+                yield Batch([array.cast(pa.string()) if array.type == pa.null() else array for array in arrays], batch.row_numbers)
 
     rows = Rows(name, location, columns, lambda: limited(all_batches(), limit))
     return rows
