@@ -1,4 +1,6 @@
-"""Faults of Spark steps in cluster mode and through Spark Connect: no work runs on unobserved, and none is submitted twice."""
+"""Faults of Spark steps in cluster mode and through Spark Connect: no work runs on unobserved, and none is submitted twice.
+
+Also a Copy of the files that Spark writes."""
 
 import json
 import os
@@ -8,7 +10,7 @@ import signal
 import pytest
 from harness import PATIENCE, ROOT, eventually
 from host_harness import Host
-from spark_harness import CONF, ENV, SPARK_SUBMIT, ConnectServer, Standalone
+from spark_harness import CONF, ENV, PYTHON, SPARK_SUBMIT, ConnectServer, Servers, Standalone
 
 ENTRY = "tutti._data.spark.step:main"
 SLOW_QUERY = "select reflect('java.lang.Thread', 'sleep', cast(100 as long)) as n from range(0, 9000, 1, 1)"
@@ -187,3 +189,42 @@ def test_the_example_runs_without_a_connection(node, tmp_path):
     example = (ROOT / "examples/spark.yaml").read_text()
     node.run(example.replace("id: count\n", f"id: count\n        env: {json.dumps(variables)}\n"), "-p", "rows=10")
     assert "rows by bucket: [4,3,3]" in node.tutti("logs", "spark-example", "1", "show").stdout
+
+
+WRITER = """
+import json, sys
+from pyspark.sql import SparkSession
+builder = SparkSession.builder.master("local[1]").config(map=json.loads(sys.argv[1]))
+spark = builder.config("spark.sql.session.timeZone", "Europe/Berlin").getOrCreate()
+texts = spark.createDataFrame(json.loads(sys.argv[2]), "id long, t string, p string").coalesce(1).write.partitionBy("p")
+texts.parquet("parquet")
+texts.json("json")
+spark.read.parquet("parquet").write.partitionBy("p").csv("csv", header=True, compression="gzip")
+spark.sql(sys.argv[3]).write.parquet("types")
+spark.stop()
+"""
+# Spark's expression, and the value in JSON.
+SPARK_VALUES = {
+    "timestamp'0001-01-01 00:00:00Z'": "0001-01-01T00:00:00+00:00", "timestamp'9999-12-31 23:59:59.999999Z'": "9999-12-31T23:59:59.999999+00:00",
+    "timestamp'2026-07-01 10:00:00'": "2026-07-01T08:00:00+00:00", "timestamp_ntz'2026-07-01 10:00:00'": "2026-07-01T10:00:00",
+    "interval '1-2' year to month": "14 months", "interval '-2' year": "-24 months", "interval '1 02:00:00.5' day to second": "1 day, 2:00:00.500000",
+    "interval '-90' minute": "-01:30:00", "named_struct('at', timestamp'2026-01-01 10:00:00Z')": {"at": "2026-01-01 10:00:00+00:00"},
+    "array(interval '3' month, null)": ["3 months", None], "map('k', interval '1' hour)": [["k", "1:00:00"]],
+    "date'0001-01-01'": "0001-01-01", "19.90": 19.9, "x'00ff'": "\\x00ff",
+}
+
+
+def test_a_copy_reads_what_spark_writes(copy, tmp_path):
+    texts = ["plain", "C:\\dir\\new", 'say "hi"', "a,b", "x,end\\", "two\nlines", None, "ü€😀"]
+    partitions = ["a b", "a+b", "a/b", "007", "ü", "100%", None, "a=b:c"]
+    rows = list(zip(range(len(texts)), texts, partitions, strict=True))
+    query = "select " + ", ".join(f"{value} as c{index}" for index, value in enumerate(SPARK_VALUES))
+    spark = Servers(tmp_path)
+    try:
+        spark.launch("writer", "env", "LC_ALL=C.UTF-8", PYTHON, "-c", WRITER, json.dumps(CONF), json.dumps(rows), query)
+        assert spark.processes[0].wait(4 * PATIENCE) == 0, (tmp_path / "writer.log").read_text()
+    finally:
+        spark.stop()
+    for source in ({"path": "parquet"}, {"path": "json"}, {"path": "csv", "escape": "\\"}):
+        assert sorted((record["id"], record["t"], record["p"]) for record in copy.records(source)) == rows, source
+    assert [list(record.values()) for record in copy.records({"path": "types"})] == [list(SPARK_VALUES.values())]
