@@ -95,3 +95,9 @@ def test_text_files_get_the_spelling_that_sqlite_stores(copy, sqlite):
     copy(sqlite.place("t"), {"path": "out.csv"})
     assert (copy.directory / "out.csv").read_text() == "ok,at,total\n1,2026-01-01T10:00:00.5,12345678901.5\n"
     assert copy.records(sqlite.place("t"), columns={"ok": "boolean"})[0]["ok"] is True
+
+
+def test_a_merge_into_json_lines_compares_timestamps_by_value(copy):
+    target = copy.file('{"at": "2026-01-01T10:00:00.5Z", "n": 1}\n{"at": "2026-01-02T10:00:00Z", "n": 2}\n', "out.jsonl")
+    copy(copy.file("n,at\n3,2026-01-01 12:00:00.500+02:00\n4,2026-01-03 10:00:00Z\n"), target, mode="merge", key=["at"])
+    assert [record["n"] for record in copy.records(target)] == [3, 2, 4]

@@ -13,10 +13,10 @@ import pyarrow as pa
 
 from tutti._data import external_id, stop
 from tutti._data.copy import conversion, storage
-from tutti._data.copy.arrays import strings
+from tutti._data.copy.arrays import strings, typed_if_possible
 from tutti._data.copy.formats import csv_file, jsonl_file, parquet_file, xlsx_file
 from tutti._data.copy.key_index import Cells, KeyIndex, keyed_records
-from tutti._data.copy.rows import Batch, Column, Rows, batches_of, cast, padded
+from tutti._data.copy.rows import Batch, Column, Rows, arrow_type_of, batches_of, cast, padded
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Tally
 from tutti._data.copy.values import with_typed_cells
@@ -138,6 +138,9 @@ def _write_combined(existing: str, old: Rows, new: Rows, path: str, location: Lo
             return csv_file.append(existing, old, new, [old.positions[position] for position in positions], path, location)
         columns = [Column(column.name, "text") for column in columns]
     elif location.format != "parquet":
+        for position, index in enumerate(key if location.format == "jsonl" else ()):
+            if (type_name := new.columns[index].type) in ("timestamp", "timestamptz"):
+                old_keys, new = _with_timestamps(old_keys, position, type_name), _with_timestamps(new, index, type_name)
         old_keys, new = with_typed_cells(old_keys), with_typed_cells(new)
         columns = with_typed_cells(dataclasses.replace(old, columns=columns)).columns
 
@@ -172,6 +175,19 @@ def _updated(batch: Batch, matches: list[tuple[int, int, Cells] | None], new: Ro
     order = pa.array([next(later) if match else position for position, match in enumerate(matches)])
     return Batch([pa.concat_arrays([array, cast(new, changes, sources[index], array.type)]).take(order) if index in sources else array
                   for index, array in enumerate(batch.arrays)], batch.row_numbers)
+
+
+def _with_timestamps(rows: Rows, index: int, type_name: str) -> Rows:
+    """Gives the timestamps of a key column one spelling. JSON has them as strings."""
+    column = Column(rows.columns[index].name, type_name)
+    converted = conversion.convert(rows.select([index]), [column])
+
+    def batches() -> Iterator[Batch]:
+        for batch, own in zip(rows.batches(), converted.batches(), strict=True):
+            array = typed_if_possible(own.arrays[0], arrow_type_of(column))
+            yield Batch([*batch.arrays[:index], array, *batch.arrays[index + 1:]], batch.row_numbers)
+
+    return dataclasses.replace(rows, columns=[*rows.columns[:index], column, *rows.columns[index + 1:]], batches=batches)
 
 
 def _csv_keys(old: Rows, new_columns: list[Column], location: Location) -> Rows:
