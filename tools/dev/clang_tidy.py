@@ -31,11 +31,14 @@ class Mode:
     unit_prefix: str
     checks: str
     crosses_files: bool = False  # a finding may depend on the other files of the unit
+    unit_depth: int = 1  # how many levels of directories have units of their own
 
 
 LINT = Mode("lint_", "-clang-analyzer-*")
 # Clang analyzes the functions of included .cpp files only if the name of the main file contains "UnifiedSource".
-ANALYSIS = Mode("UnifiedSource_", "-*,clang-analyzer-*", crosses_files=True)
+# Its leak check takes each std::function for a leak, so leaks are left to the sanitizer. Enums on the wire have values without names.
+ANALYSIS = Mode("UnifiedSource_", "-*,clang-analyzer-*,-clang-analyzer-cplusplus.NewDeleteLeaks,-clang-analyzer-optin.core.EnumCastOutOfRange",
+                crosses_files=True, unit_depth=2)
 
 
 def grouped(files: list[str], key: Callable[[str], str]) -> dict[str, list[str]]:
@@ -46,12 +49,12 @@ def grouped(files: list[str], key: Callable[[str], str]) -> dict[str, list[str]]
     return dict(sorted(groups.items(), key=lambda x: -len(x[1])))
 
 
-def unit_of(name: str) -> str:
+def unit_of(name: str, depth: int) -> str:
     """The directory whose files are read together with this one. Their names must not clash, even the private ones."""
     directories = name.split("/")[:-1]
     if name.endswith("/main.cpp"):
         return "/".join(directories)
-    return "/".join(directories[:2 if name.startswith("test/") else 1])
+    return "/".join(directories[:2 if name.startswith("test/") else depth])
 
 
 def compiler_flags(build: pathlib.Path) -> list[str]:
@@ -124,6 +127,6 @@ def check(files: list[str], only: str, build: pathlib.Path, mode: Mode) -> str:
         return found
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        found = "".join(pool.map(lambda x: check_unit(*x), grouped(files, unit_of).items()))
+        found = "".join(pool.map(lambda x: check_unit(*x), grouped(files, lambda x: unit_of(x, mode.unit_depth)).items()))
     remove_unused_entries()
     return found

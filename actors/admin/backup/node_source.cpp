@@ -44,7 +44,7 @@ result<std::uint64_t> node_source::locate(shard_no shard, bool is_current) {
       return is_here.error();
     is_local_[shard] = *is_here;
   }
-  if (is_local_[shard])
+  if (cluster == nullptr || is_local_[shard])
     return node_.id();
   if (const auto leader = cluster->links().elsewhere(shard); leader != 0)
     return leader;
@@ -96,8 +96,8 @@ result<std::string> node_source::read_blob(const model::blob_ref& blob, std::int
 }
 
 result<std::string> node_source::source_id() {
-  constexpr auto table = "backup";
-  constexpr auto key = "source";
+  static constexpr auto table = "backup";
+  static constexpr auto key = "source";
   return with_retries([&]() -> result<std::string> {
     const auto stored = node_.records()->get(table, key);
     if (!stored)
