@@ -36,9 +36,12 @@ class Mode:
 
 LINT = Mode("lint_", "-clang-analyzer-*")
 # Clang analyzes the functions of included .cpp files only if the name of the main file contains "UnifiedSource".
-# Its leak check takes each std::function for a leak, so leaks are left to the sanitizer. Enums on the wire have values without names.
-ANALYSIS = Mode("UnifiedSource_", "-*,clang-analyzer-*,-clang-analyzer-cplusplus.NewDeleteLeaks,-clang-analyzer-optin.core.EnumCastOutOfRange",
-                crosses_files=True, unit_depth=2)
+ANALYSIS = Mode("UnifiedSource_", ",".join([
+    "-*", "clang-analyzer-*",
+    "-clang-analyzer-cplusplus.NewDeleteLeaks",  # takes a std::function for a leak; the sanitizer finds real ones
+    "-clang-analyzer-core.uninitialized.Assign",  # takes the error in a result's std::variant for uninitialized
+    "-clang-analyzer-optin.core.EnumCastOutOfRange",  # stored and sent enums have values without names
+]), crosses_files=True, unit_depth=2)
 
 
 def grouped(files: list[str], key: Callable[[str], str]) -> dict[str, list[str]]:
