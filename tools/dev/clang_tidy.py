@@ -41,6 +41,7 @@ ANALYSIS = Mode("UnifiedSource_", ",".join([
     "-clang-analyzer-cplusplus.NewDeleteLeaks",  # takes a std::function for a leak; the sanitizer finds real ones
     "-clang-analyzer-core.uninitialized.Assign",  # takes the error in a result's std::variant for uninitialized
     "-clang-analyzer-optin.core.EnumCastOutOfRange",  # stored and sent enums have values without names
+    "-clang-analyzer-optin.performance.Padding",  # fields are ordered for reading
 ]), crosses_files=True, unit_depth=2)
 
 

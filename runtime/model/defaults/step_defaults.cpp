@@ -67,6 +67,7 @@ void apply_variable_defaults(const step_defaults& defaults, step& own) {
     merged->erase_if([&](const auto& entry) { return is_set(entry.first); });
     for (const auto& [name, entry] : own_env.value_or(param_map{}))
       merged->append(name, entry);
+    // NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): only an env that exists has entries
     auto env = own_env ? *params.find("env") : *default_env;
     env.literal = env_literal(*std::move(merged));
     env.type = env.literal->as<param_map>() ? param_type::map : param_type::string_map;
