@@ -6,6 +6,7 @@ import json
 import pyarrow as pa
 import pyarrow.parquet
 import pytest
+from database_clients import client_of
 
 AT = datetime.datetime.fromisoformat("2026-01-01 10:00:00")
 YEARS, DAYS = "interval year to month", "interval day to second"
@@ -72,3 +73,22 @@ def test_timestamps_join_those_of_another_program(copy, zone, offset):
 
 def test_an_append_does_not_turn_intervals_into_numbers(copy, source):
     assert 'column "ym"' in copy.error(copy.file("at\n2026-01-02\n"), source, mode="append")
+
+
+def test_nested_columns_with_the_stored_types_get_the_stored_values(copy, postgres, request, tmp_path):
+    def array(element):
+        return {"type": "array", "elementType": element}
+
+    values = {"at": [[AT]], "ds": [93_600_000_000, -1], "s": {"at": AT, "ym": 14, "note": "2 months"}}
+    source = spark_file("in.parquet", at=([values["at"]], array(array("timestamp"))), ds=([values["ds"]], array(DAYS)),
+                        s=([values["s"]], struct(at="timestamp", ym=YEARS, note="string")))
+    pyarrow.parquet.write_table(pa.Table.from_pylist([values]), "out.parquet")
+    copy(source, {"path": "out.parquet"}, mode="append")
+    assert pyarrow.parquet.read_table("out.parquet").to_pylist() == [values] * 2
+    duck = client_of("duckdb", request, tmp_path)
+    duck.run("create table stored as from 'out.parquet' limit 0")
+    copy(source, duck.place("stored"), mode="append")
+    assert duck.fetch("from stored") == [tuple(values.values())]
+    postgres.psql("create table stored_parts (at timestamp[], ds bigint[])")
+    copy(source, {"connection": postgres.connection(), "table": "stored_parts"}, mode="append", new_columns="ignore")
+    assert postgres.psql("table stored_parts") == '{{"2026-01-01 10:00:00"}}|{93600000000,-1}'

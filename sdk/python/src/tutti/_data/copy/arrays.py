@@ -9,7 +9,7 @@ import decimal
 import itertools
 import json
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeAlias
 
 import pyarrow as pa
@@ -149,6 +149,17 @@ def _temporal_text(array: Array) -> Array:
 def without_zone(array: Array) -> Array:
     """Timestamps in UTC, without saying so."""
     return array.view(pa.timestamp(array.type.unit)) if _types.is_timestamp(array.type) else pc.replace_substring(array, "+00:00", "")
+
+
+def with_parts(changes: Sequence[Callable[[Array], Array] | None], array: Array) -> Array:
+    """Changes the fields of structs, the keys and values of maps, or the elements of lists."""
+    array = pa.concat_arrays([array])  # Arrow cannot rebuild a slice.
+    kind = array.type
+    children = array.flatten() if _types.is_struct(kind) else [array.keys, array.items] if _types.is_map(kind) else [array.values]
+    children = [change(child) if change else child for change, child in zip(changes, children, strict=True)]
+    if _types.is_struct(kind):
+        return pa.StructArray.from_arrays(children, [field.name for field in kind], mask=array.is_null())
+    return (pa.MapArray if _types.is_map(kind) else pa.ListArray).from_arrays(array.offsets, *children, mask=array.is_null())
 
 
 def is_binary(kind: Any) -> bool:

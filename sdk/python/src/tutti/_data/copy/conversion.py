@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import re
 from collections.abc import Callable, Iterator, Sequence
 
+import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data import stop
 from tutti._data.copy import intervals, limits
-from tutti._data.copy.arrays import to_text, without_zone
+from tutti._data.copy.arrays import to_text, with_parts, without_zone
 from tutti._data.copy.cells import BadCell, CellReader
 from tutti._data.copy.conventions import Conventions
 from tutti._data.copy.inference import infer_types
@@ -129,14 +131,22 @@ def _read_columns(rows: Rows, targets: list[Column], readers: list[CellReader]) 
     return columns
 
 
-def _stored_form(rows: Rows, source: Column, read: Column) -> Callable[[Array], Array] | None:
-    """For a column whose type is the one in Spark's Parquet file, and not the one in Spark's schema."""
-    if source.has_implied_utc and read.type in ("timestamp", "date") and rows.location.timezone in ("", "UTC"):
+def _stored_form(name: str, source: Column, target: Column, *, is_utc: bool) -> Callable[[Array], Array] | None:
+    """For a column or a part whose type is the one in Spark's Parquet file, and not the one in Spark's schema."""
+    if source.has_implied_utc and target.type in ("timestamp", "date") and is_utc:
         return without_zone
-    if source.is_counted_interval and read.type in ("integer", "decimal", "float"):
-        print(f'warning: the column "{source.name}" has intervals, which are copied as numbers of months or microseconds')
+    if source.is_counted_interval and target.type in ("integer", "decimal", "float"):
+        print(f'warning: the column "{name}" has intervals, which are copied as numbers of months or microseconds')
         return intervals.as_counts
-    return None
+    # The type of a PostgreSQL array has one element for any number of dimensions.
+    targets = {part.name: part for part in target.parts}
+    forms = [_stored_form(name, part, targets.get(part.name, target), is_utc=True) for part in source.parts]
+    return functools.partial(_stored_parts, forms) if any(forms) else None
+
+
+def _stored_parts(forms: list[Callable[[Array], Array] | None], array: Array) -> Array:
+    """The array of a file without the column is not nested."""
+    return with_parts(forms, array) if pa.types.is_nested(array.type) else array
 
 
 def with_zones_of(old: Rows, rows: Rows) -> Rows:
@@ -156,7 +166,8 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
     conventions = conventions or Conventions(rows)
     readers = [CellReader(rows, index, conventions) for index in range(len(targets))]
     read_columns = _read_columns(rows, targets, readers)
-    stored_forms = [_stored_form(rows, source, read) for source, read in zip(rows.columns, read_columns, strict=True)]
+    stored_forms = [_stored_form(source.name, source, target if source.parts else read, is_utc=rows.location.timezone in ("", "UTC"))
+                    for source, read, target in zip(rows.columns, read_columns, targets, strict=True)]
     keys = key_indexes(dataclasses.replace(rows, columns=targets), key or []) if targets else []
     columns = [dataclasses.replace(target if target.type else read, name=target.name, not_null=target.not_null or index in keys,
                                    native_type=target.native_type, is_interval=target.is_interval, respell=None, is_counted_interval=False)
@@ -167,10 +178,10 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
 
     def convert_column(batch: Batch, index: int) -> Array:
         source, column, array = rows.columns[index], columns[index], batch.arrays[index]
-        if source.type == "json" != read_columns[index].type:
-            array = text(rows, batch, index)
         if as_stored := stored_forms[index]:
             array = as_stored(array)
+        if source.type == "json" != read_columns[index].type:
+            array = text(dataclasses.replace(rows, columns=[source]), Batch([array], batch.row_numbers), 0)
         declared = rows.declared_types[index] if rows.declared_types else ""
         is_narrow = read_columns[index].type in ("integer", "decimal") or column.float_bits == 32
         if rows.is_grid and rows.has_typed_cells and is_narrow and (declared or targets[index].type):

@@ -6,9 +6,10 @@ import datetime
 import decimal
 import re
 
+import pyarrow as pa
 import pyarrow.compute as pc
 
-from tutti._data.copy.arrays import Array, mapped, to_text
+from tutti._data.copy.arrays import Array, mapped
 
 _DAYS_AND_TIME = re.compile(r"(?:(-?\d+) days?)?,? ?(?:(-?)(\d+):(\d\d):([\d.]+))?")
 _NEGATIVE_WITH_UNIT = re.compile(r"\s*-[\d.]+\s*[a-z]", re.IGNORECASE)
@@ -44,7 +45,10 @@ def as_days_and_time(text: str) -> str:
 
 def as_counts(array: Array) -> Array:
     """Spark's intervals as the months or microseconds that it stores."""
-    return mapped(to_text(array), lambda text: text.removesuffix(" months") if (total := _seconds(text)) is None else str(int(total * 10**6)))
+    if pa.types.is_duration(array.type):
+        return array.view(pa.int64())
+    counts = mapped(array, lambda text: text.removesuffix(" months") if (total := _seconds(text)) is None else str(int(total * 10**6)))
+    return counts.cast(pa.int64())
 
 
 def for_database(array: Array) -> Array:

@@ -47,6 +47,7 @@ class Column:
     respell: Callable[[Array], Array] | None = None  # Replaces the source's spelling, for a target that keeps the values as text or JSON.
     has_implied_utc: bool = False  # Timestamps that a file stores without a zone. A column without one gets their time in UTC.
     is_counted_interval: bool = False  # Intervals that a file stores as numbers. A numeric column gets these numbers.
+    parts: tuple[Column, ...] = ()  # The fields of a struct, the `key` and `value` of a map, or the unnamed element of a list.
     # What a target demands of the values.
     is_interval: bool = False
     not_null: bool = False

@@ -46,6 +46,13 @@ def column_of(name: str, native: str) -> Column:
     return Column(name, native_type=native, is_interval=native == "INTERVAL", **limits)
 
 
+def _column_with_parts(column: Column, duckdb_type: Any) -> Column:
+    if not column.is_nested:
+        return column
+    children = [("", duckdb_type.children[0][1])] if duckdb_type.id in ("list", "array") else duckdb_type.children
+    return dataclasses.replace(column, parts=tuple(_column_with_parts(column_of(name, str(child)), child) for name, child in children))
+
+
 class DuckTable(Table):
     TYPES: ClassVar = {"text": "VARCHAR", "integer": "BIGINT", "float": "DOUBLE", "boolean": "BOOLEAN", "date": "DATE", "timestamp": "TIMESTAMP",
                        "timestamptz": "TIMESTAMPTZ", "time": "TIME", "json": "JSON", "binary": "BLOB"}
@@ -58,9 +65,12 @@ class DuckTable(Table):
         query = "SELECT sql FROM duckdb_tables() WHERE lower(table_name) = lower($1) AND lower($2) IN ('', lower(schema_name), lower(database_name))"
         *schemas, table = self.name.split(".")
         definitions = [sql for (sql,) in self.database.execute(query, [table, "".join(schemas[-1:])]).rows]
-        return [dataclasses.replace(column_of(name, native), not_null=nullable == "NO", has_default=default is not None,
+        return [dataclasses.replace(self._with_parts(column_of(name, native)), not_null=nullable == "NO", has_default=default is not None,
                                     is_generated=self._is_generated(name, native, definitions))
                 for name, native, nullable, _, default, _ in described]
+
+    def _with_parts(self, column: Column) -> Column:
+        return _column_with_parts(column, self.database.native.sqltype(column.native_type)) if column.is_nested else column
 
     def _is_generated(self, name: str, native: str, definitions: list[str]) -> bool:
         """Before DuckDB 2, only the definition of the table shows it."""

@@ -76,7 +76,8 @@ class PostgresTable(Table):
         columns = []
         for name, oid, modifier, not_null, has_default, is_generated in list(self.database.execute(_COLUMNS_QUERY, [found]).rows):
             own = self._types[name] = self._catalog.type_of(oid, modifier)
-            columns.append(dataclasses.replace(column_of(name, own.name, own.modifier), not_null=not_null, has_default=has_default,
+            parts = tuple(column_of("", part.name, part.modifier) for part in own.parts if own.kind == "array")
+            columns.append(dataclasses.replace(column_of(name, own.name, own.modifier), not_null=not_null, has_default=has_default, parts=parts,
                                                is_generated=is_generated, is_interval=own.name == "interval"))
         return columns
 

@@ -39,17 +39,28 @@ def _column(name: str, arrow_type: Any) -> Column:
         return Column(name, type_name, arrow_type, fraction_digits=second_digits(arrow_type))
     if types.is_floating(arrow_type):
         return Column(name, "float", arrow_type, float_bits=max(32, arrow_type.bit_width))
-    for test, type_name in ((types.is_integer, "integer"), (types.is_boolean, "boolean"), (types.is_nested, "json"), (types.is_null, "text")):
+    if types.is_nested(arrow_type):
+        return Column(name, "json", arrow_type, parts=_parts(arrow_type))
+    for test, type_name in ((types.is_integer, "integer"), (types.is_boolean, "boolean"), (types.is_null, "text")):
         if test(arrow_type):
             return Column(name, type_name, arrow_type)
     return Column(name, "binary" if is_binary(arrow_type) else "date" if types.is_date(arrow_type) else "text")
 
 
+def _parts(kind: Any) -> tuple[Column, ...]:
+    if pa.types.is_map(kind):
+        return _column("key", kind.key_type), _column("value", kind.item_type)
+    return tuple(_column(field.name, field.type) for field in kind) if pa.types.is_struct(kind) else (_column("", kind.value_type),)
+
+
 def _restored_column(field: Any, restoration: spark_schema.Restoration | None) -> Column:
-    if restoration is None:
-        return _column(field.name, field.type)
-    column = _column(field.name, restoration.apply(pa.array([], field.type)).type)
-    return dataclasses.replace(column, has_implied_utc=column.type == "timestamptz", is_counted_interval=column.type == "text")
+    stored = _column(field.name, field.type)
+    return _marked(_column(field.name, restoration.apply(pa.array([], field.type)).type), stored) if restoration else stored
+
+
+def _marked(column: Column, stored: Column) -> Column:
+    return dataclasses.replace(column, has_implied_utc=column.type == "timestamptz" != stored.type,
+                               is_counted_interval=column.type == "text" != stored.type, parts=tuple(map(_marked, column.parts, stored.parts)))
 
 
 @contextlib.contextmanager

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import pyarrow as pa
 
-from tutti._data.copy.arrays import Array, joined, to_text
+from tutti._data.copy.arrays import Array, joined, to_text, with_parts
 
 _SCHEMA_KEY = b"org.apache.spark.sql.parquet.row.metadata"
 _types = pa.types
@@ -54,18 +54,9 @@ def _restoration(kind: Any, declared: Any, has_int96: bool) -> Restoration | Non
         parts = [_restoration(kind.value_type, declared["elementType"], has_int96)]
     else:
         return None
-    return Restoration(functools.partial(_with_parts, parts), any(part.has_interval for part in parts if part)) if any(parts) else None
+    changes = [part.apply if part else None for part in parts]
+    return Restoration(functools.partial(with_parts, changes), any(part.has_interval for part in parts if part)) if any(parts) else None
 
 
 def _months(array: Array) -> Array:
     return joined(to_text(array), " months")
-
-
-def _with_parts(parts: list[Restoration | None], array: Array) -> Array:
-    array = pa.concat_arrays([array])  # Arrow cannot rebuild a slice.
-    kind = array.type
-    children = array.flatten() if _types.is_struct(kind) else [array.keys, array.items] if _types.is_map(kind) else [array.values]
-    children = [part.apply(child) if part else child for part, child in zip(parts, children, strict=True)]
-    if _types.is_struct(kind):
-        return pa.StructArray.from_arrays(children, [field.name for field in kind], mask=array.is_null())
-    return (pa.MapArray if _types.is_map(kind) else pa.ListArray).from_arrays(array.offsets, *children, mask=array.is_null())
