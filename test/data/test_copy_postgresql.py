@@ -81,3 +81,18 @@ def test_an_interval_does_not_depend_on_the_style_of_its_target(copy, postgres, 
     assert postgres.psql("table signs_copy") == postgres.psql("table signs")
     copy({"connection": postgres.connection(), "query": "select i from signs"}, duck.place("twin"), mode="replace")
     assert duck.rows("twin", "i::text") == duck.rows("signs", "i::text")
+
+
+def test_intervals_inside_other_values_do_not_depend_on_the_style(copy, postgres):
+    postgres.psql("""
+        create type signed_span as range (subtype = interval); create type term as (note text, i interval, more interval[]);
+        create table signed_parts as
+        select (note, i, array[null, i])::term as c, array[(note, i, null)::term] as cs, array[i] as a, array_fill(i, '{1}', '{0}') as shifted,
+               array[i]::text as literal, signed_span(i, null) as r, signed_span_multirange(signed_span(null, i)) as m
+        from unnest('{-1 day 02:00:00, -1 day -02:00:00}'::interval[]) as t (i), unnest(array['-1 2:00:00', '-1 day 2, "\\']) as n (note);
+        create table signed_parts_copy (like signed_parts); alter table signed_parts_copy alter literal type interval[] using null""")
+    standard = postgres.connection()
+    standard["options"]["options"] = "-c IntervalStyle=sql_standard"
+    for source, target in ((postgres.connection(), standard), (standard, postgres.connection()), (standard, standard)):
+        copy({"connection": source, "table": "signed_parts"}, {"connection": target, "table": "signed_parts_copy"}, mode="replace")
+        assert postgres.psql("table signed_parts_copy") == postgres.psql("table signed_parts")

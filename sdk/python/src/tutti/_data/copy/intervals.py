@@ -68,3 +68,8 @@ def for_database(array: Array) -> Array:
 def with_plus_signs(text: str) -> str:
     """In PostgreSQL's IntervalStyle sql_standard, the sign of `-1 day 02:00:00` would also apply to the time. That style has no units."""
     return re.sub(r"(?<=[a-z,])\s+(?=\.?\d)", " +", text, flags=re.IGNORECASE) if _NEGATIVE_WITH_UNIT.match(text) else text
+
+
+def with_minus_signs(text: str) -> str:
+    """For an interval that PostgreSQL has written in the style sql_standard. The other styles would read `-1 2:00:00` as minus 22 hours."""
+    return re.sub(r"^(-\d+) (?=\d+:)", r"\1 -", text)

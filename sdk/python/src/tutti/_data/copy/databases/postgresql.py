@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import json
 import re
 from typing import Any, ClassVar
@@ -13,7 +14,7 @@ from tutti._data.copy import intervals
 from tutti._data.copy.arrays import JsonNumber, data_bytes, joined, json_text, mapped
 from tutti._data.copy.cells import BadCell
 from tutti._data.copy.databases import postgresql_checks
-from tutti._data.copy.databases.postgresql_types import NAME_BYTES_MAX, Catalog, Type, column_of
+from tutti._data.copy.databases.postgresql_types import NAME_BYTES_MAX, Catalog, Type, column_of, quoted_item
 from tutti._data.copy.databases.table import STAGING, Table
 from tutti._data.copy.rows import Array, Batch, Column, Rows, text
 from tutti._data.drivers.base import Database
@@ -139,12 +140,20 @@ class PostgresTable(Table):
         name = rows.columns[index].name
         for batch in rows.batches():
             try:
-                postgresql_checks.check(self.database, self._types[name], _literals(rows, batch, index).to_pylist())
+                postgresql_checks.check(self.database, self._types[name], self._literals(rows, batch, index).to_pylist())
             except BadCell as error:
                 raise rows.cell_error(batch.row_numbers[error.position], name, str(error)) from None
 
+    def _literals(self, rows: Rows, batch: Batch, index: int) -> Array:
+        cells, own = text(rows, batch, index), self._types.get(rows.columns[index].name)
+        if own and own.kind == "array":
+            cells = mapped(cells, _array_literal)
+        if own and own.has_intervals and b"-" in data_bytes(cells):
+            cells = mapped(cells, functools.partial(own.with_intervals, intervals.with_plus_signs))
+        return cells
+
     def _field(self, rows: Rows, batch: Batch, index: int) -> Array:
-        array, column = _literals(rows, batch, index), rows.columns[index]
+        array, column = self._literals(rows, batch, index), rows.columns[index]
         if column.type in ("text", "json", "binary"):
             data = data_bytes(array)
             if b"\0" in data:
@@ -161,22 +170,13 @@ def _check_name(name: str) -> None:
         raise DataError(f'PostgreSQL would cut the name "{name}" to {NAME_BYTES_MAX} bytes; shorten it, for example in copy.rename')
 
 
-def _literals(rows: Rows, batch: Batch, index: int) -> Array:
-    cells, column = text(rows, batch, index), rows.columns[index]
-    if column.native_type.endswith("[]"):
-        return mapped(cells, lambda cell: _array_literal(cell, has_intervals=column.native_type == "interval[]"))
-    return mapped(cells, intervals.with_plus_signs) if column.is_interval and b"-" in data_bytes(cells) else cells
-
-
-def _array_literal(cell: str, *, has_intervals: bool) -> str:
+def _array_literal(cell: str) -> str:
     """Converts a JSON array. PostgreSQL judges any other text."""
 
     def literal(value: Any) -> str:
         if isinstance(value, list):
             return "{" + ",".join(map(literal, value)) + "}"
-        element = value if isinstance(value, str) else json_text(value)
-        element = intervals.with_plus_signs(element) if has_intervals else element
-        return "NULL" if value is None else '"' + element.replace("\\", "\\\\").replace('"', '\\"') + '"'
+        return "NULL" if value is None else quoted_item(value if isinstance(value, str) else json_text(value))
 
     try:
         parsed = json.loads(cell, parse_float=JsonNumber) if cell.startswith(("[", '"')) else cell

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import io
 import select
 from collections.abc import Iterator
@@ -13,8 +14,9 @@ import pyarrow.csv
 
 from tutti._data import drivers
 from tutti._data.binding import Bindings, bind
-from tutti._data.copy.arrays import to_type
-from tutti._data.copy.databases.postgresql_types import column_of
+from tutti._data.copy import intervals
+from tutti._data.copy.arrays import mapped, to_type
+from tutti._data.copy.databases.postgresql_types import Catalog, Type, column_of
 from tutti._data.copy.databases.query import Parts, Query
 from tutti._data.copy.rows import BATCH_BYTES, Array, Column, arrow_type_of
 from tutti._data.drivers.base import Database
@@ -46,14 +48,37 @@ def with_literals(statement: Statement, bindings: Bindings, database: Database) 
 def read(database: Database, query: Query) -> tuple[list[Column], Parts]:
     for setting in _OUTPUT_SETTINGS:
         database.execute(f"SET LOCAL {setting}")
-    columns = _describe(database, query)
+    columns, oids = _describe(database, query)
+    signed = _types_with_short_signs(database, oids)
     names = [f"c{index}" for index in range(len(columns))]
     selected = ", ".join(map(_expression, names, columns))
     source = f"SELECT {selected} FROM {query.nested} AS q ({', '.join(names)}){query.filter(database, columns, names)}"
-    return columns, (_parse(block, columns) for block in _copy_out(database, f"COPY ({source}) TO STDOUT (FORMAT csv)"))
+
+    def parts() -> Parts:
+        for block in _copy_out(database, f"COPY ({source}) TO STDOUT (FORMAT csv)"):
+            arrays = _parse(block, columns)
+            for index, own in signed.items():
+                arrays[index] = mapped(arrays[index], functools.partial(_with_all_signs, own, is_json=columns[index].type == "json"))
+            yield arrays
+
+    return columns, parts()
 
 
-def _describe(database: Database, query: Query) -> list[Column]:
+def _types_with_short_signs(database: Database, oids: list[int]) -> dict[int, Type]:
+    """By column. Only the style sql_standard has one sign for all fields of an interval."""
+    if database.native.info.parameter_status("IntervalStyle") != "sql_standard":
+        return {}
+    return {index: own for index, own in enumerate(map(Catalog(database).type_of, oids)) if own.has_intervals}
+
+
+def _with_all_signs(own: Type, cell: str, *, is_json: bool) -> str:
+    if is_json:  # It has only intervals, each after a quote.
+        return '"'.join(map(intervals.with_minus_signs, cell.split('"')))
+    return own.with_intervals(intervals.with_minus_signs, cell)
+
+
+def _describe(database: Database, query: Query) -> tuple[list[Column], list[int]]:
+    """The columns, and the IDs of their types."""
     cursor = database.native.execute(f"SELECT * FROM {query.nested} AS q LIMIT 0")
     result, columns = cursor.pgresult, []
     for index in range(result.nfields):
@@ -62,7 +87,7 @@ def _describe(database: Database, query: Query) -> list[Column]:
         column = column_of(result.fname(index).decode(), native, result.fmod(index))
         columns.append(Column(column.name, "json" if native.endswith("[]") else column.type, precision=column.precision, scale=column.scale,
                               padded_length=(column.padded_length or 0) if native == "bpchar" else None, native_type=native))
-    return columns
+    return columns, [result.ftype(index) for index in range(result.nfields)]
 
 
 def _expression(name: str, column: Column) -> str:
@@ -70,9 +95,6 @@ def _expression(name: str, column: Column) -> str:
         elements = name if column.native_type in _JSON_ARRAYS else f"{name}::text[]"
         # JSON cannot say that an array starts at another index than 1.
         return f"CASE WHEN left({name}::text, 1) = '[' THEN to_json({name}::text) ELSE to_json({elements}) END"
-    if column.native_type == "interval":
-        # In the IntervalStyle sql_standard, the sign of `-1 2:00:00` also applies to the time. In the others, it would be read as -22 hours.
-        return f"regexp_replace({name}::text, '^(-[0-9]+) (?=[0-9]+:)', E'\\\\1 -')"
     return {"timestamptz": f"{name} AT TIME ZONE 'UTC'", "boolean": f"{name}::text"}.get(column.type, name)
 
 

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
+import itertools
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from tutti._data.copy.databases.table import integer_range
@@ -69,6 +71,35 @@ class Type:
         for index, item in enumerate(_items(self.kind, literal)):
             if item is not None:
                 yield from self.parts[index % len(self.parts)].scalars(item)
+
+    @functools.cached_property
+    def has_intervals(self) -> bool:
+        return any(scalar.name == "interval" for scalar in self.scalar_types())
+
+    def with_intervals(self, respell: Callable[[str], str], literal: str) -> str:
+        """Respells the intervals inside a literal if it has a minus sign. The literal may be invalid."""
+        if "-" not in literal or not self.has_intervals:
+            return literal
+        if not self.kind:
+            return respell(literal)
+        if self.kind == "multirange":
+            return _RANGE.sub(lambda match: self.parts[0].with_intervals(respell, match[0]), literal)
+        parts = itertools.cycle(self.parts)
+
+        def respelled(item: str) -> str:
+            before = _unquoted(item.strip())
+            after = next(parts).with_intervals(respell, before)
+            return item if after == before else quoted_item(after)
+
+        if self.kind == "array":
+            bounds, brace, elements = literal.partition("{")
+            return bounds + brace + _ELEMENT.sub(lambda match: respelled(match[0]), elements)
+        inner = literal.strip()
+        return inner[0] + _FIELD.sub(lambda match: respelled(match[1]) + ",", inner[1:-1] + ",")[:-1] + inner[1:][-1:]
+
+
+def quoted_item(text: str) -> str:
+    return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
 def _items(kind: str, literal: str) -> list[str | None]:
