@@ -111,6 +111,7 @@ RELEASED_SPELLINGS = {
     "map {'k,\":': interval 1 day}": r'{"k,\":": "1 day, 0:00:00"}', "map {1: [1e-7, 1e16], 2: null}": '{"1": [1e-07, 1e+16], "2": null}',
     "map {'ü': {'m': 1.50, 'b': 'a\\x00'::blob}}": r'{"ü": {"m": "1.50", "b": "\\x6100"}}',
     "map {1: timestamp '2026-01-01 10:00:00.5'}": '{"1": "2026-01-01 10:00:00.500000"}', "{'a': 1::hugeint, 'b': true}": '{"a": 1, "b": true}',
+    "map {1: '[1,  2]'::json, 2: 'null'::json}": '{"1": "[1,  2]", "2": "null"}', "['{}'::json, '7'::json]": '["{}", "7"]',
 }
 
 
@@ -128,6 +129,29 @@ def test_the_values_of_duckdb_keep_their_released_spelling(copy, request, tmp_pa
     for source, expected in ((duck.place("spelled"), ["1e-07", "-1.5e-05"]), ({"path": "out.parquet"}, ["1e-7", "-0.000015"])):
         copy(source, {"path": "out.csv"}, columns={"c1": "skip"})
         assert (tmp_path / "out.csv").read_text().splitlines()[1].split(",")[1:3] == expected
+
+
+def test_bytes_inside_other_values_reach_a_duckdb_table(copy, pg, request, tmp_path):
+    duck = client_of("duckdb", request, tmp_path)
+    duck.run(r"""create table blobs as
+        select [b, null] as l, {'b': b, 'JSON': '\x6162'} as s, map {b: [b]} as m, [union_value(b := b)] as u, {'b': b, 'n': 1::hugeint} as h
+        from unnest(['ab', '', '\x0061', '\xFF\x5Cx.1']::blob[]) as t (b); create table twin as from blobs limit 0""")
+    copy(duck.place("blobs"), {"path": "out.jsonl"})
+    copy(duck.place("blobs"), {"path": "out.parquet"})
+    for source in (duck.place("blobs"), {"path": "out.jsonl"}, {"path": "out.parquet"}):
+        copy(source, duck.place("twin"), mode="replace")
+        assert duck.fetch("from twin") == duck.fetch("from blobs")
+    copy(pg("select array['ab'::bytea] as l"), duck.place("twin"), mode="replace")
+    assert duck.fetch("select l from twin") == [([b"ab"],)]
+
+
+def test_times_inside_a_duckdb_list_are_kept_or_rejected(copy, request, tmp_path):
+    duck = client_of("duckdb", request, tmp_path)
+    duck.run("create table lists (i interval[], t timestamp[])")
+    lines = '{"i": ["1 day, 2:00:00", "PT90S"], "t": ["2026-01-01 10:00:00+00:00"]}\n'
+    copy(copy.file(lines, "in.jsonl"), duck.place("lists"), mode="append")
+    assert duck.rows("lists", "i::text, t::text") == ["['1 day 02:00:00', '00:01:30']|['2026-01-01 10:00:00']"]
+    assert 'line 2, column "t"' in copy.error(copy.file(lines + lines.replace("+00", "+02"), "in.jsonl"), duck.place("lists"), mode="append")
 
 
 def test_a_preview_abandons_a_long_query_and_a_late_error_fails_the_step(copy, pg, mariadb):

@@ -195,7 +195,7 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
             if read_columns[index].type != column.type:
                 array = second_readers[index].convert(array, column)
             if column.is_interval:
-                array = intervals.for_database(array)
+                array = intervals.column_for_database(array)
             elif source.respell and column.type in ("text", "json") and not column.is_nested:
                 array = source.respell(array)
             is_own_type = read_columns[index] is source and not targets[index].type

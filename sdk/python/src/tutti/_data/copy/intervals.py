@@ -7,13 +7,14 @@ import decimal
 import re
 
 import pyarrow as pa
-import pyarrow.compute as pc
 
-from tutti._data.copy.arrays import Array, mapped
+from tutti._data.copy.arrays import Array, data_bytes, mapped
 
 _DAYS_AND_TIME = re.compile(r"(?:(-?\d+) days?)?,? ?(?:(-?)(\d+):(\d\d):([\d.]+))?")
 _NEGATIVE_WITH_UNIT = re.compile(r"\s*-[\d.]+\s*[a-z]", re.IGNORECASE)
 _SECONDS = re.compile(r"(-?)PT(\d+)(\.\d+)?S")
+_COMMA = re.compile(r"^(-?\d+ days?), ")
+_PLUS = re.compile(r"(?<=[a-z]) \+(?=\d)")  # DuckDB rejects the sign.
 
 
 def _seconds(text: str) -> decimal.Decimal | None:
@@ -51,18 +52,16 @@ def as_counts(array: Array) -> Array:
     return counts.cast(pa.int64())
 
 
-def for_database(array: Array) -> Array:
+def for_database(text: str) -> str:
     """Rewrites the spellings in files that PostgreSQL or DuckDB would not accept."""
-
-    def respelled(text: str) -> str:
-        if not (match := _SECONDS.fullmatch(text)):
-            return text
+    if match := _SECONDS.fullmatch(text):
         minutes, seconds = divmod(int(match[2]), 60)
         return f"{match[1]}{minutes // 60:02}:{minutes % 60:02}:{seconds:02}{match[3] or ''}"
+    return _PLUS.sub(" ", _COMMA.sub(r"\1 ", text))
 
-    array = pc.replace_substring_regex(array, r"^(-?\d+ days?), ", r"\1 ")
-    array = pc.replace_substring_regex(array, r"([a-z]) \+(\d)", r"\1 \2")  # DuckDB rejects the sign.
-    return mapped(array, respelled) if pc.any(pc.match_substring(array, "PT")).as_py() else array
+
+def column_for_database(array: Array) -> Array:
+    return mapped(array, for_database) if re.search(rb"PT|[,+]", data_bytes(array)) else array
 
 
 def with_plus_signs(text: str) -> str:

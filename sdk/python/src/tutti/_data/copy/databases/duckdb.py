@@ -5,15 +5,19 @@ from __future__ import annotations
 import dataclasses
 import decimal
 import re
+from collections.abc import Container
 from typing import Any, ClassVar
 
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data.copy.arrays import is_ordinary, typed_if_possible
+from tutti._data.copy.cells import BadCell
 from tutti._data.copy.conversion import with_decimal_digits
+from tutti._data.copy.databases import duckdb_parts
 from tutti._data.copy.databases.table import ROW_NUMBER, Table, integer_range
 from tutti._data.copy.rows import Array, Batch, Column, Rows, arrow_type_of, quoted, text
+from tutti._data.drivers.base import Database
 
 _BITS = {"TINYINT": 8, "SMALLINT": 16, "INTEGER": 32, "BIGINT": 64}
 _TYPES = {"BOOLEAN": "boolean", "DATE": "date", "JSON": "json", "BLOB": "binary"}
@@ -22,6 +26,8 @@ _FRACTIONS = {"TIME": ("time", 6), "TIME_NS": ("time", 9), "TIMESTAMP_S": ("time
               "TIME WITH TIME ZONE": ("text", 6), "INTERVAL": ("text", 6), "BIGNUM": ("text", 0)}
 _LARGE_INTEGERS = {"UBIGINT": 20, "HUGEINT": 39, "UHUGEINT": 39}
 _NUMBER = re.compile(r"\d+(?:\.\d+)?(?:[eE][+-]?\d{1,3})?")
+# The first alternatives skip the names of fields and the values of enums.
+_TYPE_NAME = re.compile(r""""(?:[^"]|"")*"|'(?:[^']|'')*'|(TIME WITH TIME ZONE|\w+)(?=$|[,)\[])""")
 _INSERT_BYTES = 16 << 20
 _BATCH = "tutti_copy_batch"
 _EXISTS_QUERY = """SELECT count(*) FROM information_schema.tables WHERE lower($1) IN (
@@ -46,11 +52,21 @@ def column_of(name: str, native: str) -> Column:
     return Column(name, native_type=native, is_interval=native == "INTERVAL", **limits)
 
 
-def _column_with_parts(column: Column, duckdb_type: Any) -> Column:
+def column_with_parts(database: Database, name: str, native: str) -> Column:
+    column = column_of(name, native)
+    return _with_parts(column, database.native.sqltype(native)) if column.is_nested else column
+
+
+def with_varchar(native: str, names: Container[str]) -> str:
+    """The type with VARCHAR instead of the named types."""
+    return _TYPE_NAME.sub(lambda match: "VARCHAR" if match[1] in names else match[0], native)
+
+
+def _with_parts(column: Column, duckdb_type: Any) -> Column:
     if not column.is_nested:
         return column
     children = [("", duckdb_type.children[0][1])] if duckdb_type.id in ("list", "array") else duckdb_type.children
-    return dataclasses.replace(column, parts=tuple(_column_with_parts(column_of(name, str(child)), child) for name, child in children))
+    return dataclasses.replace(column, parts=tuple(_with_parts(column_of(name, str(child)), child) for name, child in children))
 
 
 class DuckTable(Table):
@@ -65,12 +81,9 @@ class DuckTable(Table):
         query = "SELECT sql FROM duckdb_tables() WHERE lower(table_name) = lower($1) AND lower($2) IN ('', lower(schema_name), lower(database_name))"
         *schemas, table = self.name.split(".")
         definitions = [sql for (sql,) in self.database.execute(query, [table, "".join(schemas[-1:])]).rows]
-        return [dataclasses.replace(self._with_parts(column_of(name, native)), not_null=nullable == "NO", has_default=default is not None,
+        return [dataclasses.replace(column_with_parts(self.database, name, native), not_null=nullable == "NO", has_default=default is not None,
                                     is_generated=self._is_generated(name, native, definitions))
                 for name, native, nullable, _, default, _ in described]
-
-    def _with_parts(self, column: Column) -> Column:
-        return _column_with_parts(column, self.database.native.sqltype(column.native_type)) if column.is_nested else column
 
     def _is_generated(self, name: str, native: str, definitions: list[str]) -> bool:
         """Before DuckDB 2, only the definition of the table shows it."""
@@ -104,7 +117,9 @@ class DuckTable(Table):
             if native not in ("", "VARCHAR") and field.type == pa.string():
                 value = f"TRY_CAST({field.name} AS {native})"
                 if column.is_nested:
-                    from_json, from_text = (f"TRY(CAST({cell} AS {native}))" for cell in (f"CAST({field.name} AS JSON)", field.name))
+                    # A part of the type JSON is a string with JSON in it.
+                    parsed = f"CAST(CAST({field.name} AS JSON) AS {with_varchar(native, ['JSON'])})"
+                    from_json, from_text = (f"TRY(CAST({cell} AS {native}))" for cell in (parsed, field.name))
                     value = f"CASE WHEN json_valid({field.name}) THEN {from_json} ELSE {from_text} END"
                 # A failing INSERT would not name the row.
                 query = f"SELECT {ROW_NUMBER}, {field.name} FROM {_BATCH} WHERE {field.name} IS NOT NULL AND ({value}) IS NULL ORDER BY 1 LIMIT 1"
@@ -133,4 +148,9 @@ def _array(rows: Rows, batch: Batch, index: int) -> Array:
         if array.type == arrow_type_of(Column("", column.type)):
             return array
     array = text(rows, batch, index)
+    if column.is_nested:
+        try:
+            return duckdb_parts.for_duckdb(array, column)
+        except BadCell as error:
+            raise rows.cell_error(batch.row_numbers[error.position], column.name, str(error)) from None
     return pc.replace_substring_regex(array, r"^(\S+)(.*) BC$", r"\1 (BC)\2") if column.type in ("date", "timestamp", "timestamptz") else array

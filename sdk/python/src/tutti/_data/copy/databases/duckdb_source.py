@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
-import re
 from typing import Any
 
 import pyarrow as pa
 
 from tutti._data.copy import intervals
 from tutti._data.copy.arrays import is_ordinary, mapped, to_text, typed_if_possible
-from tutti._data.copy.databases import duckdb_text
-from tutti._data.copy.databases.duckdb import column_of
+from tutti._data.copy.databases import duckdb_parts, duckdb_text
+from tutti._data.copy.databases.duckdb import column_of, column_with_parts, with_varchar
 from tutti._data.copy.databases.query import Parts, Query
 from tutti._data.copy.rows import Array, Column, arrow_type_of, sized
 from tutti._data.drivers.base import Database
@@ -19,8 +18,8 @@ from tutti._data.drivers.base import Database
 # DuckDB produces no fewer rows at a time.
 _VECTOR_ROWS = 2048
 _TIMETZ = "TIME WITH TIME ZONE"
-# Arrow has no exact equivalent of these. The first alternative skips the names of fields and the values of enums.
-_INEXACT = re.compile(r"""("(?:[^"]|"")*")|ENUM\((?:'(?:[^']|'')*'|[, ])*\)|\b(?:INTERVAL|U?HUGEINT|BIT|BIGNUM|VARINT|TIME WITH TIME ZONE)\b""")
+_SUMS = ("HUGEINT", "UHUGEINT")
+_INEXACT = ("INTERVAL", "BIT", "BIGNUM", "VARINT", _TIMETZ, "JSON")  # Inside other types, these are read as strings.
 
 
 def read(database: Database, query: Query) -> tuple[list[Column], Parts]:
@@ -55,10 +54,12 @@ def _column(name: str, native: str) -> Column:
 
 def _nested_column(database: Database, column: Column, arrow_type: Any) -> Column:
     is_from_json = not pa.types.is_nested(arrow_type)
-    if is_from_json or any(match[0] in ("INTERVAL", _TIMETZ) for match in _INEXACT.finditer(column.native_type)):
+    if is_from_json or with_varchar(column.native_type, ("INTERVAL", _TIMETZ)) != column.native_type:
         respell = duckdb_text.nested_respelling(database.native.sqltype(column.native_type), is_from_json=is_from_json)
         column = dataclasses.replace(column, respell=respell)
-    return column if is_from_json else dataclasses.replace(column, arrow_type=arrow_type)
+    if is_from_json:
+        return dataclasses.replace(column, parts=column_with_parts(database, column.name, column.native_type).parts)
+    return dataclasses.replace(column, arrow_type=arrow_type)
 
 
 def _has_exact_json_integers(database: Database) -> bool:
@@ -70,16 +71,17 @@ def _expression(database: Database, name: str, column: Column) -> str:
     native = column.native_type
     if column.is_nested:
         # Sums have these types, and are numbers in JSON.
-        kept = {match[0] for match in _INEXACT.finditer(native)} & {"HUGEINT", "UHUGEINT"}
-        kept = kept if kept and _has_exact_json_integers(database) else set()
-        exact = f"CAST({name} AS {_INEXACT.sub(lambda match: match[0] if match[1] or match[0] in kept else 'VARCHAR', native)})"
-        return f"to_json({exact})" if kept or "MAP(" in native or "UNION(" in native else exact
+        keeps_sums = with_varchar(native, _SUMS) != native and _has_exact_json_integers(database)
+        exact = f"CAST({name} AS {with_varchar(native, _INEXACT if keeps_sums else _INEXACT + _SUMS)})"
+        return f"to_json({exact})" if keeps_sums or "MAP(" in native or "UNION(" in native else exact
     return f"CAST({name} AS VARCHAR)" if column.type == "text" or native.endswith("HUGEINT") else name
 
 
 def _typed(array: Array, column: Column) -> Array:
     if column.native_type == _TIMETZ:
         return mapped(array, duckdb_text.padded_clock)
+    if column.parts:
+        return duckdb_parts.from_duckdb(to_text(array), column)
     if not is_ordinary(array):
         return to_text(array)
     typed = typed_if_possible(array, arrow_type_of(column))

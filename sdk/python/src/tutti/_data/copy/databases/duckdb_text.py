@@ -10,17 +10,17 @@ from collections.abc import Callable
 from typing import Any
 
 from tutti._data.copy import intervals
-from tutti._data.copy.arrays import Array, JsonNumber, canonical_text, mapped, to_text, typed_if_possible
+from tutti._data.copy.arrays import Array, JsonNumber, mapped, to_text, typed_if_possible
 
 _CLOCK = re.compile(r"(.*?\d\d:\d\d:\d\d)(\.\d+)?(?:([-+]\d\d)([:\d]*))?")
 _Writer = Callable[[Any], str]
 
 
-class _Object(list[tuple[str, Any]]):
+class JsonObject(list[tuple[str, Any]]):
     """Keeps repeated keys."""
 
 
-_DECODER = json.JSONDecoder(object_pairs_hook=_Object, parse_float=JsonNumber, parse_int=JsonNumber, parse_constant=JsonNumber)
+DECODER = json.JSONDecoder(object_pairs_hook=JsonObject, parse_float=JsonNumber, parse_int=JsonNumber, parse_constant=JsonNumber)
 
 
 def padded_clock(text: str) -> str:
@@ -34,17 +34,17 @@ def padded_clock(text: str) -> str:
 def nested_respelling(duckdb_type: Any, *, is_from_json: bool) -> Callable[[Array], Array]:
     """For lists, structs and maps. `is_from_json` says that DuckDB's `to_json` has written them."""
     write = _writer(duckdb_type, is_from_json)
-    return lambda array: typed_if_possible(mapped(to_text(array), lambda text: write(_DECODER.decode(text))), array.type)
+    return lambda array: typed_if_possible(mapped(to_text(array), lambda text: write(DECODER.decode(text))), array.type)
 
 
 def _writer(duckdb_type: Any, is_from_json: bool) -> _Writer:
     kind = duckdb_type.id
     if kind in ("list", "array", "map"):
         item = _writer(duckdb_type.children[kind == "map"][1], is_from_json)
-        return lambda value: _json(value, lambda _: item)
+        return lambda value: to_json(value, lambda _: item)
     if kind in ("struct", "tuple"):
         fields = [_writer(child, is_from_json) for _, child in duckdb_type.children]
-        return lambda value: _json(value, fields.__getitem__)
+        return lambda value: to_json(value, fields.__getitem__)
     leaf: Callable[[str], object]
     if kind == "interval":
         leaf = intervals.as_days_and_time
@@ -54,25 +54,19 @@ def _writer(duckdb_type: Any, is_from_json: bool) -> _Writer:
         leaf = functools.partial(_with_scale, dict(duckdb_type.children)["scale"])
     elif is_from_json and kind == "double":
         leaf = float
-    elif is_from_json and kind == "blob":
-        leaf = _hexadecimal
     else:
-        return _json
-    return lambda value: _json(None if value is None else leaf(value))
+        return to_json
+    return lambda value: to_json(None if value is None else leaf(value))
 
 
 def _with_scale(scale: int, number: str) -> str:
     return f"{decimal.Decimal(number):.{scale}f}"
 
 
-def _hexadecimal(text: str) -> str:
-    return canonical_text(re.sub(r"\\x(..)", lambda match: chr(int(match[1], 16)), text).encode("latin-1"))
-
-
-def _json(value: Any, writer_at: Callable[[int], _Writer] | None = None) -> str:
-    writer_at = writer_at or (lambda _: _json)
-    if isinstance(value, _Object):
-        return "{" + ", ".join(f"{_json(key)}: {writer_at(index)(item)}" for index, (key, item) in enumerate(value)) + "}"
+def to_json(value: Any, writer_at: Callable[[int], _Writer] | None = None) -> str:
+    writer_at = writer_at or (lambda _: to_json)
+    if isinstance(value, JsonObject):
+        return "{" + ", ".join(f"{to_json(key)}: {writer_at(index)(item)}" for index, (key, item) in enumerate(value)) + "}"
     if isinstance(value, list):
         return "[" + ", ".join(writer_at(index)(item) for index, item in enumerate(value)) + "]"
     return str(value) if isinstance(value, JsonNumber) else json.dumps(value, ensure_ascii=False)

@@ -1,0 +1,82 @@
+"""Translates the parts of lists, structs, maps and unions between DuckDB's JSON and canonical text."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Any
+
+from tutti._data.copy import intervals
+from tutti._data.copy.arrays import Array, canonical_text, mapped, strings
+from tutti._data.copy.cells import BadCell
+from tutti._data.copy.databases.duckdb_text import DECODER, JsonObject, to_json
+from tutti._data.copy.rows import Column, quoted
+
+_HEXADECIMAL = re.compile(r"\\x(?:[0-9a-fA-F]{2})*")
+_OFFSET = re.compile(r"\d:\d\d(?:\.\d*)? *[-+][0:]*[1-9]")
+_Changes = dict[str, Callable[[str], str]]  # By the name of a type.
+
+
+def _hexadecimal(text: str) -> str:
+    return canonical_text(re.sub(r"\\x(..)", lambda match: chr(int(match[1], 16)), text).encode("latin-1"))
+
+
+def _escaped(text: str) -> str:
+    """DuckDB reads `\\x6162` as the byte 0x61 and the characters `62`."""
+    return re.sub("(..)", r"\\x\1", text[2:]) if _HEXADECIMAL.fullmatch(text) else text
+
+
+def _without_offset(text: str) -> str:
+    if _OFFSET.search(text):
+        raise BadCell(f"{quoted(text)} has a UTC offset, which the type would drop")
+    return text
+
+
+_READ: _Changes = {"BLOB": _hexadecimal}
+_WRITTEN: _Changes = {"BLOB": _escaped, "INTERVAL": intervals.for_database,
+                      **dict.fromkeys(("TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP_MS", "TIMESTAMP_NS", "TIME", "TIME_NS"), _without_offset)}
+
+
+def from_duckdb(array: Array, column: Column) -> Array:
+    """For the output of `to_json`."""
+    return mapped(array, lambda cell: _changed_cell(cell, column, _READ)) if _has_any(column, _READ) else array
+
+
+def for_duckdb(array: Array, column: Column) -> Array:
+    """For a cast from JSON. Raises BadCell."""
+    if not _has_any(column, _WRITTEN):
+        return array
+    cells: list[str | None] = []
+    try:
+        for cell in array.to_pylist():
+            cells.append(cell and _changed_cell(cell, column, _WRITTEN))
+    except BadCell as error:
+        error.position = len(cells)
+        raise
+    return strings(cells)
+
+
+def _has_any(column: Column, changes: _Changes) -> bool:
+    return column.native_type in changes or any(_has_any(part, changes) for part in column.parts)
+
+
+def _changed_cell(cell: str, column: Column, changes: _Changes) -> str:
+    try:
+        return to_json(_changed(DECODER.decode(cell), column, changes)).encode().decode()
+    except (ValueError, RecursionError):  # DuckDB judges text that is not JSON, or has half of a surrogate pair.
+        return cell
+
+
+def _changed(value: Any, column: Column, changes: _Changes) -> Any:
+    """A value that does not have the shape of the column stays as it is."""
+    parts, native = column.parts, column.native_type
+    if type(value) is str and native in changes:
+        return changes[native](value)
+    if not parts or not isinstance(value, list):
+        return value
+    if not isinstance(value, JsonObject):
+        return [_changed(item, parts[index % len(parts)], changes) for index, item in enumerate(value)]
+    if native.startswith("MAP(") and not native.endswith("]"):
+        return JsonObject((_changed(key, parts[0], changes), _changed(item, parts[1], changes)) for key, item in value)
+    fields = {part.name: part for part in parts}
+    return JsonObject((name, _changed(item, fields[name], changes) if name in fields else item) for name, item in value)
