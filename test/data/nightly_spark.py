@@ -208,7 +208,7 @@ SPARK_VALUES = {
     "timestamp'0001-01-01 00:00:00Z'": "0001-01-01T00:00:00+00:00", "timestamp'9999-12-31 23:59:59.999999Z'": "9999-12-31T23:59:59.999999+00:00",
     "timestamp'2026-07-01 10:00:00'": "2026-07-01T08:00:00+00:00", "timestamp_ntz'2026-07-01 10:00:00'": "2026-07-01T10:00:00",
     "interval '1-2' year to month": "14 months", "interval '-2' year": "-24 months", "interval '1 02:00:00.5' day to second": "1 day, 2:00:00.500000",
-    "interval '-90' minute": "-01:30:00", "named_struct('at', timestamp'2026-01-01 10:00:00Z')": {"at": "2026-01-01 10:00:00+00:00"},
+    "interval '-90' minute": "-1 day, 22:30:00", "named_struct('at', timestamp'2026-01-01 10:00:00Z')": {"at": "2026-01-01 10:00:00+00:00"},
     "array(interval '3' month, null)": ["3 months", None], "map('k', interval '1' hour)": [["k", "1:00:00"]],
     "date'0001-01-01'": "0001-01-01", "19.90": 19.9, "x'00ff'": "\\x00ff",
 }

@@ -96,3 +96,11 @@ def test_intervals_inside_other_values_do_not_depend_on_the_style(copy, postgres
     for source, target in ((postgres.connection(), standard), (standard, postgres.connection()), (standard, standard)):
         copy({"connection": source, "table": "signed_parts"}, {"connection": target, "table": "signed_parts_copy"}, mode="replace")
         assert postgres.psql("table signed_parts_copy") == postgres.psql("table signed_parts")
+
+
+def test_arrays_keep_their_released_spelling(copy, postgres):
+    query = """select array[[1, 2], [3, null]] as a, array['a,b', 'ü"'] as b, array[1, 1e-7, 1e15]::float8[] as c, array[1::oid] as d,
+                      array[time '10:00:00.5'] as e"""
+    copy({"connection": postgres.connection(), "query": query}, {"path": "out.jsonl"})
+    assert (copy.directory / "out.jsonl").read_text() == (
+        '{"a": [[1, 2], [3, null]], "b": ["a,b", "ü\\""], "c": [1.0, 1e-07, 1000000000000000.0], "d": [1], "e": ["10:00:00.500000"]}\n')

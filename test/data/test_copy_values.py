@@ -99,7 +99,7 @@ def test_intervals_keep_their_released_spelling_and_return_to_a_database(copy, p
         copy({"path": path}, pg("durations"), mode="append")
     assert postgres.psql("table durations").split("\n") == [
         "26:00:00", "-01:30:00", "23:59:59.75", "00:00:00", "1 year 3 days", "1 day 02:00:00", "00:00:01.5", "2 days", "-01:00:00"]
-    assert [record["i"] for record in copy.records({"path": "in.parquet"})] == [*map(str, durations[:3]), "-01:00:00"]
+    assert [record["i"] for record in copy.records({"path": "in.parquet"})] == list(map(str, durations))
 
 
 # What release 0.3.0 writes for them.
@@ -112,6 +112,7 @@ RELEASED_SPELLINGS = {
     "map {'ü': {'m': 1.50, 'b': 'a\\x00'::blob}}": r'{"ü": {"m": "1.50", "b": "\\x6100"}}',
     "map {1: timestamp '2026-01-01 10:00:00.5'}": '{"1": "2026-01-01 10:00:00.500000"}', "{'a': 1::hugeint, 'b': true}": '{"a": 1, "b": true}',
     "map {1: '[1,  2]'::json, 2: 'null'::json}": '{"1": "[1,  2]", "2": "null"}', "['{}'::json, '7'::json]": '["{}", "7"]',
+    "[(1, 'a')]": '[[1, "a"]]', "{'t': (1.50, 'ab'::blob)}": r'{"t": ["1.50", "\\x6162"]}', "(1, 'a')": r'"[1, \"a\"]"',
 }
 
 

@@ -103,15 +103,15 @@ def _clock_text(ticks: int, unit: str) -> str:
 
 
 def _duration_text(ticks: int, unit: str) -> str:
-    """As Python writes it, except that minus one hour is not `-1 day, 23:00:00`."""
-    if ticks < 0:
-        return _clock_text(ticks, unit)
+    """As Python writes it: minus one hour is `-1 day, 23:00:00`."""
     days, rest = divmod(ticks, 86_400 * _UNITS_PER_SECOND[unit])
-    return (f"{days} day{'s' * (days > 1)}, " if days else "") + _clock_text(rest, unit).removeprefix("0")
+    return (f"{days} day{'s' * (abs(days) > 1)}, " if days else "") + _clock_text(rest, unit).removeprefix("0")
 
 
 def duration_text(duration: datetime.timedelta) -> str:
-    return _duration_text(duration // datetime.timedelta(microseconds=1), "us")
+    """A negative one has no days, because it may be a TIME of MySQL."""
+    ticks = duration // datetime.timedelta(microseconds=1)
+    return (_clock_text if ticks < 0 else _duration_text)(ticks, "us")
 
 
 def _unusual_moment(ticks: int, arrow_type: Any) -> str:

@@ -13,6 +13,7 @@ from tutti._data.copy.arrays import Array, data_bytes, mapped
 _DAYS_AND_TIME = re.compile(r"(?:(-?\d+) days?)?,? ?(?:(-?)(\d+):(\d\d):([\d.]+))?")
 _NEGATIVE_WITH_UNIT = re.compile(r"\s*-[\d.]+\s*[a-z]", re.IGNORECASE)
 _SECONDS = re.compile(r"(-?)PT(\d+)(\.\d+)?S")
+_NEGATIVE_DURATION = re.compile(r"-\d{1,7} days?, [12]?\d:[0-5]\d:[0-5]\d(?:\.\d{1,9})?")
 _COMMA = re.compile(r"^(-?\d+ days?), ")
 _PLUS = re.compile(r"(?<=[a-z]) \+(?=\d)")  # DuckDB rejects the sign.
 
@@ -26,12 +27,16 @@ def _seconds(text: str) -> decimal.Decimal | None:
     return int(days or 0) * 86_400 + (-time if sign else time)
 
 
+def _iso_text(seconds: decimal.Decimal) -> str:
+    return f"{'-' * (seconds < 0)}PT{abs(seconds).normalize():f}S"
+
+
 def as_seconds(array: Array) -> Array:
     """DuckDB's intervals as ISO 8601 durations, such as `PT90S`. Those with months stay as they are."""
 
     def respelled(text: str) -> str:
         total = _seconds(text)
-        return text if total is None else f"{'-' * (total < 0)}PT{abs(total).normalize():f}S"
+        return text if total is None else _iso_text(total)
 
     return mapped(array, respelled)
 
@@ -54,6 +59,8 @@ def as_counts(array: Array) -> Array:
 
 def for_database(text: str) -> str:
     """Rewrites the spellings in files that PostgreSQL or DuckDB would not accept."""
+    if _NEGATIVE_DURATION.fullmatch(text) and (total := _seconds(text)):  # Its day is 24 hours, also when the clocks change.
+        text = _iso_text(total)
     if match := _SECONDS.fullmatch(text):
         minutes, seconds = divmod(int(match[2]), 60)
         return f"{match[1]}{minutes // 60:02}:{minutes % 60:02}:{seconds:02}{match[3] or ''}"

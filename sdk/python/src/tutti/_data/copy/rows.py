@@ -63,8 +63,8 @@ class Column:
 
     @property
     def is_nested(self) -> bool:
-        """Whether the native type is an array, a struct, a map or a union."""
-        return self.native_type.endswith("]") or self.native_type.startswith(("STRUCT(", "MAP(", "UNION("))
+        """Whether the native type is an array, a struct, a tuple, a map or a union."""
+        return self.native_type.endswith("]") or self.native_type.startswith(("STRUCT(", "TUPLE(", "MAP(", "UNION("))
 
 
 @dataclasses.dataclass

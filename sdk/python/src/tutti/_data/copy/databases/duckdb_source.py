@@ -48,7 +48,8 @@ def _column(name: str, native: str) -> Column:
         return Column(name, "integer", native_type=native)
     column = column_of(name, native)
     arrow_type: Any = {"TIMESTAMP_NS": pa.timestamp("ns"), "TIME_NS": pa.time64("ns")}.get(native)
-    return Column(name, "json" if column.is_nested else column.type, arrow_type, column.precision, column.scale, native_type=native,
+    is_json = column.is_nested and not (native.startswith("TUPLE(") and native.endswith(")"))
+    return Column(name, "json" if is_json else column.type, arrow_type, column.precision, column.scale, native_type=native,
                   respell=intervals.as_seconds if column.is_interval else None)
 
 
@@ -73,7 +74,7 @@ def _expression(database: Database, name: str, column: Column) -> str:
         # Sums have these types, and are numbers in JSON.
         keeps_sums = with_varchar(native, _SUMS) != native and _has_exact_json_integers(database)
         exact = f"CAST({name} AS {with_varchar(native, _INEXACT if keeps_sums else _INEXACT + _SUMS)})"
-        return f"to_json({exact})" if keeps_sums or "MAP(" in native or "UNION(" in native else exact
+        return f"to_json({exact})" if keeps_sums or any(kind in native for kind in ("MAP(", "UNION(", "TUPLE(")) else exact
     return f"CAST({name} AS VARCHAR)" if column.type == "text" or native.endswith("HUGEINT") else name
 
 

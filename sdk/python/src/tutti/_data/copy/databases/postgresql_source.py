@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import io
+import json
 import select
 from collections.abc import Iterator
 from typing import Any
@@ -16,6 +17,7 @@ from tutti._data import drivers
 from tutti._data.binding import Bindings, bind
 from tutti._data.copy import intervals
 from tutti._data.copy.arrays import mapped, to_type
+from tutti._data.copy.databases.duckdb_text import padded_clock
 from tutti._data.copy.databases.postgresql_types import Catalog, Type, column_of
 from tutti._data.copy.databases.query import Parts, Query
 from tutti._data.copy.rows import BATCH_BYTES, Array, Column, arrow_type_of
@@ -86,8 +88,21 @@ def _describe(database: Database, query: Query) -> tuple[list[Column], list[int]
         native = "" if known is None else known.name + ("" if known.oid == result.ftype(index) else "[]")
         column = column_of(result.fname(index).decode(), native, result.fmod(index))
         columns.append(Column(column.name, "json" if native.endswith("[]") else column.type, precision=column.precision, scale=column.scale,
-                              padded_length=(column.padded_length or 0) if native == "bpchar" else None, native_type=native))
+                              padded_length=(column.padded_length or 0) if native == "bpchar" else None, native_type=native,
+                              respell=functools.partial(_respelled_arrays, native[:-2]) if native.endswith("[]") else None))
     return columns, [result.ftype(index) for index in range(result.nfields)]
+
+
+def _respelled_arrays(element: str, array: Array) -> Array:
+    """As Python writes their values in JSON."""
+
+    def respelled(value: Any) -> Any:
+        if isinstance(value, list):
+            return list(map(respelled, value))
+        return value if value is None else int(value) if element == "oid" else padded_clock(value) if element.startswith("time") else value
+
+    decoder = json.JSONDecoder(parse_int=float if element.startswith("float") else int)
+    return mapped(array, lambda cell: json.dumps(respelled(decoder.decode(cell)), ensure_ascii=False) if cell.startswith("[") else cell)
 
 
 def _expression(name: str, column: Column) -> str:
