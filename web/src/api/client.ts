@@ -1,6 +1,5 @@
 import { parseJson, toJson } from '../lib/json';
 import { queryString, type Query } from '../lib/links';
-import { describeProblem, plain, plainErrors } from '../lib/plain';
 import { userName } from '../lib/settings';
 import { createStore } from '../lib/store';
 import type { Caller, RunRef } from './types';
@@ -24,7 +23,7 @@ interface Problem {
   message?: string;
   errors?: string[];
   reason?: string;
-  fields?: Record<string, string | number>;
+  fields?: { locations?: { path: string; message: string }[] };
   retryable?: boolean;
 }
 
@@ -37,11 +36,8 @@ export class ApiError extends Error {
     readonly status: number,
     readonly body: Problem,
   ) {
-    super(
-      describeProblem(body.reason, body.fields) ??
-        plain(body.detail ?? body.message ?? `The server returned status ${status}.`),
-    );
-    this.errors = plainErrors(body.errors);
+    super(body.detail ?? body.message ?? `The server returned status ${status}.`);
+    this.errors = body.errors ?? [];
     this.retryable = body.retryable ?? (status === 0 || status >= 502);
   }
 }

@@ -1,5 +1,5 @@
 import { useId, useState } from 'react';
-import { request } from '../../api/client';
+import { ApiError, request } from '../../api/client';
 import { useDenial, type Permission } from '../../api/permissions';
 import { recordExists, useRecords } from '../../api/records';
 import { confirm } from '../../lib/feedback';
@@ -91,6 +91,16 @@ interface Props {
   onClose: () => void;
 }
 
+/** The form has fields, where the server counts lines. */
+function throwWithoutLines(error: unknown): never {
+  const locations = error instanceof ApiError ? error.body.fields?.locations : undefined;
+  if (!locations?.length) throw error;
+  const findings = locations.map(({ path, message }) =>
+    [path.split('.').slice(1).join('.'), message].filter(Boolean).join(': '),
+  );
+  throw new Error(findings.join('. '));
+}
+
 export function ConnectionForm({ existing, onClose }: Props) {
   const [typedName, setName] = useState(existing?.name ?? '');
   const [url, setUrl] = useState(existing?.url ?? '');
@@ -123,7 +133,7 @@ export function ConnectionForm({ existing, onClose }: Props) {
     };
     if (!existing && (await recordExists('/connections', name)) && !(await confirm(question)))
       return undefined;
-    await request('POST', '/connections', { body: { connection } });
+    await request('POST', '/connections', { body: { connection } }).catch(throwWithoutLines);
     return `Saved ${name}`;
   }
 

@@ -2,7 +2,6 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { newRequestId, path, request } from '../../api/client';
 import type { RunRef, Workflow } from '../../api/types';
 import { useDebounced } from '../../lib/hooks';
-import { plain } from '../../lib/plain';
 
 export interface Sentence {
   line: number | null;
@@ -50,7 +49,7 @@ export function useValidation(text: string) {
 
 /** With only the last key of its path, since its line is shown. */
 export const plainMessage = ({ message, path: keys }: Sentence) =>
-  keys ? `${keys.split('.').at(-1)}: ${message}` : plain(message);
+  keys ? `${keys.split('.').at(-1)}: ${message}` : message;
 
 export const findingsOf = ({ errors, hints }: Validation): Finding[] => [
   ...errors.map((each) => ({ ...each, severity: 'error' as const })),

@@ -2,7 +2,6 @@ import { useState } from 'react';
 import { useDenial, type Permission } from '../../api/permissions';
 import { plural, relative } from '../../lib/format';
 import { runHref } from '../../lib/links';
-import { plain } from '../../lib/plain';
 import { statusOf } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
 import { ActionButton } from '../../ui/actions';
@@ -94,7 +93,7 @@ export function CauseRow({ cause, failures, gone, onErrors }: Props) {
             <code>{step.step_id}</code>:{' '}
           </>
         )}
-        {plain(cause.message)}
+        {cause.message}
       </p>
       {only ? <NoteText run={only} /> : <RunList runs={runs} />}
       {only?.restarts_with_parent && <p className="note">Restarts with its parent run.</p>}

@@ -1,7 +1,6 @@
 import { get, newRequestId, path, request, runPath } from '../../api/client';
 import type { Progress, Reason, RunRef } from '../../api/types';
 import { toast } from '../../lib/feedback';
-import { plain } from '../../lib/plain';
 import { userName } from '../../lib/settings';
 import { hasEnded, statusOf } from '../../lib/status';
 import { toYaml } from '../editor/documents';
@@ -35,7 +34,7 @@ async function readResult(run: RunRef, { signal, onWait }: Options) {
   const { status, steps } = await get<Progress>(`${runPath(run)}/progress`, {}, signal);
   const [step] = steps;
   if (step?.status !== 'SUCCEEDED')
-    throw new Error(step?.fields?.cause ?? plain(step?.message ?? statusOf(status).word));
+    throw new Error(step?.fields?.cause ?? step?.message ?? statusOf(status).word);
   const attempt = await get<Attempt>(lastAttemptPath(run, step), {}, signal);
   return readDataReport(attempt.artifacts?.tutti_data);
 }

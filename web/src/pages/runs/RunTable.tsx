@@ -1,6 +1,5 @@
 import { duration } from '../../lib/format';
 import { placeHref } from '../../lib/links';
-import { plain } from '../../lib/plain';
 import { shownStatus } from '../../lib/status';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
@@ -70,7 +69,7 @@ export function RunTable({ runs, selected, onSelect }: Props) {
               <td className="short soft">{start && end && duration(end - start)}</td>
               <td className="soft">
                 {run.step_id && <code>{run.step_id} </code>}
-                {run.summary ?? (run.message && plain(run.message))}
+                {run.summary ?? run.message}
                 <NoteText run={run} />
               </td>
               <td className="note-action">

@@ -2,7 +2,6 @@ import { runPath } from '../../api/client';
 import { useApi } from '../../api/queries';
 import type { Progress, StepProgress } from '../../api/types';
 import { placeHref } from '../../lib/links';
-import { plain } from '../../lib/plain';
 import { hasFailures } from '../instance/estimate';
 
 /** The step that failed in a subworkflow, or in a subworkflow of that one. */
@@ -22,7 +21,7 @@ export function ChildFailure({ child }: { child: NonNullable<StepProgress['subwo
       <a className="link" href={placeHref(place)}>
         {workflow_id}/{instance_id}/{step.step_id}
       </a>
-      : {step.fields?.cause ?? plain(step.message ?? 'Failed')}
+      : {step.fields?.cause ?? step.message ?? 'Failed'}
     </p>
   );
 }

@@ -7,7 +7,6 @@ import { toast } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { placeHref, placeWords } from '../../lib/links';
-import { plain } from '../../lib/plain';
 import { statusOf } from '../../lib/status';
 import { navigate } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
@@ -97,7 +96,7 @@ export function Failure(view: StepView) {
   return (
     <section className="panel reason" aria-label="Reason">
       <div className="grow">
-        <h2>{last ?? plain(step.message ?? statusOf(step.status).word)}</h2>
+        <h2>{last ?? step.message ?? statusOf(step.status).word}</h2>
         {step.subworkflow && <ChildFailure child={step.subworkflow} />}
         <p className="soft">
           {cause && cause.place !== step.step_id && (

@@ -3,7 +3,6 @@ import { useApi } from '../../api/queries';
 import type { Params } from '../../api/types';
 import { bytes, clockSeconds, duration } from '../../lib/format';
 import { hrefWith } from '../../lib/url';
-import { plain, plainErrors } from '../../lib/plain';
 import { Panel } from '../../ui/Panel';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
@@ -52,12 +51,10 @@ function Tab({ number, last, current }: { number: number; last: Attempt; current
 export function Events({ attempt }: { attempt: Attempt }) {
   return (
     <ol className="events">
-      {attempt.timeline?.map(({ timestamp, message, status, level, errors }, i) => (
+      {attempt.timeline?.map(({ timestamp, text, status, level }, i) => (
         <li key={i}>
           <Time at={timestamp} format={clockSeconds} />
-          <span className={level === 'ERROR' ? 'error' : undefined}>
-            {[plain(message ?? status ?? ''), ...plainErrors(errors)].join(': ')}
-          </span>
+          <span className={level === 'ERROR' ? 'error' : undefined}>{text ?? status}</span>
         </li>
       ))}
     </ol>
