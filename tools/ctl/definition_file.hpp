@@ -62,6 +62,9 @@ struct definition_set {
 /// Directories that it names as `bundle` are packed, and replaced by their digests.
 result<definition_file> read_definition(const std::string& name);
 
+/// The same, but the text stays as it is written.
+result<definition_file> read_definition_text(const std::string& name);
+
 /// Whether the word names a file rather than a workflow on the server.
 bool names_file(const std::string& word);
 

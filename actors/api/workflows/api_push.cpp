@@ -11,6 +11,7 @@
 #include "runtime/base/md5.hpp"
 #include "runtime/dsl/changes.hpp"
 #include "runtime/dsl/dsl.hpp"
+#include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/locations.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/params/timed_evaluator.hpp"
@@ -46,6 +47,18 @@ result<workflow_create_request> from_yaml(const api_deps& deps, const request& a
   if (unreadable)
     return *unreadable;
   return read;
+}
+
+result<workflow_create_request> from_json_body(const request& sent) {
+  auto body = read_json_body(sent, "WorkflowCreateRequest");
+  if (!body)
+    return body.error();
+  if (const auto expanded = dsl::expand_short_forms(*body); !expanded)
+    return expanded.error();
+  auto parsed = model::from_json<workflow_create_request>(*body);
+  if (!parsed)
+    return body_error(parsed.error());
+  return parsed;
 }
 
 /// `WorkflowCreateResponse`.
@@ -120,8 +133,7 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   x->if_changed = read.flag("if_changed", false);
   if (read.refusal())
     return x->to(*read.refusal());
-  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints)
-                      : read_body<workflow_create_request>(x->asked, "WorkflowCreateRequest");
+  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints) : from_json_body(x->asked);
   if (!body)
     return then(*x, {.invalid = body.error(), .unfit = {}});
   x->readable = true;

@@ -3,6 +3,7 @@
 #include "actors/http/utf8.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/schema.hpp"
+#include "runtime/dsl/strict/schema.hpp"
 #include "runtime/dsl/write.hpp"
 #include "runtime/engine/index/version_source.hpp"
 #include "runtime/engine/rows/read_row.hpp"
@@ -114,8 +115,9 @@ take_version_source(std::string_view yaml, model::workflow_create_request& body)
 }
 
 void add_editor_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, needs::login, "/api/v3/schemas/workflow",
-           [](param_reader&) { return dsl::json_schema(); });
+  add_read(to, needs::login, "/api/v3/schemas/workflow", [](param_reader& read) {
+    return read.flag("strict", false) ? dsl::strict::document_schema() : dsl::json_schema();
+  });
   add_read(to, needs::view_workflow, workflow_path + "/versions/{version}/source",
            [deps](param_reader& read) { return source_of_version(*deps, read); });
   add_read(to, needs::view_workflow, workflow_path + "/versions/{version}/yaml",
