@@ -117,8 +117,9 @@ push_verdict judge(const submission& x, const params::expression_evaluator& lang
   auto verdict = judge_push(x.body, x.deps->limits, language, x.deps->now(),
                             engine::views::templates_of(x.deps->rows), x.asked.user,
                             x.deps->default_params.get());
-  // The response to a JSON body is recorded from Maestro, and has no details.
-  if (x.yaml && verdict.invalid && verdict.invalid->details.empty())
+  // Maestro's response to a JSON body has no details.
+  if ((x.yaml || asks_for_problems(x.asked.accept)) && verdict.invalid
+      && verdict.invalid->details.empty())
     if (auto size = size_mistake(x.body, x.deps->limits.definition_max_bytes))
       verdict.invalid->details.push_back(std::move(*size));
   return verdict;

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from tutti._http.blobs import upload
 from tutti._http.protocol import Api, Operation, api_path
-from tutti.errors import ApiError, BadRequest, InvalidDefinition, NotFound, PermissionDenied
+from tutti.errors import InvalidDefinition, NotFound, PermissionDenied
 
 if TYPE_CHECKING:
     from tutti._project.export import Exported
@@ -19,7 +19,6 @@ Json = dict[str, Any]
 _TRIGGER_FIELDS = ("time_triggers", "signal_triggers", "start_on")
 _TRIGGER_SWITCHES = ("time_trigger_disabled", "signal_trigger_disabled")
 _PAUSED_VERSIONS_MAX = 100
-_WITHOUT_DETAILS = '"Validation failure"'
 
 
 def _set_pointer(document: Any, pointer: str, value: Any) -> None:
@@ -43,15 +42,7 @@ def _notify(*lines: str) -> None:
 
 
 def _post_definition(api: Api, definition: Json) -> Operation[Any]:
-    """Some rejections, such as that of the size, have no details. The server's validation names their cause."""
-    try:
-        return (yield from api.call("POST", api_path("workflows", if_changed=True), definition))
-    except BadRequest as error:
-        if str(error).endswith(_WITHOUT_DETAILS):
-            with contextlib.suppress(ApiError):
-                checked = yield from api.call("PUT", api_path("workflows", "actions", "validate", details=True), definition)
-                error.args = ("\n".join([str(error), *(found["message"] for found in (checked or {}).get("errors", ()))]),)
-        raise
+    return api.call("POST", api_path("workflows", if_changed=True), definition)
 
 
 def _push_definition(api: Api, definition: Json, user: str, notices: list[str]) -> Operation[int]:
