@@ -8,8 +8,8 @@ namespace {
 
 constexpr rewording error_rewordings[] = {
   // Wrappers
-  {"!", ""},
-  {"!: *", "%2"},
+  {"^", ""},
+  {"^: *", "%2"},
   {"BAD_REQUEST - *", "%1"},
   {"JSON parse error: *", "$1"},
   {"Exception during dry run validation for workflow # Error=[*]", "%2"},
@@ -18,7 +18,7 @@ constexpr rewording error_rewordings[] = {
   {"step [#] with job template [#]: *", "step [$1] with job template [$2]: %3"},
   {"the run for ~ did not start: *", "the run for $1 did not start: %2"},
   // Expressions
-  {"Expression evaluation throws an exception, !:  for expr=[*]",
+  {"Expression evaluation throws an exception, ^:  for expr=[*]",
    "cannot evaluate the expression [$2]"},
   {"Expression evaluation throws an exception, * for expr=[*]",
    "cannot evaluate the expression [$2]: %1"},
@@ -26,7 +26,7 @@ constexpr rewording error_rewordings[] = {
   {"Expression throws an error [ERROR: *] for expr=[*]",
    "the expression [$2] threw the error [$1]"},
   {"~the expression [*] cannot be parsed: BAD_REQUEST - Expression evaluation throws an exception, "
-   "!: * for expr=[*]",
+   "^: * for expr=[*]",
    "$1syntax error in the expression [$2]: $4"},
   {"~ cannot be evaluated: *", "$1 cannot be evaluated: %2"},
   {"Param [#]: *", "Param [$1]: %2"},
@@ -61,8 +61,8 @@ constexpr rewording error_rewordings[] = {
   {"~[workflow properties] *", "$1$2"},
   {"~[step definition] *", "$1%2"},
   {"~[tag list definition] *", "$1$2"},
-  {"~[timezone expression] is not valid: !: *", "$1is not valid: $3"},
-  {"does not follow the regex rule: * - rejected value is [*]*",
+  {"~[timezone expression] is not valid: ^: *", "$1is not valid: $3"},
+  {"does not follow the regex rule: ? - rejected value is [*]*",
    "\"$2\" does not match the pattern $1$3"},
   {"Invalid workflow definition [#], where DAG contains cycle*",
    "the steps of workflow \"$1\" form a cycle$2"},
@@ -90,13 +90,13 @@ constexpr rewording error_rewordings[] = {
 constexpr rewording note_rewordings[] = {
   // Actions
   {"Manually run a new workflow instance by a user [*]", "Started by $1"},
-  {"User [*] take action [#] on the step", "$1 requested $2"},
-  {"User [*] take action [#] on the step due to reason: [manual # instance API call]",
+  {"User [?] take action [#] on the step", "$1 requested $2"},
+  {"User [?] take action [#] on the step due to reason: [manual # instance API call]",
    "$1 requested $2"},
-  {"User [*] take action [#] on the step due to reason: [*]", "$1 requested $2: $3"},
-  {"User [*] take action [#] on the step *", "$1 requested $2 $3"},
-  {"User [*] take an action to # the running workflow instance run*", "$1 requested $2$3"},
-  {"Workflow instance status becomes [#] due to reason [User [*] take an action to # the running "
+  {"User [?] take action [#] on the step due to reason: [*]", "$1 requested $2: $3"},
+  {"User [?] take action [#] on the step *", "$1 requested $2 $3"},
+  {"User [?] take an action to # the running workflow instance run*", "$1 requested $2$3"},
+  {"Workflow instance status becomes [#] due to reason [User [?] take an action to # the running "
    "workflow instance run]",
    "$2 requested $3 while the run was queued"},
   {"StepBreakpoint has been removed by the user [*]. Total of [#] steps have been resumed",

@@ -10,7 +10,7 @@ namespace tutti::model {
 
 namespace {
 
-constexpr std::string_view rewording_wildcards = "#!~*";
+constexpr std::string_view rewording_wildcards = "#^~?*";
 constexpr int rewording_depth_max = 12;
 
 using rewording_captures = std::vector<std::string_view>;
@@ -38,7 +38,7 @@ bool fits_wildcard(char wildcard, std::string_view text) {
   switch (wildcard) {
     case '#':
       return is_name_in_message(text);
-    case '!':
+    case '^':
       return (text.ends_with("Exception") || text.ends_with("Error")) && is_name_in_message(text);
     case '~':
       return ends_outside_of_quotation(text);

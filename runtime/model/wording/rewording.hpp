@@ -10,8 +10,9 @@ namespace tutti::model {
 ///
 /// | Wildcard | Matches                                                                        |
 /// | `#`      | A name or a number                                                             |
-/// | `!`      | The name of a Java exception                                                   |
+/// | `^`      | The name of a Java exception                                                   |
 /// | `~`      | The server's own words: they end outside of brackets, and open no quotation    |
+/// | `?`      | Any text, up to the first occurrence of what follows it                        |
 /// | `*`      | Any text, up to the last occurrence of what follows it                         |
 ///
 /// Two wildcards must not be adjacent. In `replacement`, `$1` is the first match as it is, and `%1`
