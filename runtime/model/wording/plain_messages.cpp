@@ -59,6 +59,8 @@ constexpr rewording error_rewordings[] = {
   {"~[workflow step transition] *", "$1transition $2"},
   {"~[workflow definition] *", "$1$2"},
   {"~[workflow properties] *", "$1$2"},
+  {"~[workflow properties run_strategy] *", "$1$2"},
+  {"~[signal-trigger] *", "$1$2"},
   {"~[step definition] *", "$1%2"},
   {"~[tag list definition] *", "$1$2"},
   {"~[timezone expression] is not valid: ^: *", "$1is not valid: $3"},
@@ -109,6 +111,8 @@ constexpr rewording note_rewordings[] = {
   {"Step condition is unsatisfied *", "The step was skipped because no upstream step selected it"},
   {"Step is in # status because its subworkflow instance is in # status",
    "The subworkflow finished as $2"},
+  {"While step is in [#] status because its loop instance [#][#][#] is in [#] status",
+   "Iteration $3 finished as $5"},
   // Failures
   {"marked as INTERNALLY_FAILED", "The step could not be evaluated"},
   {"Failed to # # step runtime with an error", "The $2 step failed to $1"},
