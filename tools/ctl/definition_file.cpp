@@ -19,6 +19,7 @@
 #include <iostream>
 #include <sstream>
 #include <system_error>
+#include <utility>
 
 namespace tutti::ctl {
 
@@ -165,10 +166,10 @@ result<definition_file> read_definition(const std::string& name) {
     whole = dsl::resolve_bundles(*whole, [&](const std::string& directory) {
       return add_bundle(file, directory);
     });
-  if (whole)
-    file.text = *std::move(whole);
-  else
+  if (!whole)
     file.incomplete = whole.error();
+  else if (*whole != file.text)
+    file.written = std::exchange(file.text, *std::move(whole));
   return file;
 }
 

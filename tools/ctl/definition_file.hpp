@@ -42,6 +42,8 @@ struct definition_file {
   std::vector<version_pin> pins{};
   /// It was rewritten for `tutti run --trial`, and names no owner.
   bool trial = false;
+  /// The content of the file, if `text` has script files or bundles put in; else empty.
+  std::string written{};
 
   std::string_view content_type() const;
 

@@ -134,12 +134,13 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   x->if_changed = read.flag("if_changed", false);
   if (read.refusal())
     return x->to(*read.refusal());
+  auto written = x->yaml ? take_written_source(x->asked.body) : std::nullopt;
   auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints) : from_json_body(x->asked);
   if (!body)
     return then(*x, {.invalid = body.error(), .unfit = {}});
   x->readable = true;
   x->body = *std::move(body);
-  auto source = take_version_source(x->yaml ? x->asked.body : std::string_view{}, x->body);
+  auto source = take_version_source(x->yaml ? x->asked.body : std::string_view{}, std::move(written), x->body);
   if (!source)
     return x->to(to_response(source.error()));
   x->source = std::move(*source);
