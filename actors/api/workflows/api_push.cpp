@@ -140,7 +140,8 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
     return then(*x, {.invalid = body.error(), .unfit = {}});
   x->readable = true;
   x->body = *std::move(body);
-  auto source = take_version_source(x->yaml ? x->asked.body : std::string_view{}, std::move(written), x->body);
+  auto source = take_version_source(x->yaml ? x->asked.body : std::string_view{},
+                                    std::move(written), x->body);
   if (!source)
     return x->to(to_response(source.error()));
   x->source = std::move(*source);

@@ -24,7 +24,10 @@ struct setting_cap {
 };
 
 std::int64_t constant_timeout_ms(const std::optional<model::parsable_long>& timeout) {
-  return timeout && !model::has_reference(*timeout) ? model::duration_ms(*timeout).value_or(0) : 0;
+  if (!timeout || model::has_reference(*timeout))
+    return 0;
+  const auto ms = model::duration_ms(*timeout);
+  return ms ? *ms : 0;
 }
 
 /// As `engine::concurrency_limit`. A request without properties keeps the stored ones.

@@ -94,10 +94,11 @@ bool delay_crosses(const cron::schedule& times, std::int64_t bound_s, const cron
 std::string date_moved_by_delay(const model::time_trigger& trigger,
                                 const std::vector<std::string>& names) {
   auto plain = cron::trigger_of(trigger);
-  const auto bound_s
-    = plain.fuzzy_max_delay ? cron::delay_bound_s(*plain.fuzzy_max_delay).value_or(0) : 0;
+  if (!plain.fuzzy_max_delay)
+    return {};
+  const auto bound_s = cron::delay_bound_s(*plain.fuzzy_max_delay);
   // An interval without a start has no time of day to keep.
-  if (bound_s == 0 || (plain.kind == cron::trigger_kind::interval && !plain.start_ms))
+  if (!bound_s || *bound_s == 0 || (plain.kind == cron::trigger_kind::interval && !plain.start_ms))
     return {};
   plain.fuzzy_max_delay.reset();
   const auto times = cron::make_schedule(plain, {}, 0);
@@ -106,7 +107,7 @@ std::string date_moved_by_delay(const model::time_trigger& trigger,
     const auto zone = cron::find_zone(
       date.zone == trigger_zone_param ? trigger.timezone.value_or("") : std::string{date.zone});
     if (times && zone
-        && delay_crosses(*times, bound_s, *zone, date.hour_only ? 3600 : seconds_per_day))
+        && delay_crosses(*times, *bound_s, *zone, date.hour_only ? 3600 : seconds_per_day))
       return name;
   }
   return {};

@@ -76,7 +76,8 @@ bool step_processor::evaluate_params() {
       return false;
     }
     if (hook)
-      note(model::log_level::warn, fmt::format("The message has [no value] in place of: {:.300}", fmt::to_string(fmt::join(hook->missing, ", "))));
+      note(model::log_level::warn, fmt::format("The message has [no value] in place of: {:.300}",
+                                               fmt::to_string(fmt::join(hook->missing, ", "))));
     mem_.params = std::make_shared<const model::param_map>(std::move(*params));
     mem_.state.has_params = !mem_.params->empty();
     params_changed_ = mem_.state.has_params;
