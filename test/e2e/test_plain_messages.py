@@ -41,13 +41,13 @@ def test_timeline_events_gain_a_text_and_change_in_nothing_else(node):
     node.run(workflow("divide", '{id: a, type: noop, big: 9007199254740993, part: 1.50, "!x": "n / (n - 1)"}'), code=1)
     instance = "/workflows/divide/instances/1"
     failure = "The step could not be evaluated: cannot evaluate the expression [n / (n - 1)]: division by zero"
-    for path, expected in [("", "Started by ana"), ("/runs/1", "The run left the queue"), ("/steps/a", failure),
+    for path, expected in [("", "The run left the queue"), ("/runs/1", "The run left the queue"), ("/steps/a", failure),
                            ("/runs/1/steps/a/attempts/1", failure)]:
         maestro, plain = (json.loads(node.call("GET", instance + path, headers=headers).body, parse_float=str) for headers in ({}, PLAIN))
         assert expected in [event.pop("text", None) for event in plain["timeline"]]
         assert plain == maestro
-    event = node.call("POST", instance + "/steps/a/actions/restart", {}, PLAIN).json["timeline_event"]
-    assert event["text"]
+    started = node.call("POST", "/workflows/divide/versions/latest/actions/start", {"initiator": {"type": "manual"}}, PLAIN).json
+    assert started["timeline_event"]["text"] == "Started by ana"
 
 
 def test_the_text_of_a_user_is_never_reworded(node):
