@@ -1,7 +1,7 @@
 #include "runtime/dsl/conversion/code_edits.hpp"
 
-#include "runtime/dsl/conversion/shell_quoting.hpp"
 #include "runtime/dsl/scalar.hpp"
+#include "runtime/dsl/strict/shell_quoting.hpp"
 #include "runtime/params/interpolate.hpp"
 
 #include <algorithm>
@@ -9,6 +9,8 @@
 namespace tutti::dsl::conversion {
 
 namespace {
+
+using strict::quoting;
 
 /// `$name`, `${name}` or `${name@step}` in code.
 struct pasted_reference {
@@ -53,7 +55,7 @@ public:
       text_(code.value->text),
       job_(job),
       jobs_(jobs),
-      quoting_(quoting_of(text_)) {}
+      quoting_(strict::quoting_of(text_)) {}
 
   result<std::vector<text_edit>> edits() && {
     for (auto at = text_.find('$'); at != std::string_view::npos; at = text_.find('$', at + 1)) {

@@ -1,5 +1,6 @@
 #include "runtime/dsl/strict/scripts.hpp"
 
+#include "runtime/dsl/strict/shell_quoting.hpp"
 #include "runtime/params/defaults.hpp"
 
 #include <algorithm>
@@ -30,6 +31,16 @@ std::set<std::string_view> explicit_variables(const param_owner& job) {
   return names;
 }
 
+/// A variable in a comment must not make the job depend on an output.
+std::string without_comments(const code_string& code) {
+  auto text = code.value->text;
+  const auto states = quoting_of(code.is_shell_code ? text : std::string_view{});
+  for (std::size_t i = 0; i < states.size(); ++i)
+    if (states[i] == quoting::comment)
+      text[i] = ' ';
+  return text;
+}
+
 std::string with_escaped_dollars(std::string_view code) {
   std::string out;
   for (const auto c : code)
@@ -46,7 +57,8 @@ void script_lowering::lower(const param_owner& job) {
   const auto is_set = explicit_variables(job);
   std::map<std::string, std::string> sources;
   for (const auto& code : all) {
-    for (const auto& use : variables_read_by(code.value->text)) {
+    const auto active = without_comments(code);
+    for (const auto& use : variables_read_by(active)) {
       check_expansion(use, code, job);
       if (const std::string name{use.name}; !is_set.contains(use.name) && !sources.contains(name))
         sources.emplace(name, source_of(use, code, job));

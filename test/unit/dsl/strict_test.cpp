@@ -187,6 +187,13 @@ TEST_CASE("code of the strict format is escaped, and gets the variables that it 
         != std::string::npos);
 }
 
+TEST_CASE("a comment of a shell script reads no variable") {
+  CHECK(last_job_param("- job: {id: a, type: noop}\n"
+                       "- job: {id: b, type: shell, script: 'x # $a__rows ${rows@a}'}",
+                       "env")
+        == "none");
+}
+
 TEST_CASE("a job that reads an output as a variable runs after its producer") {
   const auto request = test::read_good(
     strict_jobs("- job: {id: a, type: noop}\n- job: {id: b, type: shell, script: echo $a__rows}"));

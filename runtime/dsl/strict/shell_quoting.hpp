@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-namespace tutti::dsl::conversion {
+namespace tutti::dsl::strict {
 
 enum class quoting : std::uint8_t {
   none,
@@ -19,4 +19,4 @@ enum class quoting : std::uint8_t {
 /// How a POSIX shell reads each byte of a script.
 std::vector<quoting> quoting_of(std::string_view script);
 
-} // namespace tutti::dsl::conversion
+} // namespace tutti::dsl::strict

@@ -1,4 +1,4 @@
-#include "runtime/dsl/conversion/shell_quoting.hpp"
+#include "runtime/dsl/strict/shell_quoting.hpp"
 
 #include "runtime/base/text.hpp"
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-namespace tutti::dsl::conversion {
+namespace tutti::dsl::strict {
 
 namespace {
 
@@ -101,4 +101,4 @@ std::vector<quoting> quoting_of(std::string_view script) {
   return quoting_scanner{script}.scan();
 }
 
-} // namespace tutti::dsl::conversion
+} // namespace tutti::dsl::strict
