@@ -7,8 +7,8 @@ import pytest
 NOOP = {"job": {"id": "a", "type": "noop"}}
 
 
-def approval(timeout, **keys):
-    return {"job": {"id": "gate", "approval": {"prompt": "Ship?"} | ({"timeout": timeout} if timeout else {})} | keys}
+def approval(wait, **keys):
+    return {"job": {"id": "gate", "approval": {"prompt": "Ship?"} | ({"timeout": wait} if wait else {})} | keys}
 
 
 def loop(job=NOOP, **keys):
@@ -38,7 +38,7 @@ def jitter(cron, delay, reads="", **keys):
 ])
 def test_a_push_warns_about_an_overridden_setting(node, keys, warning):
     printed = node.push("workflow: " + json.dumps({"id": "warned", "owner": "ana"} | keys)).stderr
-    found = [line for line in printed.splitlines() if "warning" in line and "trigger that" not in line and "removes" not in line]
+    found = [line for line in printed.splitlines() if "warning" in line and "this push drops" not in line]
     assert [warning in line for line in found] == ([True] if warning else []), printed
 
 
