@@ -8,8 +8,6 @@ import contextlib
 import re
 
 import pytest
-import yaml
-from harness import ROOT
 from manual_blocks import all_blocks
 from manual_cases import CASES
 from manual_trial import Case, Trial
@@ -52,8 +50,3 @@ def test_only_maestros_pages_show_its_format():
     found = {f"{page}:{line}": page for page in all_pages() for line, language, text in code_blocks(page) if is_in_maestros_format(language, text)}
     assert "docs/reference/maestro-yaml.md" in found.values()
     assert [place for place, page in found.items() if page not in MAESTRO_PAGES] == []
-
-
-def test_the_example_files_are_in_the_strict_format():
-    documents = {path: yaml.safe_load(path.read_text()) for path in (ROOT / "examples").rglob("*.yaml")}
-    assert {document.get("tutti") for document in documents.values() if "workflow" in document} == {1}

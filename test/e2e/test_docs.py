@@ -16,8 +16,10 @@ import subprocess
 import time
 import urllib.parse
 
+import jsonschema
 import pytest
 import skips
+import yaml
 from harness import BIN, PATIENCE, ROOT
 from markdown_pages import all_pages, anchors, code_blocks, links
 
@@ -43,6 +45,15 @@ def test_a_json_definition_is_valid(text, tmp_path):
     result = subprocess.run([BIN / "tutti", "validate", path, "-o", "text"], env=environment, capture_output=True,
                             text=True, check=False)
     assert (result.returncode, result.stderr) == (0, ""), text + result.stdout
+
+
+def test_the_example_files_match_the_schema_of_the_strict_format():
+    validator = jsonschema.Draft7Validator(json.loads(subprocess.check_output([BIN / "tutti", "schema", "--strict"])))
+    documents = [yaml.safe_load(path.read_text()) for path in (ROOT / "examples").rglob("*.yaml")]
+    workflows = [document for document in documents if "workflow" in document]
+    assert workflows
+    for workflow in workflows:
+        validator.validate(workflow)
 
 
 def missing_lines(expected, output):
