@@ -47,3 +47,8 @@ def test_a_json_push_names_the_default_cap_of_a_loop(node):
                           "params": {"loop_params": {"type": "MAP", "value": {"i": {"type": "LONG_ARRAY", "value": [1]}}}}}}]
     pushed = node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {"id": "capped", "steps": steps}})
     assert "set step_concurrency to 100" in json.dumps(pushed["hints"])
+
+
+def test_a_default_timeout_cannot_approve(node):
+    text = "workflow: {id: gated, owner: ana, defaults: {timeout: 2s}, jobs: [job: {id: gate, approval: {prompt: Ship, on_timeout: approve}}]}"
+    assert "on_timeout requires approval.timeout" in node.tutti("push", node.file(text), code=4).stderr

@@ -180,12 +180,9 @@ TEST_CASE("an approval without a timeout uses that of its job") {
   CHECK(w.reason() == "approval_expired");
 }
 
-TEST_CASE("the default timeout of jobs neither ends nor approves an approval") {
+TEST_CASE("the default timeout of jobs does not end an approval") {
   approval_world w;
-  const std::string head
-    = "defaults: {timeout: 2s}\njobs: [job: {id: gate, approval: {prompt: Ship, ";
-  CHECK(w.try_push(head + "on_timeout: approve}}]") == "400");
-  w.push(head + "timeout: 1h}}]");
+  w.push("defaults: {timeout: 2s}\njobs: [job: {id: gate, approval: {prompt: Ship, timeout: 1h}}]");
   w.start();
   w.pass(3599);
   CHECK(w.steps() == "gate#1 RUNNING");
