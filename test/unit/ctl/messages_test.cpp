@@ -3,14 +3,14 @@
 
 using namespace tutti::ctl;
 
-TEST_CASE("a reason code selects the next command, and is in the JSON") {
+TEST_CASE("a reason code selects the message and the next command, and is in the JSON") {
   fake_server server;
   server.answer(
     "GET /api/v3/workflows/hello/instances/9", 404,
     R"({"status":404,"detail":"any text","reason":"instance_not_found","fields":{"workflow_id":"hello","instance_id":9}})");
   shell sh;
   CHECK(sh.run({"why", "hello", "9", "-s", server.url()}) == exit_code::refused);
-  CHECK(sh.complained() == "tutti: any text\nNext: tutti runs hello\n");
+  CHECK(sh.complained() == "tutti: workflow \"hello\" has no instance 9\nNext: tutti runs hello\n");
   CHECK(sh.run({"why", "hello", "9", "-o", "json", "-s", server.url()}) == exit_code::refused);
   CHECK(sh.said().empty());
   const auto described = member(*read_json(sh.complained()), "error");
