@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { useDenial, type Permission } from '../../api/permissions';
+import type { AttentionEntry, FailedRun, RunFailureCause } from '../../api/types';
 import { plural, relative } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
@@ -9,12 +10,11 @@ import { Time } from '../../ui/Time';
 import { applyBulk, confirmBulk, runName, type BulkVerb } from '../runs/bulk';
 import { NoteText } from '../runs/RunNote';
 import { AttentionRow } from './AttentionRow';
-import type { Cause, Concern, FailedRun } from './types';
 
 interface Props {
-  cause: Cause;
+  cause: RunFailureCause;
   /** The newest failure of each workflow, which names the top-level step. */
-  failures: Concern[];
+  failures: AttentionEntry[];
   gone: boolean;
   onErrors: (errors: string[]) => void;
 }

@@ -1,18 +1,18 @@
+import type { RunSummary } from '../../api/types';
 import { duration } from '../../lib/format';
 import { placeHref } from '../../lib/links';
 import { shownStatus } from '../../lib/status';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
-import type { ListedRun } from '../home/types';
 import { isSelectable, runName } from './bulk';
 import { NoteButton, NoteText } from './RunNote';
 
-export const runKey = (run: ListedRun) => `${runName(run)}.${run.workflow_run_id}`;
+export const runKey = (run: RunSummary) => `${runName(run)}.${run.workflow_run_id}`;
 
 interface Props {
-  runs: ListedRun[];
-  selected: Map<string, ListedRun>;
-  onSelect: (runs: ListedRun[], selected: boolean) => void;
+  runs: RunSummary[];
+  selected: Map<string, RunSummary>;
+  onSelect: (runs: RunSummary[], selected: boolean) => void;
 }
 
 export function RunTable({ runs, selected, onSelect }: Props) {
