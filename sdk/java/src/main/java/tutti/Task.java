@@ -48,9 +48,15 @@ public final class Task extends Step<Task> {
     return this;
   }
 
-  /** Ships files and directories with the step. They are read now, and appear under their own names in its working directory. */
+  /**
+   * Ships files and directories with the step. They are read now, and appear under their own names in its working directory. A directory is
+   * shipped without hidden files, caches, files that usually hold credentials, and what .gitignore and .tuttiignore files exclude.
+   */
   public Task bundle(Path... paths) {
-    Bundle bundle = Bundle.pack(List.of(paths));
+    return ship(Bundle.pack(List.of(paths), BundleFiles.Use.FILES));
+  }
+
+  Task ship(Bundle bundle) {
     param("bundle", Value.of("blob:sha256:" + bundle.sha256()));
     scope.root().bundles.put(bundle.sha256(), bundle);
     return this;

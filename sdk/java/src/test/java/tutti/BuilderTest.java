@@ -18,6 +18,7 @@ import java.util.stream.Collectors;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tutti.BundleFiles.Use;
 
 class BuilderTest {
   @Test
@@ -149,13 +150,25 @@ class BuilderTest {
   @Test
   void bundlesAreReproducibleAndOmitHiddenFiles(@TempDir Path directory) throws IOException {
     Path file = Files.writeString(directory.resolve("a.txt"), "a");
-    String digest = Bundle.pack(List.of(directory)).sha256();
-    Files.writeString(directory.resolve(".env"), "secret");
+    String digest = Bundle.pack(List.of(directory), Use.FILES).sha256();
+    Files.writeString(directory.resolve(".npmrc"), "secret");
     assertTrue(file.toFile().setLastModified(1_000_000));
-    assertEquals(digest, Bundle.pack(List.of(directory)).sha256());
+    assertEquals(digest, Bundle.pack(List.of(directory), Use.FILES).sha256());
     Files.writeString(file, "b");
-    assertNotEquals(digest, Bundle.pack(List.of(directory)).sha256());
-    assertThrows(DefinitionException.class, () -> Bundle.pack(List.of(directory.resolve("missing"))));
+    assertNotEquals(digest, Bundle.pack(List.of(directory), Use.FILES).sha256());
+    assertThrows(DefinitionException.class, () -> Bundle.pack(List.of(directory.resolve("missing")), Use.FILES));
+  }
+
+  @Test
+  void gitignoreDoesNotApplyToTheClassPath(@TempDir Path directory) throws IOException {
+    Files.createDirectory(directory.resolve(".git"));
+    Files.writeString(directory.resolve(".gitignore"), "*.class\ntarget/\n");
+    Path classes = Files.createDirectories(directory.resolve("target/classes"));
+    Path main = Files.writeString(classes.resolve("Main.class"), "");
+    Files.writeString(classes.resolve("server.key"), "secret");
+    assertEquals(List.of(main), BundleFiles.list(classes, Use.CLASS_PATH));
+    Workflow.named("classes").jar("main", Jar.of(classes).mainClass("Main"));
+    assertTrue(assertThrows(DefinitionException.class, () -> BundleFiles.list(classes, Use.FILES)).getMessage().contains(".tuttiignore"));
   }
 
   @Test
