@@ -7,12 +7,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** A step that does one piece of work. It is not retried after an error unless you call {@link #retries}. */
+/** A step that does one piece of work. It is not retried after an error unless you call {@link #retry}. */
 public final class Task extends Step<Task> {
   Task(Scope scope, String id, String type) {
     super(scope, "step", id);
     fields.addProperty("type", type);
-    Json.child(fields, "retry_policy").addProperty("error_retry_limit", 0);
+    fields.add("retry", Retry.errors(0).toJson());
   }
 
   /** Adds a parameter. A process receives it as an environment variable. */
@@ -34,11 +34,17 @@ public final class Task extends Step<Task> {
     return new Output<>(this, name, type);
   }
 
-  /** Retries the step after an error, with a fixed backoff that is rounded up to seconds. */
+  /** Sets how often the step is retried after each kind of failure, and the backoff. */
+  public Task retry(Retry retry) {
+    return field("retry", retry.toJson());
+  }
+
+  /** Retries the step after an error. Unlike that of {@link #retry}, the backoff, which is rounded up to seconds, applies only to errors. */
   public Task retries(int limit, Duration backoff) {
+    fields.remove("retry");
     JsonObject policy = Json.child(fields, "retry_policy");
     policy.addProperty("error_retry_limit", limit);
-    policy.add("backoff", Json.object("type", "FIXED_BACKOFF", "error_retry_backoff_in_secs", backoff.plusMillis(999).toSeconds()));
+    policy.add("backoff", Json.object("type", "FIXED_BACKOFF", "error_retry_backoff_in_secs", Retry.seconds(backoff)));
     return this;
   }
 

@@ -1,6 +1,7 @@
 package tutti;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -179,6 +180,18 @@ class BuilderTest {
     workflow.step("call", "Http").param("http", Map.of("url", Value.of(TestNode.URL)));
     assertEquals("1", TestNode.CLIENT.push(workflow).version());
     assertTrue(workflow.toJson().contains("SEQUENTIAL"));
+  }
+
+  @Test
+  void longFormsReplaceShortOnes() {
+    var workflow = Workflow.named("long").schedule("0 6 1 1 *", ZoneId.of("UTC"))
+        .field("time_triggers", List.of(Map.of("type", "CRON", "cron", "0 7 1 1 *")));
+    workflow.shell("own", "true").field("retry_policy", Map.of("error_retry_limit", 4));
+    workflow.shell("errors", "true").retries(3, Duration.ofMillis(1500));
+    TestNode.CLIENT.push(workflow);
+    assertFalse(workflow.toJson().contains("schedule"));
+    assertTrue(workflow.toJson().contains("\"error_retry_backoff_in_secs\": 2"));
+    assertFalse(workflow.toJson().contains("platform"));
   }
 
   @Test
