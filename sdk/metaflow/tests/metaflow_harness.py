@@ -7,7 +7,8 @@ from isolation_harness import need_namespaces
 from login_harness import LoginNode
 from minio_harness import ACCESS_KEY, SECRET_KEY
 
-AWS = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY, "AWS_EC2_METADATA_DISABLED": "true"}
+# Steps get these as secrets, and "true" would be masked in their JSON outputs.
+AWS = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY, "AWS_EC2_METADATA_DISABLED": "TRUE"}
 AWS_SECRETS = [f"{name}=aws/{name}" for name in AWS]
 BOB_UID = 41002
 PYTHON = os.path.join(os.path.realpath(sys.prefix), "bin", "python")

@@ -16,7 +16,7 @@ def test_all_flows_with_authentication_and_s3(minio, tmp_path):
     need_namespaces()
     done = subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp", tmp_path / "inner", "--authentication",
                            pathlib.Path(__file__).with_name("test_flows.py")],
-                          env=os.environ | s3_variables(minio), capture_output=True, text=True, check=False)
+                          env=os.environ | s3_variables(minio) | {"PYTHONPATH": ""}, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-12000:] + done.stderr
     assert any("/end/" in key for key in minio.keys("flows", "metaflow/Shapes/tutti-"))
 

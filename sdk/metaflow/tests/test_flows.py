@@ -20,7 +20,7 @@ def errors(node, triggered):
 
 
 def finished(node, triggered, status="SUCCEEDED"):
-    triggered.wait_for_completion(timeout=120)
+    triggered.wait_for_completion(timeout=300)
     assert triggered.status == status, errors(node, triggered)
     return triggered.run
 

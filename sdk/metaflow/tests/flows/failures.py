@@ -45,7 +45,7 @@ class Failures(FlowSpec):
     @retry(times=1, minutes_between_retries=0)
     @step
     def errors(self):
-        self.fail("error", "error")
+        self.fail("error", "crash")
         self.next(self.join)
 
     @retry(times=1, minutes_between_retries=0)

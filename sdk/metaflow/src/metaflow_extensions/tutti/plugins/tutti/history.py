@@ -19,6 +19,7 @@ from .run_ids import restarted_run_id
 
 # The name under which a task stores its inputs in the datastore.
 INPUTS_RECORD = "tutti_inputs"
+_CRASH_RECORD = "tutti_crash"
 
 
 class Attempt(NamedTuple):
@@ -62,6 +63,12 @@ class History:
     def is_finished(self, attempt: Attempt) -> bool:
         """False also after a crash."""
         return bool(self.writer(attempt).has_metadata(TaskDataStore.METADATA_DONE_SUFFIX))
+
+    def record_crash(self, attempt: Attempt) -> None:
+        self.writer(attempt).save_metadata({_CRASH_RECORD: True})
+
+    def was_lost(self, attempt: Attempt) -> bool:
+        return not (self.is_finished(attempt) or self.writer(attempt).has_metadata(_CRASH_RECORD))
 
     def next_attempt(self, step: str, inputs: list[Attempt], split_index: int | None,
                      current_run_number: Callable[[], int]) -> tuple[Attempt, Attempt | None]:

@@ -103,7 +103,7 @@ def _exit_like(status: int) -> NoReturn:
     os._exit(code if code >= 0 else 128 - code)
 
 
-def continue_in_child(task_datastore: Any) -> None:
+def continue_in_child(task_datastore: Any, on_crash: Callable[[], None]) -> None:
     """Returns in a new child process. The calling process forwards and saves the child's output, and then exits as the child did."""
     streams = [_Stream("stdout", 1), _Stream("stderr", 2)]
     sys.stdout.flush()
@@ -122,4 +122,7 @@ def continue_in_child(task_datastore: Any) -> None:
     if pid:
         status = _forward_until_exit(pid, streams, lambda: _save(streams, task_datastore))
         _save(streams, task_datastore)
+        if os.WIFSIGNALED(status) and os.WTERMSIG(status) != signal.SIGTERM:
+            with contextlib.suppress(Exception):  # The step must report the crash itself.
+                on_crash()
         _exit_like(status)

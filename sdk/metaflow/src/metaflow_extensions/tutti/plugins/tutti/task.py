@@ -43,14 +43,15 @@ def _run_number_from_server() -> int:
         return client.get_run(tutti.current().workflow_id, tutti.current().instance_id).run_id
 
 
-def _user_retries_left(settings: dict[str, Any], error_retries: int, has_previous_finished: bool) -> int:
+def _user_retries_left(settings: dict[str, Any], error_retries: int, was_previous_lost: bool) -> int:
     """Negative in the attempt in which `@catch` records a crash.
 
     Tutti counts errors, platform failures and timeouts separately, but `@retry` limits their sum. Later attempts are manual restarts."""
     used: int = tutti.current().attempt - 1
     retries, user_retries = int(settings["retries"]), int(settings["user_retries"])
-    if retries and used == retries + 1 and not (error_retries == retries and has_previous_finished):
-        raise tutti.Fatal(f"the task has failed {used} times, which is the limit of its @retry or @catch. See the earlier attempts for the causes")
+    if retries and used == retries + 1 and (error_retries < retries or was_previous_lost):
+        raise tutti.Fatal(f"the task has failed {used} times, which is the limit of its @retry or @catch. The earlier attempts show the "
+                          "causes. To run it once more, restart the step now")
     return user_retries - used if used <= retries else 0
 
 
@@ -93,7 +94,7 @@ class BundledFlow:
         self._prepare(has_tasks=True)
         history = self._history(run_info["id"])
         attempt, previous = history.next_attempt(step, parents, split_index, lambda: run_number or _run_number_from_server())
-        retries_left = _user_retries_left(settings, error_retries, has_previous_finished=not previous or history.is_finished(previous))
+        retries_left = _user_retries_left(settings, error_retries, was_previous_lost=previous is not None and history.was_lost(previous))
         run_id = history.run_id(attempt)
         options = [f"--run-id={run_id}", f"--task-id={attempt.task_id}", f"--retry-count={attempt.number}",
                    f"--max-user-code-retries={attempt.number + retries_left}", f"--namespace={self._settings['namespace']}", *self._tag_options()]
@@ -107,7 +108,7 @@ class BundledFlow:
         STATE.events = run_info["events"]
         STATE.metadata = {"tutti-workflow": self._settings["workflow_id"], "tutti-attempt": tutti.current().uuid}
         STATE.records = {INPUTS_RECORD: list(map(str, parents))}
-        logs.continue_in_child(history.writer(attempt))
+        logs.continue_in_child(history.writer(attempt), on_crash=lambda: history.record_crash(attempt))
         self._call(*settings["options"], "--with=tutti_internal", "step", step, f"--input-paths-filename={inputs_file}", *options)
         pathspec = f"{self._flow_name}/{run_id}/{step}/{attempt.task_id}"
         if settings["has_cards"]:
