@@ -1,10 +1,8 @@
 # The step `lookup` is done by a service. Start one with examples/enrich_worker.py.
-tutti: 1
 workflow:
   id: enrich-customer
   owner: demo
-  params:
-    customer: ada
+  customer: ada
   dag: sequential
   jobs:
     - job:
@@ -13,4 +11,5 @@ workflow:
     - job:
         id: report
         type: shell
-        script: echo "found $lookup__full_name"
+        name_found: ${full_name@lookup}
+        script: echo "found $$name_found"

@@ -4,12 +4,10 @@
 #   tuttid --data /tmp/tutti --http-step-hosts localhost
 #   tutti run examples/health.yaml --watch
 # Another server: add its host to the option, and -p server=https://example.com to the command.
-tutti: 1
 workflow:
   id: health
   owner: example
-  params:
-    server: http://localhost:8080
+  server: http://localhost:8080
   dag: sequential
   jobs:
     - job:
@@ -22,4 +20,5 @@ workflow:
     - job:
         id: print
         type: shell
-        script: echo "it says $ask__response_body"
+        said: ${response_body@ask}
+        script: echo "it says $$said"

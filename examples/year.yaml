@@ -3,13 +3,11 @@
 #
 #   tutti push examples/month.yaml
 #   tutti run examples/year.yaml -p year=2024
-tutti: 1
 workflow:
   id: year
   owner: tutti
-  params:
-    year: 2021
-    filler: month
+  year: 2021
+  filler: month
   on_success:
     job: {id: tell, type: shell, script: echo "$year is complete"}
   jobs:

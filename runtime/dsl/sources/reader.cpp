@@ -9,7 +9,6 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/sources/types.hpp"
-#include "runtime/model/wording/plain_messages.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -101,7 +100,7 @@ private:
         out_.add(item.at(), here, "expected now or beginning");
     } else if (key == "signal") {
       if (const auto violation = model::name_flaw(text))
-        out_.add(item.at(), here, model::plain_error(*violation));
+        out_.add(item.at(), here, *violation);
       source_.signal = std::move(text);
     } else {
       (key == "owner" ? source_.owner : source_.description) = std::move(text);

@@ -1,10 +1,8 @@
 import cronstrue from 'cronstrue';
 import type { TimeTrigger } from '../api/types';
 
-type Timing = Pick<TimeTrigger, 'cron' | 'expression' | 'interval'>;
-
 /** A time trigger in words, or as it is written if there are none for it. */
-export function describeTrigger({ cron, expression, interval }: Timing) {
+export function describeTrigger({ cron, expression, interval }: TimeTrigger) {
   if (interval) return `Every ${interval}`;
   const text = cron ?? expression ?? '';
   try {
@@ -18,7 +16,7 @@ export function describeTrigger({ cron, expression, interval }: Timing) {
 }
 
 /** How often it fires, without the time of day: that is in the zone of the trigger, not the reader's. */
-export const rhythmOf = (trigger: Timing) =>
+export const rhythmOf = (trigger: TimeTrigger) =>
   describeTrigger(trigger)
     .replace(/^Daily at .*/, 'Daily')
     .replace(/^At \d+:[\d:]+, (only )?/, '');
@@ -47,10 +45,7 @@ export const everyMorning = (): Schedule => ({
   timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
 });
 
-/** An entry of the key `schedule`. The server turns it into a time trigger. */
-export type ScheduleEntry = ReturnType<typeof entryOf>;
-
-export function entryOf({ rhythm, time, cron, timezone }: Schedule) {
+export function triggerOf({ rhythm, time, cron, timezone }: Schedule) {
   const [hour = 0, minute = 0] = time.split(':').map(Number);
   const at = `${minute} ${hour}`;
   const crons = {
@@ -61,5 +56,5 @@ export function entryOf({ rhythm, time, cron, timezone }: Schedule) {
     hour: '0 * * * *',
     cron: cron.trim(),
   };
-  return { cron: crons[rhythm], timezone: timezone.trim() };
+  return { type: 'CRON', cron: crons[rhythm], timezone };
 }

@@ -61,24 +61,17 @@ export function TextField({
   );
 }
 
-export function SelectField<Value extends string>({
+export function SelectField({
   label,
   help,
   options,
   onChange,
   ...select
-}: Omit<ValueProps, 'onChange'> & {
-  options: [value: Value, label: string][];
-  onChange: (value: NoInfer<Value>) => void;
-}) {
+}: ValueProps & { options: [value: string, label: string][] }) {
   return (
     <Field label={label} help={help}>
       {(control) => (
-        <select
-          {...control}
-          {...select}
-          onChange={(event) => onChange(event.target.value as Value)}
-        >
+        <select {...control} {...select} onChange={(event) => onChange(event.target.value)}>
           {options.map(([value, text]) => (
             <option key={value} value={value}>
               {text}

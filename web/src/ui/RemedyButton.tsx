@@ -1,9 +1,11 @@
-import { send } from '../api/client';
+import { request } from '../api/client';
 import type { Permission } from '../api/permissions';
-import type { Reason, Remedy } from '../api/types';
+import type { Remedy } from '../api/types';
 import type { Question } from '../lib/feedback';
 import { ActionButton } from './actions';
 import { ResumeButton } from './Resume';
+
+type Action = NonNullable<Remedy['action']>;
 
 export const SKIP_EFFECT =
   'The step counts as complete although it did not do its work. Downstream steps run without its outputs, and the run can end as Succeeded.';
@@ -11,7 +13,7 @@ export const LIMIT_EFFECT =
   'The new limit applies to all workflows with this tag until it is changed again. The current limit may be protecting another system.';
 
 /** What to confirm. Only an action that continues a run as it was defined needs no confirmation. */
-function questionFor({ label, path }: Remedy, subject: string): Question | undefined {
+function questionFor({ label, path }: Action, subject: string): Question | undefined {
   const question = (text: string) => ({ title: `${label}?`, text, verb: label });
   if (/\/actions\/(restart|resume|retry)$/.test(path)) return undefined;
   if (path.endsWith('/actions/bypass'))
@@ -27,7 +29,7 @@ function questionFor({ label, path }: Remedy, subject: string): Question | undef
   return question(`This changes ${subject} and cannot be undone.`);
 }
 
-function permissionFor({ path }: Remedy): Permission | undefined {
+function permissionFor({ path }: Action): Permission | undefined {
   if (path.endsWith('/tag-permits')) return ['edit', 'cluster'];
   // The iterations of a loop have generated IDs, on which no role is granted.
   const workflow = /\/workflows\/(?:steps\/breakpoints\/)?(?!maestro_|steps\/)([^/]+)\//.exec(
@@ -37,13 +39,7 @@ function permissionFor({ path }: Remedy): Permission | undefined {
 }
 
 /** The button for the action that the server proposes. `subject` names what it applies to. */
-export function RemedyButton({
-  remedy,
-  subject,
-}: {
-  remedy: Pick<Reason, 'action' | 'command'>;
-  subject: string;
-}) {
+export function RemedyButton({ remedy, subject }: { remedy: Remedy; subject: string }) {
   const { action, command } = remedy;
   if (!action) return null;
   const { label, method, path, body } = action;
@@ -59,7 +55,7 @@ export function RemedyButton({
       requires={permissionFor(action)}
       confirm={question}
       run={async () => {
-        await send(method, path, { body });
+        await request(method, path, { body });
         return `${label}: done for ${subject}`;
       }}
     />

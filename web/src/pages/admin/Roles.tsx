@@ -1,7 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../api/client';
-import { useDenial } from '../../api/permissions';
-import type { Role } from '../../api/types';
+import { useDenial, type Grant } from '../../api/permissions';
 import { useDebounced } from '../../lib/hooks';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Button } from '../../ui/actions';
@@ -11,7 +10,7 @@ import { useSearchPage } from '../../ui/Pager';
 import { Time } from '../../ui/Time';
 import { Intro, RecordList, RemoveButton } from './parts';
 
-const ROLES: [Role, string][] = [
+const ROLES: [string, string][] = [
   ['view', 'view: read'],
   ['run', 'run: also start and stop runs, use secrets'],
   ['edit', 'edit: also push and change'],
@@ -38,7 +37,7 @@ const SCOPES: [string, string][] = [
 function GrantForm({ onClose }: { onClose: () => void }) {
   const [subjectKind, setSubjectKind] = useState('user');
   const [subjectName, setSubjectName] = useState('');
-  const [role, setRole] = useState<Role>('view');
+  const [role, setRole] = useState('view');
   const [scopeKind, setScopeKind] = useState('namespace');
   const [scopeName, setScopeName] = useState('');
   const isNamed = !['metrics', 'cluster'].includes(scopeKind);
@@ -89,7 +88,7 @@ function GrantForm({ onClose }: { onClose: () => void }) {
 function TeamForm({ onClose }: { onClose: () => void }) {
   const [group, setGroup] = useState('');
   const [typedPrefix, setPrefix] = useState<string>();
-  const [role, setRole] = useState<Role>('edit');
+  const [role, setRole] = useState('edit');
   const shownPrefix = typedPrefix ?? (group.trim() && `${group.trim()}.`);
   const prefix = shownPrefix.trim();
   const save = async () => {
@@ -128,7 +127,7 @@ function TeamForm({ onClose }: { onClose: () => void }) {
 
 export function Roles() {
   const { subject, scope, after } = useUrlQuery();
-  const query = useSearchPage('/grants', { subject, scope, cursor: after });
+  const query = useSearchPage<Grant>('/grants', { subject, scope, cursor: after });
   const [form, setForm] = useState<'grant' | 'team'>();
   const close = () => setForm(undefined);
   const filterLink = (name: string, value: string) => (

@@ -1,15 +1,15 @@
 import { useApi } from '../../api/queries';
-import type { RunRef } from '../../api/types';
+import type { Paged, RunRef } from '../../api/types';
 import { count } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { AnswerButtons } from './AnswerButtons';
-import { approvalKey } from './approvalKey';
+import { approvalKey, type Approval } from './types';
 
 const SHOWN_MAX = 4;
 
 /** The open approvals of a run and of its loops. `workflow` is the root workflow. */
 function useApprovals(workflow: string, run: RunRef) {
-  const page = useApi('/approvals', {
+  const page = useApi<Paged<Approval>>('/approvals', {
     query: { workflow, first: 200 },
     live: workflow,
     everyMs: 5000,

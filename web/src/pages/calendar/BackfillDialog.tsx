@@ -1,9 +1,8 @@
 import { useState } from 'react';
-import { newRequestId, request } from '../../api/client';
+import { newRequestId, path, request } from '../../api/client';
 import { useDenial } from '../../api/permissions';
 import { useApi } from '../../api/queries';
-import { workflowPath } from '../../api/routes';
-import type { Backfill, Workflow } from '../../api/types';
+import type { Workflow } from '../../api/types';
 import { count, plural } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { readParams, type Texts } from '../../lib/params';
@@ -12,7 +11,7 @@ import { FormDialog } from '../../ui/FormDialog';
 import { ParamFields } from '../../ui/ParamFields';
 import { Loaded } from '../../ui/states';
 import type { DateRange } from './dates';
-import type { Day } from './day';
+import type { BackfillPreview, Day } from './types';
 
 const LINKS_MAX = 5;
 
@@ -36,7 +35,7 @@ export function BackfillDialog({ workflow, initial, days, onClose }: Props) {
   const [rerunName] = useState(() => `rerun-${newRequestId().slice(0, 8)}`);
   const name = rerun || hasParams ? rerunName : undefined;
   const hasRange = !!range.from && !!range.to;
-  const preview = useApi(hasRange && `${workflowPath(id)}/backfill`, {
+  const preview = useApi<BackfillPreview>(hasRange && path`/workflows/${id}/backfill`, {
     query: { ...range, name },
   });
   const { missing = 0, failed = 0 } = preview.data?.counts ?? {};
@@ -44,7 +43,7 @@ export function BackfillDialog({ workflow, initial, days, onClose }: Props) {
   const inRange = days.filter(({ date }) => range.from <= date && date <= range.to);
   const stale = inRange.filter(({ state }) => state === 'stale').length;
   const save = async () => {
-    await request('POST', `${workflowPath(id)}/actions/backfill`, {
+    await request('POST', path`/workflows/${id}/actions/backfill`, {
       body: {
         ...range,
         name,
@@ -128,7 +127,7 @@ function RunLinks({ id, days }: { id: string; days: Day[] }) {
     });
 }
 
-function Preview({ preview }: { preview: Backfill }) {
+function Preview({ preview }: { preview: BackfillPreview }) {
   const states = Object.entries(preview.counts).flatMap(([state, n]) =>
     n ? `${count(n)} ${state}` : [],
   );

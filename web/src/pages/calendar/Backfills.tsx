@@ -1,7 +1,6 @@
-import { request } from '../../api/client';
+import { path, request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import { segment, workflowPath } from '../../api/routes';
-import type { StoredBackfill } from '../../api/types';
+import type { Paged } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { count, plural } from '../../lib/format';
 import { hasEnded } from '../../lib/status';
@@ -10,11 +9,12 @@ import { ActionButton } from '../../ui/actions';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { ProgressBar, Status } from '../../ui/status';
+import type { Backfill } from './types';
 
 /** The backfills of a workflow. With `activeOnly`, the panel appears only while one is running. */
 export function Backfills({ id, activeOnly }: { id: string; activeOnly?: boolean }) {
   const { backfills: cursor } = useUrlQuery();
-  const query = useApi(`${workflowPath(id)}/backfills`, {
+  const query = useApi<Paged<Backfill>>(path`/workflows/${id}/backfills`, {
     query: { first: 10, cursor },
     everyMs: 30_000,
   });
@@ -48,7 +48,7 @@ export function Backfills({ id, activeOnly }: { id: string; activeOnly?: boolean
   );
 }
 
-function BackfillRow({ id, backfill }: { id: string; backfill: StoredBackfill }) {
+function BackfillRow({ id, backfill }: { id: string; backfill: Backfill }) {
   const { backfill_id: number, status, from, to, name, total, message } = backfill;
   const { done = 0, running = 0, queued = 0, failed = 0, stopped = 0 } = backfill.counts;
   const progress = [
@@ -57,15 +57,9 @@ function BackfillRow({ id, backfill }: { id: string; backfill: StoredBackfill })
       n ? `${count(n)} ${state}` : [],
     ),
   ].join(', ');
-
-  const actions = `${workflowPath(id)}/backfills/${segment(number)}/actions` as const;
-  const stop = async () => {
-    await request('POST', `${actions}/stop`);
-    return `Stopping backfill ${number}`;
-  };
-  const resume = async () => {
-    await request('POST', `${actions}/resume`, { body: { restart_failed: status === 'FAILED' } });
-    return `Resumed backfill ${number}`;
+  const act = async (action: string, result: string, body = {}) => {
+    await request('POST', path`/workflows/${id}/backfills/${number}/actions/${action}`, { body });
+    return `${result} backfill ${number}`;
   };
   return (
     <li className="entry backfill">
@@ -95,7 +89,7 @@ function BackfillRow({ id, backfill }: { id: string; backfill: StoredBackfill })
               text: `This stops ${plural(running + queued, 'running or queued run')} of the backfill, and no other runs. You can resume it later.`,
               verb: 'Stop backfill',
             }}
-            run={stop}
+            run={() => act('stop', 'Stopping')}
           />
         )}
         {(status === 'STOPPED' || status === 'FAILED') && (
@@ -103,7 +97,7 @@ function BackfillRow({ id, backfill }: { id: string; backfill: StoredBackfill })
             className="small"
             label={status === 'FAILED' ? 'Restart failed runs' : 'Resume backfill'}
             requires={['run', `workflow:${id}`]}
-            run={resume}
+            run={() => act('resume', 'Resumed', { restart_failed: status === 'FAILED' })}
           />
         )}
       </div>

@@ -1,13 +1,12 @@
-import { request } from '../../api/client';
-import { runPath } from '../../api/routes';
-import type { RunSummary } from '../../api/types';
+import { request, runPath } from '../../api/client';
 import { ActionButton } from '../../ui/actions';
 import { Time } from '../../ui/Time';
+import type { ListedRun } from '../home/types';
 import { isOpenFailure } from '../runs/bulk';
 import { NoteButton, NoteText } from '../runs/RunNote';
 
 /** The note of a run, and who has acknowledged its failure. */
-export function Annotations({ run }: { run: RunSummary }) {
+export function Annotations({ run }: { run: ListedRun }) {
   const { acknowledged } = run;
   const action = acknowledged ? 'unacknowledge' : 'acknowledge';
   return (

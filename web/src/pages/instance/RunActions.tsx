@@ -1,5 +1,4 @@
-import { request } from '../../api/client';
-import { instancePath, runPath } from '../../api/routes';
+import { instancePath, request, runPath } from '../../api/client';
 import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
 import { editorHref, placeName, placeWords } from '../../lib/links';

@@ -1,6 +1,4 @@
 import { request } from '../../api/client';
-import type { StepPath } from '../../api/routes';
-import type { FailureGroup, LoopFailures } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { count, moment, plural } from '../../lib/format';
 import { placeHref, placeWords, type Place } from '../../lib/links';
@@ -10,9 +8,10 @@ import { Empty } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { CauseLink } from './CauseLink';
 import { paramsText } from './iteration';
+import type { Cause, Failures } from './types';
 
 export interface RetryTarget {
-  route: StepPath;
+  route: string;
   place: Place;
   /** The version to go on with; absent for that of the run. */
   version?: number;
@@ -27,7 +26,7 @@ export function RetryButton({
   superseded,
   cause,
   failed,
-}: RetryTarget & { cause?: FailureGroup; failed: number }) {
+}: RetryTarget & { cause?: Cause; failed: number }) {
   return (
     <ActionButton
       label={`Retry ${cause ? '' : 'all '}${count(failed)}`}
@@ -42,9 +41,11 @@ export function RetryButton({
         version,
       )}
       run={async () => {
-        const { restarted } = await request('POST', `${route}/actions/restart`, {
-          body: { cause: cause?.id, version },
-        });
+        const { restarted } = await request<{ restarted: number }>(
+          'POST',
+          `${route}/actions/restart`,
+          { body: { cause: cause?.id, version } },
+        );
         navigate(place.run ? placeHref({ ...place, run: undefined }) : hrefWith({ cause: '' }), {
           replace: true,
         });
@@ -55,7 +56,7 @@ export function RetryButton({
 }
 
 interface Props extends RetryTarget {
-  failures: LoopFailures;
+  failures: Failures;
   onHover: (id?: string) => void;
 }
 
@@ -101,7 +102,7 @@ export function Causes({ failures: { failed, groups }, onHover, ...target }: Pro
   );
 }
 
-function Facts({ cause, place }: { cause: FailureGroup; place: Place }) {
+function Facts({ cause, place }: { cause: Cause; place: Place }) {
   const common = paramsText(cause.common_params);
   const several = cause.count > 1;
   const spread = moment(cause.first_time) !== moment(cause.last_time);

@@ -1,7 +1,6 @@
 import { useMemo, useRef } from 'react';
 import { get } from '../../api/client';
-import type { StepPath } from '../../api/routes';
-import type { FailureGroup, Iteration, IterationDurations } from '../../api/types';
+import type { Iteration, Paged } from '../../api/types';
 import { useCommands } from '../../lib/commands';
 import { toast } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
@@ -15,17 +14,17 @@ import { CELL_MAX_PX, frameOf, gridOf } from './geometry';
 import { hrefOf, labelOf } from './iteration';
 import { tonesOf } from './paint';
 import { Plot, type PlotControls } from './Plot';
-import type { Loop } from './loop';
+import type { Cause, Durations, Loop } from './types';
 
 const HEIGHTS_PX = [190, 380];
 
 interface Props {
-  route: StepPath;
+  route: string;
   place: Place;
   loop: Loop;
-  took?: IterationDurations;
-  causes: FailureGroup[];
-  highlight?: FailureGroup;
+  took?: Durations;
+  causes: Cause[];
+  highlight?: Cause;
 }
 
 function useTones({ loop: { cells }, took, highlight }: Props) {
@@ -33,10 +32,7 @@ function useTones({ loop: { cells }, took, highlight }: Props) {
   const durations = useMemo(() => took && fromBase64(took.durations), [took]);
   return useMemo(() => {
     // The server lists only so many ranges. Of a cause with more, all failures are shown.
-    const listed = highlight?.ranges.reduce(
-      (sum, [first = 0, last = 0]) => sum + last - first + 1,
-      0,
-    );
+    const listed = highlight?.ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
     return tonesOf(cells, {
       durations,
       byDuration: by === 'duration',
@@ -59,13 +55,13 @@ export function Mosaic(props: Props) {
   const tones = useTones(props);
   const plot = useRef<PlotControls>(null);
 
-  const find = (where: string, then: (first: Iteration) => void) =>
-    void get(`${route}/iterations`, { where, first: 1 }).then(
+  const find = (where: string | number, then: (first: Iteration) => void) =>
+    void get<Paged<Iteration>>(`${route}/iterations`, { where, first: 1 }).then(
       ({ elements: [first] }) => (first ? then(first) : toast(`No iteration has ${where}`)),
       (error: Error) => toast(error.message),
     );
   const open = (index: number) =>
-    find(String(index + 1), (it) => {
+    find(index + 1, (it) => {
       const href = hrefOf(place, it);
       return href ? navigate(href) : toast(`${labelOf(it)} has not started`);
     });

@@ -5,13 +5,13 @@ import { useDenial, type Permission } from '../../api/permissions';
 import { confirm } from '../../lib/feedback';
 import { useDebounced } from '../../lib/hooks';
 import { runHref, workflowHref } from '../../lib/links';
-import { describeTrigger, entryOf, everyMorning } from '../../lib/schedule';
+import { describeTrigger, everyMorning, triggerOf } from '../../lib/schedule';
 import { userName } from '../../lib/settings';
 import { navigate, setQuery, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { ScheduleFields } from '../../ui/ScheduleFields';
 import { ErrorNote } from '../../ui/states';
-import { newWorkflowYaml } from '../editor/documents';
+import { toYaml } from '../editor/documents';
 import { saveDraft } from '../editor/draft';
 import { plainMessage, push, start, validate } from '../editor/validation';
 
@@ -72,22 +72,24 @@ export function CreateForm({
   const [state, setState] = useState<{ tried?: boolean; busy?: boolean; error?: unknown }>({});
   const id = idFrom(name) || defaultId;
   const denial = useDenial(['edit', `workflow:${useDebounced(id)}`], ...permissions);
-  const entry = when === 'schedule' ? entryOf(schedule) : undefined;
+  const trigger = when === 'schedule' ? triggerOf(schedule) : undefined;
   // A function, since the name of the user may be asked for on the way.
   const yaml = () =>
-    newWorkflowYaml({
-      id,
-      name: name && name !== id ? name : undefined,
-      owner: userName.get() || 'me',
-      schedule: entry,
-      ...definition,
+    toYaml({
+      workflow: {
+        id,
+        name: name && name !== id ? name : undefined,
+        owner: userName.get() || 'me',
+        schedule: trigger && [{ cron: trigger.cron, timezone: trigger.timezone }],
+        ...definition,
+      },
     });
 
   async function run() {
     const made = await create(yaml(), () => upload?.(id));
     if (!made) return 'Nothing was created';
-    navigate(entry ? workflowHref(id) : runHref(await start(made)));
-    return entry ? `${id} is scheduled: ${describeTrigger(entry)}` : `Started ${id}`;
+    navigate(trigger ? workflowHref(id) : runHref(await start(made)));
+    return trigger ? `${id} is scheduled: ${describeTrigger(trigger)}` : `Started ${id}`;
   }
 
   async function continueInEditor() {
@@ -131,7 +133,7 @@ export function CreateForm({
                 </label>
               ))}
             </div>
-            {entry && <ScheduleFields value={schedule} onChange={setSchedule} />}
+            {trigger && <ScheduleFields value={schedule} onChange={setSchedule} />}
             <div>
               <label className="l" htmlFor="new-name">
                 Workflow name
@@ -152,7 +154,7 @@ export function CreateForm({
             )}
             <div className="row wrap">
               <button className="btn primary" disabled={!!denial} aria-busy={state.busy}>
-                {entry ? 'Schedule' : 'Start now'}
+                {trigger ? 'Schedule' : 'Start now'}
               </button>
               <button type="button" className="btn quiet" onClick={() => void continueInEditor()}>
                 Continue in the editor

@@ -4,15 +4,12 @@ import { readParams, type Texts } from '../../lib/params';
 import { Panel } from '../../ui/Panel';
 import { ParamFields } from '../../ui/ParamFields';
 import { jobOf, paramKeys } from '../editor/documents';
-import { fieldsOf, type JobType } from '../editor/templates';
 import { CreateForm, idFrom } from './CreateForm';
 import { uploadBundle, type Bundle } from './notebookBundle';
 import { NotebookField } from './NotebookField';
 import { readOwnParams } from './ownParams';
 
-export function NewForm({ jobType }: { jobType: JobType }) {
-  const template = jobType.name;
-  const params = fieldsOf(jobType, true);
+export function NewForm({ template, params }: { template: string; params: Params }) {
   const isNotebook = template === 'Notebook';
   const [texts, setTexts] = useState<Texts>({});
   const [lines, setLines] = useState('');
@@ -35,8 +32,8 @@ export function NewForm({ jobType }: { jobType: JobType }) {
       }
       defaultWhen={isNotebook ? 'schedule' : 'now'}
       definition={{
-        params: lines.trim() ? paramKeys(own.params) : undefined,
-        jobs: [jobOf('run', jobType, { ...values, ...files }, true)],
+        workflow_params: lines.trim() ? paramKeys(own.params) : undefined,
+        jobs: [jobOf('run', template, { ...values, ...files })],
       }}
       upload={bundle && ((id) => uploadBundle(id, bundle))}
       complete={!Object.keys(errors).length && !own.error}

@@ -1,4 +1,4 @@
-import { isRecord, recordsIn } from '../../lib/json';
+import { isRecord, recordsIn } from './dataReport';
 
 export type Output =
   | { kind: 'text' | 'stderr' | 'error' | 'markdown'; text: string }

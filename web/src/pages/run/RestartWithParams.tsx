@@ -1,6 +1,5 @@
 import { useState } from 'react';
-import type { InstancePath, LatestStepPath } from '../../api/routes';
-import type { Params, RunPolicy } from '../../api/types';
+import type { Params } from '../../api/types';
 import { placeName, type Place } from '../../lib/links';
 import { readParams, type Texts } from '../../lib/params';
 import { Button } from '../../ui/actions';
@@ -12,7 +11,7 @@ import { restart } from './restart';
 
 interface Props {
   /** The instance or step to restart. */
-  route: InstancePath | LatestStepPath;
+  route: string;
   place: Place;
   params: Params;
   target: 'step' | 'unfinished run' | 'successful run';
@@ -44,7 +43,7 @@ function RestartForm({ route, place, params, target, onClose }: Props & { onClos
   const [texts, setTexts] = useState<Texts>({});
   const [repeatAll, setRepeatAll] = useState(target === 'successful run');
   const { values, errors } = readParams(params, texts);
-  const policy: RunPolicy = repeatAll ? 'RESTART_FROM_BEGINNING' : 'RESTART_FROM_INCOMPLETE';
+  const policy = repeatAll ? 'RESTART_FROM_BEGINNING' : 'RESTART_FROM_INCOMPLETE';
   const options =
     target === 'step'
       ? { step_run_params: values }

@@ -1,14 +1,14 @@
-import { skipToken, useQuery } from '@tanstack/react-query';
-import { get, request } from '../../api/client';
-import { stepPath, type StepPath } from '../../api/routes';
+import { useQuery } from '@tanstack/react-query';
+import { get, request, stepPath } from '../../api/client';
+import type { Iteration, Paged } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
 import { toast } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { placeHref, placeWords } from '../../lib/links';
+import { plain } from '../../lib/plain';
 import { statusOf } from '../../lib/status';
-import { failureOf } from '../../lib/steps';
 import { navigate } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
 import { hasFailures } from '../instance/estimate';
@@ -16,13 +16,22 @@ import { useNewerVersion } from '../run/queries';
 import type { StepView } from '../run/resolve';
 import { ChildFailure } from './ChildFailure';
 
+interface Cause {
+  id: string;
+  place: string;
+  count: number;
+  first: number;
+  last: number;
+  common_params: Record<string, unknown>;
+}
+
 /** The cause that an iteration is counted under, among the most frequent ones of its loop. */
-async function causeOf(loop: StepPath, iteration: number) {
-  const { groups } = await get(`${loop}/failures`);
+async function causeOf(loop: string, iteration: number) {
+  const { groups } = await get<{ groups: Cause[] }>(`${loop}/failures`);
   for (const group of groups.filter(({ first, last }) => first <= iteration && iteration <= last)) {
-    const found = await get(`${loop}/iterations`, {
+    const found = await get<Paged<Iteration>>(`${loop}/iterations`, {
       cause: group.id,
-      where: String(iteration),
+      where: iteration,
       first: 1,
     });
     if (found.elements.length) return group;
@@ -38,10 +47,10 @@ async function nextFailure({ place: { path }, run, step, loop }: StepView) {
   if (!loop) return undefined;
   const {
     elements: [next],
-  } = await get(`${stepPath(loop.run, loop.step.step_id)}/iterations`, {
+  } = await get<Paged<Iteration>>(`${stepPath(loop.run, loop.step.step_id)}/iterations`, {
     status: 'failed',
     first: 1,
-    cursor: String(loop.iteration.iteration),
+    cursor: loop.iteration.iteration,
   });
   return next && [...path.slice(0, -2), next.name, next.step_id ?? step.step_id];
 }
@@ -50,10 +59,11 @@ async function nextFailure({ place: { path }, run, step, loop }: StepView) {
 export function Failure(view: StepView) {
   const { place, run, step, loop } = view;
   const version = useNewerVersion(view);
-  const route = loop && stepPath(loop.run, loop.step.step_id);
+  const route = loop ? stepPath(loop.run, loop.step.step_id) : '';
   const cause = useQuery({
     queryKey: ['cause', route, run.workflow_instance_id],
-    queryFn: route ? () => causeOf(route, run.workflow_instance_id) : skipToken,
+    queryFn: () => causeOf(route, run.workflow_instance_id),
+    enabled: !!loop,
     meta: { live: place.workflow },
   }).data;
   useCommands([
@@ -69,7 +79,7 @@ export function Failure(view: StepView) {
     },
   ]);
 
-  const { cause: last, exit_code, signal } = failureOf(step);
+  const { cause: last, exit_code, signal } = step.fields ?? {};
   const exit = exit_code
     ? `The process ended with exit code ${exit_code}`
     : signal && `The process was killed by signal ${signal}`;
@@ -77,8 +87,8 @@ export function Failure(view: StepView) {
   const common = Object.entries(cause?.common_params ?? {})
     .map(([name, value]) => `${name}=${valueText(value)}`)
     .join(', ');
-  const retry = async (route: StepPath, id: string) => {
-    const { restarted } = await request('POST', `${route}/actions/restart`, {
+  const retry = async (id: string) => {
+    const { restarted } = await request<{ restarted: number }>('POST', `${route}/actions/restart`, {
       body: { cause: id, version },
     });
     navigate(placeHref({ ...place, run: undefined }));
@@ -87,7 +97,7 @@ export function Failure(view: StepView) {
   return (
     <section className="panel reason" aria-label="Reason">
       <div className="grow">
-        <h2>{last ?? step.message ?? statusOf(step.status).word}</h2>
+        <h2>{last ?? plain(step.message ?? statusOf(step.status).word)}</h2>
         {step.subworkflow && <ChildFailure child={step.subworkflow} />}
         <p className="soft">
           {cause && cause.place !== step.step_id && (
@@ -101,7 +111,7 @@ export function Failure(view: StepView) {
             : 'No retries are left.'}
         </p>
       </div>
-      {route && cause && cause.count > 1 && (
+      {cause && cause.count > 1 && (
         <div className="row wrap">
           <span className="soft">
             {plural(cause.count - 1, 'other iteration')} failed with this error
@@ -126,7 +136,7 @@ export function Failure(view: StepView) {
               version && '--version',
               version,
             )}
-            run={() => retry(route, cause.id)}
+            run={() => retry(cause.id)}
           />
         </div>
       )}

@@ -1,5 +1,4 @@
-import { request } from '../../api/client';
-import { latestStepPath } from '../../api/routes';
+import { instancePath, path, request } from '../../api/client';
 import type { Params } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { download } from '../../lib/feedback';
@@ -17,8 +16,6 @@ import { restart } from '../run/restart';
 import { RestartWithParams } from '../run/RestartWithParams';
 import { localScript } from './localScript';
 
-const ENDINGS = { Skip: 'skip', Kill: 'kill', Stop: 'stop' } as const;
-
 export function StepActions({ params, ...view }: StepView & { params: Params }) {
   const { place, run, step } = view;
   const id = step.step_id;
@@ -31,14 +28,14 @@ export function StepActions({ params, ...view }: StepView & { params: Params }) 
     );
   if (step.status === 'NOT_CREATED') return null;
 
-  const route = latestStepPath(run, id);
+  const route = instancePath(run) + path`/steps/${id}`;
   const open = !hasEnded(step.status);
   const failed = blocksSuccessors(step) || statusOf(step.status).kind === 'fail';
   const runnable = step.type === 'Shell' && (params.script ?? params.command)?.evaluated_result;
   const restartable = blocksSuccessors(step) || hasEnded(run.status);
   const iterations = step.foreach?.counts.IN_PROGRESS;
-  const end = (verb: keyof typeof ENDINGS, effect: string) => {
-    const action = ENDINGS[verb];
+  const end = (verb: string, effect: string) => {
+    const action = verb.toLowerCase();
     return (
       <ActionButton
         requires={['run', `workflow:${place.workflow}`]}

@@ -1,16 +1,18 @@
+import { stepPath } from '../../api/client';
 import { useApi } from '../../api/queries';
-import { attemptPath } from '../../api/routes';
-import type { Params, ProcessUsage, StepInstance } from '../../api/types';
+import type { Params } from '../../api/types';
 import { bytes, clockSeconds, duration } from '../../lib/format';
 import { hrefWith } from '../../lib/url';
+import { plain, plainErrors } from '../../lib/plain';
 import { Panel } from '../../ui/Panel';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { ParamList } from '../run/ParamList';
+import type { Attempt } from '../run/types';
 import { WorkerJob } from './WorkerJob';
 
 /** Tabs for the first and the last attempt, and for those around the one that is shown. */
-export function Attempts({ shown, last }: { shown: StepInstance; last: StepInstance }) {
+export function Attempts({ shown, last }: { shown: Attempt; last: Attempt }) {
   const [at, total] = [shown.step_attempt_id, last.step_attempt_id];
   const numbers = [...new Set([1, at - 1, at, at + 1, total])].filter((n) => n >= 1 && n <= total);
   return (
@@ -22,12 +24,12 @@ export function Attempts({ shown, last }: { shown: StepInstance; last: StepInsta
   );
 }
 
-const hostOf = ({ node, executor }: ProcessUsage) =>
+const hostOf = ({ node, executor }: NonNullable<Attempt['process']>) =>
   executor ? `executor ${executor}` : `node ${node}`;
 
-function Tab({ number, last, current }: { number: number; last: StepInstance; current: boolean }) {
+function Tab({ number, last, current }: { number: number; last: Attempt; current: boolean }) {
   const past = number < last.step_attempt_id;
-  const { data } = useApi(past && attemptPath(last, last.step_id, number), {
+  const { data } = useApi<Attempt>(past && `${stepPath(last, last.step_id)}/attempts/${number}`, {
     live: false,
   });
   const { runtime_state: state, process } = (past ? data : last) ?? {};
@@ -38,7 +40,7 @@ function Tab({ number, last, current }: { number: number; last: StepInstance; cu
       </Status>
       {state && (
         <div className="note">
-          <Time at={state.start_time ?? state.create_time ?? 0} format={clockSeconds} />
+          <Time at={state.start_time ?? state.create_time} format={clockSeconds} />
           {state.start_time && state.end_time && `, ${duration(state.end_time - state.start_time)}`}
           {process && ` on ${hostOf(process)}`}
         </div>
@@ -47,20 +49,22 @@ function Tab({ number, last, current }: { number: number; last: StepInstance; cu
   );
 }
 
-export function Events({ attempt }: { attempt: StepInstance }) {
+export function Events({ attempt }: { attempt: Attempt }) {
   return (
     <ol className="events">
-      {attempt.timeline?.map(({ timestamp, text, status, level }, i) => (
+      {attempt.timeline?.map(({ timestamp, message, status, level, errors }, i) => (
         <li key={i}>
           <Time at={timestamp} format={clockSeconds} />
-          <span className={level === 'ERROR' ? 'error' : undefined}>{text ?? status}</span>
+          <span className={level === 'ERROR' ? 'error' : undefined}>
+            {[plain(message ?? status ?? ''), ...plainErrors(errors)].join(': ')}
+          </span>
         </li>
       ))}
     </ol>
   );
 }
 
-export function Traceback({ attempt }: { attempt?: StepInstance }) {
+export function Traceback({ attempt }: { attempt?: Attempt }) {
   if (!attempt?.traceback) return null;
   return (
     <Panel title="Traceback">
@@ -74,7 +78,7 @@ export function Facts({
   params,
   withEvents,
 }: {
-  attempt: StepInstance;
+  attempt: Attempt;
   params: Params;
   withEvents: boolean;
 }) {

@@ -1,17 +1,16 @@
-import type { Grid, WorkflowDefinition } from '../../api/types';
 import { longestWay } from '../../lib/dag';
 import { count, duration, plural } from '../../lib/format';
 import { runHref, workflowHref } from '../../lib/links';
 import { edgesOf, isLoop, typeWord, unwrapSteps } from '../../lib/steps';
 import { Graph, type GraphNode } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
-import { mediansOf } from './medians';
+import { mediansOf, type Grid, type Version } from './types';
 
 export function DefinitionGraph({
   version: { workflow, metadata },
   grid,
 }: {
-  version: WorkflowDefinition;
+  version: Version;
   grid?: Grid;
 }) {
   const number = metadata.workflow_version_id;

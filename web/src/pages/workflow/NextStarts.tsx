@@ -1,50 +1,49 @@
 import { useState } from 'react';
+import { get, path, request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import { workflowPath } from '../../api/routes';
-import type { VersionSource, WorkflowDefinition } from '../../api/types';
+import type { Reason, TimeTrigger } from '../../api/types';
 import { clock, day, relative } from '../../lib/format';
+import { toJson } from '../../lib/json';
 import { signalHref } from '../../lib/links';
-import {
-  describeTrigger,
-  entryOf,
-  everyMorning,
-  type Schedule,
-  type ScheduleEntry,
-} from '../../lib/schedule';
+import { describeTrigger, everyMorning, triggerOf, type Schedule } from '../../lib/schedule';
 import { timeZone } from '../../lib/settings';
 import { ActionButton, Button } from '../../ui/actions';
 import { Panel } from '../../ui/Panel';
 import { ScheduleFields } from '../../ui/ScheduleFields';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
-import { useSource } from './history';
+import type { Version } from './types';
 
-/** The edits need a YAML library, which is not in the initial bundle. */
-const loadEdits = () => import('./scheduleEdits');
+/** The other fields of a version's metadata are its `extra_info`. */
+const METADATA_FIELDS = [
+  'workflow_id',
+  'workflow_version_id',
+  'create_time',
+  'version_author',
+  'git_info',
+];
 
-/** Why the buttons cannot edit the schedules of a version, or nothing if they can. */
-function whyFixed(source: VersionSource, isActive?: boolean) {
-  if (source.language === 'python' || source.needs_files)
-    return 'To change the schedule, edit the source file and push it.';
-  if (source.generated) return 'To change the schedule, edit the definition and push it.';
-  // A push would also activate the workflow.
-  return isActive ? undefined : 'To change the schedule here, activate the workflow first.';
+/** Triggers are part of the definition, so this pushes a version. It builds on a fresh read. */
+async function replaceTrigger(id: string, old: TimeTrigger, ...added: TimeTrigger[]) {
+  const { workflow, is_active, metadata } = await get<Version>(
+    path`/workflows/${id}/versions/default`,
+  );
+  const key = (trigger: TimeTrigger) => toJson(Object.entries(trigger).sort());
+  const kept = workflow.time_triggers?.filter((trigger) => key(trigger) !== key(old)) ?? [];
+  const extraInfo = Object.entries(metadata).filter(([name]) => !METADATA_FIELDS.includes(name));
+  await request('POST', '/workflows', {
+    body: {
+      ...Object.fromEntries(extraInfo),
+      is_active,
+      workflow: { ...workflow, time_triggers: [...kept, ...added] },
+    },
+  });
 }
 
-export function NextStarts({ version }: { version: WorkflowDefinition }) {
-  const { workflow, metadata, is_active } = version;
+export function NextStarts({ version: { workflow } }: { version: Version }) {
   const { id, time_triggers: triggers = [] } = workflow;
-  const source = useSource(id, metadata.workflow_version_id).data;
-  const note = source && whyFixed(source, is_active);
-  const isEditable = !!source && !note;
-  const remove = async (position: number) =>
-    (await (await loadEdits()).removeSchedule(version, position))
-      ? 'The schedule is removed'
-      : 'Nothing has changed';
   const signals = [
-    ...new Set(
-      workflow.signal_triggers?.flatMap(({ definitions = {} }) => Object.keys(definitions)),
-    ),
+    ...new Set(workflow.signal_triggers?.flatMap(({ definitions }) => Object.keys(definitions))),
   ];
   return (
     <Panel className="starts" title="Next starts" aside={timeZone.get() || everyMorning().timezone}>
@@ -66,34 +65,31 @@ export function NextStarts({ version }: { version: WorkflowDefinition }) {
             <span className="grow soft" title={trigger.cron}>
               {describeTrigger(trigger)}, {trigger.timezone ?? 'UTC'}
             </span>
-            {isEditable && (
-              <ActionButton
-                className="small quiet"
-                label="Remove…"
-                requires={['edit', `workflow:${id}`]}
-                confirm={{
-                  title: 'Remove this schedule?',
-                  text: `${id} gets a new version without "${describeTrigger(trigger)}".`,
-                  verb: 'Remove',
-                }}
-                run={() => remove(i)}
-              />
-            )}
+            <ActionButton
+              className="small quiet"
+              label="Remove…"
+              requires={['edit', `workflow:${id}`]}
+              confirm={{
+                title: 'Remove this schedule?',
+                text: `${id} gets a new version without "${describeTrigger(trigger)}".`,
+                verb: 'Remove',
+              }}
+              run={() => replaceTrigger(id, trigger).then(() => 'The schedule is removed')}
+            />
           </div>
         ))}
-        {isEditable && <NewSchedule version={version} />}
-        {note && <p className="note">{note}</p>}
+        <NewSchedule id={id} />
       </div>
     </Panel>
   );
 }
 
 function Times({ id }: { id: string }) {
-  const starts = useApi('/starts', {
+  const starts = useApi<{ elements: { time: number; trigger: TimeTrigger }[] }>('/starts', {
     query: { workflow: id, until: '366d', first: 6 },
     live: id,
   });
-  const obstacles = useApi(`${workflowPath(id)}/why`).data?.reasons.filter(
+  const obstacles = useApi<{ reasons: Reason[] }>(path`/workflows/${id}/why`).data?.reasons.filter(
     (reason) => reason.subject === 'time trigger' && reason.waits_for !== 'time',
   );
   return (
@@ -122,13 +118,12 @@ function Times({ id }: { id: string }) {
   );
 }
 
-function NewSchedule({ version }: { version: WorkflowDefinition }) {
-  const { id } = version.workflow;
+function NewSchedule({ id }: { id: string }) {
   const [schedule, setSchedule] = useState<Schedule>();
-  const save = async (entry: ScheduleEntry) => {
-    if (!(await (await loadEdits()).addSchedule(version, entry))) return 'Nothing has changed';
+  const save = async (trigger: TimeTrigger) => {
+    await replaceTrigger(id, trigger, trigger);
     setSchedule(undefined);
-    return `${id} is scheduled: ${describeTrigger(entry)}`;
+    return `${id} is scheduled: ${describeTrigger(trigger)}`;
   };
   return (
     <>
@@ -146,7 +141,7 @@ function NewSchedule({ version }: { version: WorkflowDefinition }) {
             className="primary"
             label="Save schedule"
             disabled={!schedule.time}
-            run={() => save(entryOf(schedule))}
+            run={() => save(triggerOf(schedule))}
           />
         </>
       )}

@@ -1,6 +1,7 @@
 package tutti;
 
 import java.io.ByteArrayOutputStream;
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -12,6 +13,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 
@@ -24,11 +26,11 @@ record Bundle(byte[] bytes, String sha256) {
     return String.valueOf(path.toAbsolutePath().normalize().getFileName());
   }
 
-  static Bundle pack(List<Path> paths, BundleFiles.Use use) {
+  static Bundle pack(List<Path> paths) {
     var bytes = new ByteArrayOutputStream();
     try {
       try (var zip = new ZipOutputStream(bytes)) {
-        for (var file : list(paths, use).entrySet()) {
+        for (var file : list(paths).entrySet()) {
           var entry = new ZipEntry(file.getKey());
           entry.setTimeLocal(FIXED_TIME);
           zip.putNextEntry(entry);
@@ -48,18 +50,20 @@ record Bundle(byte[] bytes, String sha256) {
     }
   }
 
-  /** A file that is named in {@code paths} is always included. */
-  private static Map<String, Path> list(List<Path> paths, BundleFiles.Use use) throws IOException {
+  /** Hidden files inside a directory, such as .env and .git, are left out. */
+  private static Map<String, Path> list(List<Path> paths) throws IOException {
     var files = new TreeMap<String, Path>();
     for (Path path : paths) {
       if (!Files.exists(path)) {
         throw new DefinitionException("cannot bundle " + path + ": no such file or directory");
       }
       Path root = path.toRealPath();
-      for (Path file : Files.isDirectory(root) ? BundleFiles.list(root, use) : List.of(root)) {
-        String name = nameOf(path) + (file.equals(root) ? "" : "/" + IgnoreRules.relative(root, file));
-        if (files.put(name, file) != null) {
-          throw new DefinitionException("two files of a bundle have the name " + name);
+      try (Stream<Path> walk = Files.walk(root)) {
+        for (Path file : walk.filter(Files::isRegularFile).toList()) {
+          String inside = file.equals(root) ? "" : "/" + root.relativize(file).toString().replace(File.separatorChar, '/');
+          if (!inside.contains("/.") && files.put(nameOf(path) + inside, file) != null) {
+            throw new DefinitionException("two files of a bundle have the name " + nameOf(path) + inside);
+          }
         }
       }
     }

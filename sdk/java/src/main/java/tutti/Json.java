@@ -16,8 +16,7 @@ import java.util.Map;
 
 /** JSON helpers. No class of the JSON library appears in the public API. */
 final class Json {
-  static final Gson GSON = new GsonBuilder().disableHtmlEscaping().setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE)
-      .registerTypeAdapterFactory(new OptionalAdapters()).registerTypeAdapterFactory(new TimeAdapters()).create();
+  static final Gson GSON = new GsonBuilder().disableHtmlEscaping().setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE).create();
 
   private Json() {}
 
@@ -59,9 +58,6 @@ final class Json {
     for (RecordComponent component : type.getRecordComponents()) {
       JsonElement value = params.get(component.getName());
       if (value == null || value.isJsonNull()) {
-        if (OptionalAdapters.isOptional(component.getType())) {
-          continue;
-        }
         throw new NonRetryableException("the step has no parameter '" + component.getName() + "', which " + type.getSimpleName() + " requires");
       }
       try {

@@ -15,15 +15,14 @@ def finish_signal(*names: str | None) -> str:
     return ".".join(filter(None, ("metaflow", *names, "end")))
 
 
-def schedules(flow: Any) -> list[dict[str, str]]:
-    """A flow has no logical date, so runs for several missed times would all do the same work."""
-    entries = []
+def time_triggers(flow: Any) -> list[dict[str, str]]:
+    triggers = []
     for decorator in flow._flow_decorators.get("schedule", []):
         if decorator.schedule:
-            # Metaflow's sixth field is the year, as in EventBridge. The server would read six fields as starting with the second.
+            # Six fields are EventBridge's form, which is Quartz without the seconds.
             cron = f"0 {decorator.schedule}" if len(decorator.schedule.split()) == 6 else decorator.schedule
-            entries.append({"cron": cron, "timezone": decorator.timezone or "UTC", "catchup": "latest"})
-    return entries
+            triggers.append({"type": "CRON", "cron": cron, "timezone": decorator.timezone or "UTC"})
+    return triggers
 
 
 def _declared_events(flow: Any, name: str) -> list[dict[str, Any]]:

@@ -1,1 +1,0 @@
-"""A packaged directory."""
