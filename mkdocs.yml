@@ -113,6 +113,7 @@ nav:
       - reference/params.md
       - reference/step-types.md
       - reference/json.md
+      - reference/maestro-yaml.md
       - reference/api.md
       - reference/reasons.md
       - reference/workers.md

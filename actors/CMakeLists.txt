@@ -14,6 +14,9 @@ const char* const tutti::actors::program_version = "@TUTTI_VERSION@";
 add_library(tutti_version STATIC ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 target_link_libraries(tutti_version PRIVATE tutti_flags)
 
+set(bundle_exclusions ${CMAKE_CURRENT_BINARY_DIR}/bundle_exclusions)
+configure_file(${PROJECT_SOURCE_DIR}/config/bundle_exclusions.json ${bundle_exclusions}/list.json COPYONLY)
+tutti_embed(bundle_exclusion_files ${bundle_exclusions})
 tutti_embed(openapi_files ${CMAKE_CURRENT_SOURCE_DIR}/api/openapi)
 set(python_package ${PROJECT_SOURCE_DIR}/sdk/python/src/tutti)
 # By extension, so that the bytecode that Python writes there does not cause a rebuild.
@@ -25,7 +28,7 @@ tutti_library(tutti_actors
   USES tutti_link tutti_engine tutti_storage tutti_config CAF::core Boost::url spdlog::spdlog
     PkgConfig::cjose SQLite::SQLite3 ${PROMETHEUS_CORE} ${ZIP_LIBRARY}
     OpenSSL::SSL OpenSSL::Crypto CURL::libcurl ZLIB::ZLIB tutti_web_files tutti_openapi_files
-    tutti_python_files tutti_version
+    tutti_python_files tutti_bundle_exclusion_files tutti_version
   UNITS "api|http|security|admin" executors
   # A third of the time of a file that knows actors.
   PRECOMPILE <actors/shard/messages/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>

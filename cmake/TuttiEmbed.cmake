@@ -1,20 +1,23 @@
-# tutti_embed(NAME FOLDER [DEPENDS file...])
+# tutti_embed(NAME FOLDER [MATCH regex] [DEPENDS file...])
 #
 # Makes the library tutti_NAME with all files below FOLDER. It defines, sorted by name,
 #
 #   std::span<const tutti::embedded_file> tutti::NAME();
 #
+# MATCH selects files by the start of their path relative to FOLDER.
 # DEPENDS is for a folder that the build fills: it names what changes with it.
 function(tutti_embed name folder)
-  cmake_parse_arguments(arg "" "" "DEPENDS" ${ARGN})
+  cmake_parse_arguments(arg "" "MATCH" "DEPENDS" ${ARGN})
   if(NOT arg_DEPENDS)
-    file(GLOB_RECURSE arg_DEPENDS CONFIGURE_DEPENDS ${folder}/*)
+    file(GLOB_RECURSE arg_DEPENDS CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*)
+    list(FILTER arg_DEPENDS INCLUDE REGEX "^${arg_MATCH}")
+    list(TRANSFORM arg_DEPENDS PREPEND ${folder}/)
   endif()
   set(source ${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp)
   # The list changes when a file is removed, which no time stamp shows.
   file(CONFIGURE OUTPUT ${source}.list CONTENT "${arg_DEPENDS}" @ONLY)
   add_custom_command(OUTPUT ${source}
-    COMMAND ${CMAKE_COMMAND} -Dname=${name} -Dfolder=${folder} -Dsource=${source}
+    COMMAND ${CMAKE_COMMAND} -Dname=${name} -Dfolder=${folder} -Dsource=${source} "-Dmatch=${arg_MATCH}"
       -P ${CMAKE_CURRENT_FUNCTION_LIST_FILE}
     DEPENDS ${arg_DEPENDS} ${source}.list ${CMAKE_CURRENT_FUNCTION_LIST_FILE}
     VERBATIM)
@@ -24,6 +27,7 @@ endfunction()
 if(CMAKE_SCRIPT_MODE_FILE)
   file(GLOB_RECURSE files RELATIVE ${folder} ${folder}/*)
   list(FILTER files EXCLUDE REGEX "__pycache__/")
+  list(FILTER files INCLUDE REGEX "^${match}")
   set(count 0)
   foreach(file ${files})
     set(symbol tutti_${name}_${count})

@@ -6,23 +6,25 @@
 #
 # Run it:  tutti run examples/backfill.yaml            (-p seed=7 for other events)
 #
-# In texts `${name}` is a parameter and `$$` is a dollar for the shell. `${dates@prepare}` is what
-# the step `prepare` reported: it wrote a JSON object to the file that $TUTTI_OUTPUT names.
+# Scripts read params as environment variables. `${dates@prepare}` is what the step `prepare`
+# reported: it wrote a JSON object to the file that $TUTTI_OUTPUT names.
+tutti: 1
 workflow:
   id: backfill
   name: Backfill of 2021, day by day
   owner: examples
-  seed: 42
+  params:
+    seed: 42
   jobs:
     - job:
         id: prepare
         type: shell
         script: |
           set -eu
-          folder=$$(mktemp -d "$${TMPDIR:-/tmp}/tutti-backfill-XXXXXX")
-          mkdir "$$folder/partitions"
+          folder=$(mktemp -d "${TMPDIR:-/tmp}/tutti-backfill-XXXXXX")
+          mkdir "$folder/partitions"
           # An event is hour,user,cents. The index says where a day begins and how long it is.
-          awk -v seed=${seed} -v folder="$$folder" -v output="$$TUTTI_OUTPUT" '
+          awk -v seed="$seed" -v folder="$folder" -v output="$TUTTI_OUTPUT" '
             function random(n) { x = (x * 16807) % 2147483647; return x % n }
             BEGIN {
               x = seed % 2147483646 + 1
@@ -55,7 +57,8 @@ workflow:
         concurrency: 8
         loop_params:
           date: "${dates@prepare}"
-        folder: "${folder@prepare}"
+        params:
+          folder: "${folder@prepare}"
         jobs:
           - job:
               id: aggregate
@@ -63,22 +66,23 @@ workflow:
               script: |
                 set -eu
                 read -r day at bytes <<IDX
-                $$(grep "^${date} " "${folder}/days.idx")
+                $(grep "^${date} " "${folder}/days.idx")
                 IDX
                 mkdir -p "${folder}/partitions/date=${date}"
-                tail -c "+$$at" "${folder}/events.csv" | head -c "$$bytes" |
+                tail -c "+$at" "${folder}/events.csv" | head -c "$bytes" |
                   awk -F, '{ ++n; cents += $3 } END { printf "%d,%.0f\n", n, cents }' \
                     > "${folder}/partitions/date=${date}/part.new"
                 mv "${folder}/partitions/date=${date}/part.new" "${folder}/partitions/date=${date}/part.csv"
     - job:
         id: check
         type: shell
-        folder: "${folder@prepare}"
-        "!events<long>": prepare__events
-        "!cents<long>": prepare__cents
+        params:
+          folder: "${folder@prepare}"
+          "!events<long>": prepare__events
+          "!cents<long>": prepare__cents
         script: |
           set -eu
-          awk -F, -v events=${prepare__events} -v cents=${prepare__cents} -v output="$$TUTTI_OUTPUT" '
+          awk -F, -v events="$events" -v cents="$cents" -v output="$TUTTI_OUTPUT" '
             {
               match(FILENAME, /date=[0-9]+/)
               month = substr(FILENAME, RSTART + 5, 6)

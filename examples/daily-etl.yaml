@@ -5,6 +5,7 @@
 #   tutti run examples/daily-etl.yaml -p day=20260105
 #
 # The chat needs a server that may call its host: tuttid --http-step-hosts chat.example.com
+tutti: 1
 workflow:
   id: daily-etl
   owner: tutti
@@ -13,9 +14,10 @@ workflow:
   timeout: 5h
   on_failure: {chat: $chat_url}
 
-  "!day<long>": TARGET_RUN_DATE
-  rows_min: 1
-  chat_url: https://chat.example.com/hooks/data-team
+  params:
+    "!day<long>": TARGET_RUN_DATE
+    rows_min: 1
+    chat_url: https://chat.example.com/hooks/data-team
 
   dag: sequential
   jobs:
@@ -26,13 +28,13 @@ workflow:
         timeout: 30min
         retry: {errors: 2, timeouts: 1, backoff: {first: 30s, factor: 2, most: 10min}}
         script: |
-          rows=$$(seq 120 | wc -l)    # stands for the query
-          echo "{\"rows\": $$rows}" > "$$TUTTI_OUTPUT"
+          rows=$(seq 120 | wc -l)    # stands for the query
+          echo "{\"rows\": $rows}" > "$TUTTI_OUTPUT"
     - job:
         id: load
         type: shell
         retry: {errors: 0}
         script: |
-          [ ${rows@extract} -ge $rows_min ] || { echo "too few rows" >&2; exit 1; }
-          echo "loaded ${rows@extract} rows of $day"
+          [ "$extract__rows" -ge "$rows_min" ] || { echo "too few rows" >&2; exit 1; }
+          echo "loaded $extract__rows rows of $day"
         announce: {db/clean: {day: $day}}

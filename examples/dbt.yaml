@@ -1,9 +1,11 @@
 # Builds and tests the dbt project in ./dbt, in a temporary DuckDB database.
 # Requires dbt on the path (pip install dbt-duckdb).
+tutti: 1
 workflow:
   id: dbt-example
   owner: ana
-  minimum: 10
+  params:
+    minimum: 10
   jobs:
     - job:
         id: marts

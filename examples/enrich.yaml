@@ -1,8 +1,10 @@
 # The step `lookup` is done by a service. Start one with examples/enrich_worker.py.
+tutti: 1
 workflow:
   id: enrich-customer
   owner: demo
-  customer: ada
+  params:
+    customer: ada
   dag: sequential
   jobs:
     - job:
@@ -11,5 +13,4 @@ workflow:
     - job:
         id: report
         type: shell
-        name_found: ${full_name@lookup}
-        script: echo "found $$name_found"
+        script: echo "found $lookup__full_name"

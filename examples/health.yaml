@@ -4,10 +4,12 @@
 #   tuttid --data /tmp/tutti --http-step-hosts localhost
 #   tutti run examples/health.yaml --watch
 # Another server: add its host to the option, and -p server=https://example.com to the command.
+tutti: 1
 workflow:
   id: health
   owner: example
-  server: http://localhost:8080
+  params:
+    server: http://localhost:8080
   dag: sequential
   jobs:
     - job:
@@ -20,5 +22,4 @@ workflow:
     - job:
         id: print
         type: shell
-        said: ${response_body@ask}
-        script: echo "it says $$said"
+        script: echo "it says $ask__response_body"

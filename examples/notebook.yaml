@@ -9,19 +9,21 @@
 #
 # The cell with the tag `parameters` has the defaults; behind it papermill puts a cell with the
 # params of the run. What the notebook writes to the file $TUTTI_OUTPUT becomes params of the step.
+tutti: 1
 workflow:
   id: notebook
   name: Primes from a notebook
   owner: examples
-  limit: 100
+  params:
+    limit: 100
   jobs:
     - job:
         id: write
         type: shell
         script: |
           set -eu
-          folder=$$(mktemp -d "$${TMPDIR:-/tmp}/tutti-notebook-XXXXXX")
-          cat > "$$folder/primes.ipynb" <<'NOTEBOOK'
+          folder=$(mktemp -d "${TMPDIR:-/tmp}/tutti-notebook-XXXXXX")
+          cat > "$folder/primes.ipynb" <<'NOTEBOOK'
           {"nbformat": 4, "nbformat_minor": 5,
            "metadata": {"kernelspec": {"name": "python3", "display_name": "Python 3", "language": "python"}},
            "cells": [
@@ -35,7 +37,7 @@ workflow:
              "source": ["import json, os\n",
                         "json.dump({'count': len(primes)}, open(os.environ['TUTTI_OUTPUT'], 'w'))"]}]}
           NOTEBOOK
-          printf '{"folder": "%s"}' "$$folder" > "$$TUTTI_OUTPUT"
+          printf '{"folder": "%s"}' "$folder" > "$TUTTI_OUTPUT"
     - job:
         id: primes
         type: notebook
@@ -47,7 +49,7 @@ workflow:
         type: shell
         script: |
           set -eu
-          test -s "${folder@write}/result.ipynb"
-          echo "${count@primes} primes below ${limit}"
-          rm -r "${folder@write}"
+          test -s "$write__folder/result.ipynb"
+          echo "$primes__count primes below $limit"
+          rm -r "$write__folder"
   dag: sequential

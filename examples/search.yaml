@@ -1,5 +1,6 @@
 # Trains a model for 200 combinations of learning rate and depth, and picks the best.
 # Some trainings diverge and fail: the others go on, and only they are compared.
+tutti: 1
 workflow:
   id: search
   owner: tutti
@@ -23,16 +24,17 @@ workflow:
     - job:
         id: best
         type: noop
-        "!losses<array<double>>": params.getFromForeach('grid', 'train', 'loss')
-        "!lrs<array<double>>": params.getFromForeach('grid', 'train', 'lr')
-        "!depths<array<long>>": params.getFromForeach('grid', 'train', 'depth')
-        "!at<long>": |
-          int least = 0;
-          for (int i = 1; i < losses.length; i += 1) if (losses[i] < losses[least]) least = i;
-          least;
-        "!lr<double>": lrs[at]
-        "!depth<long>": depths[at]
+        params:
+          "!losses<array<double>>": params.getFromForeach('grid', 'train', 'loss')
+          "!lrs<array<double>>": params.getFromForeach('grid', 'train', 'lr')
+          "!depths<array<long>>": params.getFromForeach('grid', 'train', 'depth')
+          "!at<long>": |
+            int least = 0;
+            for (int i = 1; i < losses.length; i += 1) if (losses[i] < losses[least]) least = i;
+            least;
+          "!lr<double>": lrs[at]
+          "!depth<long>": depths[at]
     - job:
         id: final
         type: shell
-        script: echo "final model with lr=${lr@best} depth=${depth@best}"
+        script: echo "final model with lr=$best__lr depth=$best__depth"

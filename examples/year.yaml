@@ -3,11 +3,13 @@
 #
 #   tutti push examples/month.yaml
 #   tutti run examples/year.yaml -p year=2024
+tutti: 1
 workflow:
   id: year
   owner: tutti
-  year: 2021
-  filler: month
+  params:
+    year: 2021
+    filler: month
   on_success:
     job: {id: tell, type: shell, script: echo "$year is complete"}
   jobs:

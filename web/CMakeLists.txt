@@ -35,7 +35,7 @@ file(GLOB manual CONFIGURE_DEPENDS ../docs/*.md ../docs/*.svg
 add_custom_command(OUTPUT ${dist}/index.html.gz
   COMMAND ${NPM} run --silent build -- --outDir ${dist} --emptyOutDir --logLevel warn
   COMMAND gzip --best --keep --no-name --recursive ${dist}
-  DEPENDS ${packages} ${web_sources} ${manual} index.html vite.config.ts
+  DEPENDS ${packages} ${web_sources} ${manual} index.html vite.config.ts ../config/bundle_exclusions.json
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
   COMMENT "Building the web interface"
   VERBATIM)

@@ -3,7 +3,7 @@ import hooks from 'eslint-plugin-react-hooks';
 import ts from 'typescript-eslint';
 
 export default ts.config(
-  { ignores: ['dist', 'test-results', 'tests/contract/openapi.d.ts'] },
+  { ignores: ['dist', 'test-results', 'generated'] },
   js.configs.recommended,
   ts.configs.strict,
   {

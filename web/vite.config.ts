@@ -38,7 +38,7 @@ export default defineConfig({
     },
   },
   server: {
-    fs: { allow: ['.', '../docs'] },
+    fs: { allow: ['.', '../docs', '../config'] },
     proxy: { '^/(api|auth)/': { target: process.env.TUTTI_SERVER ?? 'http://127.0.0.1:8080' } },
   },
   test: { include: ['src/**/*.test.{ts,tsx}'], isolate: false, maxWorkers: 1, testTimeout: 60_000 },

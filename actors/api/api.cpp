@@ -6,6 +6,7 @@
 #include "actors/api/insight/survey.hpp"
 #include "actors/api/runs/approvals.hpp"
 #include "actors/api/runs/backfill.hpp"
+#include "actors/api/runs/event_texts.hpp"
 #include "actors/api/runs/files.hpp"
 #include "actors/api/runs/iterations.hpp"
 #include "actors/api/runs/operations.hpp"
@@ -74,6 +75,7 @@ api::api(api_deps deps) {
     add_routes(*table);
   deps_ = shared;
   resolve_instances(*table, shared);
+  add_event_texts(*table);
   routes_ = std::move(table);
 }
 

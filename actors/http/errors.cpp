@@ -1,5 +1,6 @@
 #include "actors/http/errors.hpp"
 
+#include "actors/http/plain_problem.hpp"
 #include "actors/http/utf8.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/model/json.hpp"
@@ -264,6 +265,7 @@ response as_problem(response failure, std::string_view instance) {
   out["reason"] = failure.reason.empty() ? reason_of_status(failure.status) : failure.reason;
   const auto fields = model::parse_text(failure.reason_fields);
   out["fields"] = fields && fields->is_object() ? fields->get_object() : boost::json::object{};
+  reword_problem(out);
   failure.content_type = "application/problem+json";
   failure.body = model::to_text(out);
   return failure;

@@ -28,7 +28,7 @@ response problem(unsigned http_status, std::string_view title, std::string_view 
                  std::string_view instance);
 
 /// Any error in one shape: RFC 9457, with the fields `code`, `errors`, `retryable`, `reason` and
-/// `fields`. Members of the body that neither shape above has are kept.
+/// `fields`, and in plain words. Members of the body that neither shape above has are kept.
 response as_problem(response failure, std::string_view instance);
 
 /// Appends the text as a JSON string with its quotes. Broken UTF-8 becomes U+FFFD.

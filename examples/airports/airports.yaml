@@ -8,18 +8,20 @@
 #
 # Data: the package airportsdata (https://github.com/mborsetti/airportsdata), MIT License, copyright 2020- Mike Borsetti.
 # It includes data from https://github.com/mwgg/Airports, copyright 2014 mwgg.
+tutti: 1
 workflow:
   id: airports
   owner: examples
-  python_program: python3    # the Python that has the package
-  minimum: 100
+  params:
+    python_program: python3    # the Python that has the package
+    minimum: 100
   dag: sequential
   jobs:
     - job:
         id: fetch
         type: shell
         script: |
-          cp "$("$$python_program" -c 'import airportsdata; print(airportsdata.__path__[0])')/airports.csv" .
+          cp "$("$python_program" -c 'import airportsdata; print(airportsdata.__path__[0])')/airports.csv" .
         output_files: [airports.csv]
     - job:
         id: load

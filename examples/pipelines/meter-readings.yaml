@@ -1,12 +1,14 @@
 # Loads yesterday's meter readings, by the calendar of the schedule's time zone. The first day of a
 # month or year also needs a new partition. A failed load is reported to a chat with its log.
+tutti: 1
 workflow:
   id: meter-readings
   owner: metering
   schedule: "30 0 * * *"
   timezone: Australia/Sydney
   catchup: 3d
-  day: $TARGET_RUN_DATE_MINUS_1_ISO
+  params:
+    day: $TARGET_RUN_DATE_MINUS_1_ISO
   defaults:
     retry: {errors: 2, backoff: 10min}
   dag: sequential

@@ -1,4 +1,5 @@
 # A crontab entry: it needs bash, variables and a directory, and a missed night is not made up for.
+tutti: 1
 workflow:
   id: nightly-cleanup
   owner: operations
@@ -13,4 +14,4 @@ workflow:
     - job:
         id: cleanup
         type: shell
-        command: source /dev/null && [[ -d share ]] && echo "keeping $$KEEP_DAYS days in $$PWD"
+        command: source /dev/null && [[ -d share ]] && echo "keeping $KEEP_DAYS days in $PWD"

@@ -3,11 +3,13 @@
 #
 #   tutti signal web/clicks -p day=2026-03-01
 #   tutti run examples/pipelines/sessions.yaml -p RUN_TS=1772413200000
+tutti: 1
 workflow:
   id: sessions
   owner: analytics
   schedule: "0 1 * * *"
-  day: $DATA_INTERVAL_START_DATE_ISO
+  params:
+    day: $DATA_INTERVAL_START_DATE_ISO
   defaults:
     retry: {errors: 1, backoff: 5min}
     timeout: 2h
@@ -19,10 +21,10 @@ workflow:
         id: build
         type: shell
         script: |
-          echo "sessions from ${DATA_INTERVAL_START} to ${DATA_INTERVAL_END}"
-          echo '{"sessions": 420}' > "$$TUTTI_OUTPUT"
+          echo "sessions from $DATA_INTERVAL_START to $DATA_INTERVAL_END"
+          echo '{"sessions": 420}' > "$TUTTI_OUTPUT"
     - job:
         id: totals
         type: shell
         depends_on_past: true
-        script: echo "adding ${sessions@build} sessions of $day to the totals"
+        script: echo "adding $build__sessions sessions of $day to the totals"

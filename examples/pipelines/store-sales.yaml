@@ -1,12 +1,14 @@
 # Imports last month's sales. Each region has its own trigger, and the file goes from step to step.
+tutti: 1
 workflow:
   id: store-sales
   owner: finance
   schedule:
     - {cron: "0 7 1 * *", params: {region: north}}
     - {cron: "0 7 1 * *", params: {region: south}}
-  region: north
-  "!month": DATA_INTERVAL_START_DATE_ISO.substring(0, 7)
+  params:
+    region: north
+    "!month": DATA_INTERVAL_START_DATE_ISO.substring(0, 7)
   dag: sequential
   jobs:
     - job:

@@ -1,5 +1,6 @@
 # Extracts on working days, transforms three tables two at a time, and loads them. The load goes
 # ahead without the optional exchange rates, and the staging area is released even after a stop.
+tutti: 1
 workflow:
   id: warehouse-load
   owner: warehouse
@@ -8,13 +9,13 @@ workflow:
   defaults:
     env: {STAGING: /srv/staging, LOG_LEVEL: info}
     retry: {errors: 3, backoff: 2min}
-  on_exit: {job: {type: shell, script: 'echo "releasing $$STAGING"'}}
+  on_exit: {job: {type: shell, script: 'echo "releasing $STAGING"'}}
   dag: sequential
   jobs:
     - job:
         id: extract
         type: shell
-        script: printf '{"batch":"%s/%s"}' "$$STAGING" "$RUN_DATE_ISO" > "$$TUTTI_OUTPUT"
+        script: printf '{"batch":"%s/%s"}' "$STAGING" "$RUN_DATE_ISO" > "$TUTTI_OUTPUT"
     - job: {id: rates, type: shell, failure_mode: IGNORE_FAILURE, retry: {errors: 0}, script: exit 3}
     - job: {id: convert, if: rates__exit_code == 0, type: shell, script: echo converting currencies}
     - foreach:
@@ -23,5 +24,5 @@ workflow:
         concurrency: 2
         defaults: {env: {LOG_LEVEL: debug}}
         jobs:
-          - job: {id: transform, type: shell, script: 'echo "$$LOG_LEVEL: ${batch@extract}/$table"'}
-    - job: {id: load, type: shell, script: 'echo "$$LOG_LEVEL: loading ${batch@extract}"'}
+          - job: {id: transform, type: shell, script: 'echo "$LOG_LEVEL: $extract__batch/$table"'}
+    - job: {id: load, type: shell, script: 'echo "$LOG_LEVEL: loading $extract__batch"'}

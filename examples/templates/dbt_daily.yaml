@@ -1,4 +1,4 @@
-# - job: {id: marts, type: dbt_daily, dbt: {project: /srv/shop, connection: dwh}, tag: finance}
+# - job: {id: marts, type: dbt_daily, dbt: {project: /srv/shop, connection: dwh}, params: {tag: finance}}
 owner: data-platform
 status: stable
 support: "#data-platform"

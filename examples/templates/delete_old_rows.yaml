@@ -1,4 +1,4 @@
-# - job: {id: trim, type: delete_old_rows, sql: {connection: dwh}, table: events, keep_days: 30}
+# - job: {id: trim, type: delete_old_rows, sql: {connection: dwh}, params: {table: events, keep_days: 30}}
 owner: data-platform
 status: stable
 support: "#data-platform"

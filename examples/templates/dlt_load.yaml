@@ -1,4 +1,4 @@
-# - job: {id: load, type: Shell, sub_type: dlt_load, bundle: ., source: "shop_api:orders", destination: snowflake, dataset: raw_shop}
+# - job: {id: load, type: Shell, sub_type: dlt_load, bundle: ., params: {source: "shop_api:orders", destination: snowflake, dataset: raw_shop}}
 owner: data-platform
 status: stable
 support: "#data-platform"

@@ -1,4 +1,4 @@
-# - job: {id: export, type: export_table, copy: {from: {connection: dwh}}, table: orders, format: csv}
+# - job: {id: export, type: export_table, copy: {from: {connection: dwh}}, params: {table: orders, format: csv}}
 owner: data-platform
 status: stable
 support: "#data-platform"

@@ -46,6 +46,9 @@ void add_code_point(escape_list& out, std::optional<std::uint32_t> code, std::si
 
 void add_utf16_escape(escape_list& out, std::string_view text) {
   const auto high = escape_number(text, 2, 4, 16);
+  // Python's form of a byte that is not UTF-8.
+  if (high && *high >= 0xDC80 && *high <= 0xDCFF)
+    return add_escaped_byte(out, *high - 0xDC00, 6);
   if (!high || *high < 0xD800 || *high > 0xDBFF)
     return add_code_point(out, high, 6);
   const std::size_t digits = text.substr(6).starts_with("\\\\u") ? 9 : 8;

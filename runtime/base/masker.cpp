@@ -35,8 +35,13 @@ std::size_t byte_pair(char first, char second) {
 void add_base64_patterns(std::string_view value, std::vector<std::string>& out) {
   constexpr std::size_t telling_chars = 8;
   const auto add = [&](std::string part) {
-    if (part.size() >= telling_chars)
-      out.push_back(std::move(part));
+    if (part.size() < telling_chars)
+      return;
+    out.push_back(part);
+    // The URL-safe alphabet.
+    std::ranges::replace(part, '+', '-');
+    std::ranges::replace(part, '/', '_');
+    out.push_back(std::move(part));
   };
   const auto whole = to_base64(value);
   add(whole);
@@ -52,6 +57,32 @@ void add_base64_patterns(std::string_view value, std::vector<std::string>& out) 
   }
 }
 
+bool is_field_name(std::string_view text) {
+  constexpr std::size_t name_bytes_max = 24;
+  const auto name = lower(trimmed(text, " \t\"'"));
+  return !name.empty() && name.size() <= name_bytes_max
+         && name.find_first_not_of("abcdefghijklmnopqrstuvwxyz_-") == std::string::npos;
+}
+
+/// Lines that any JSON, YAML or PEM file can have: `}],`, `true`, `"enabled": false`, `"keys": [`.
+/// Masking them hides nothing, and would make ordinary outputs unusable.
+bool is_structure_line(std::string_view line) {
+  constexpr std::string_view punctuation = " \t{}[],-";
+  const auto is_keyword = [&](std::string_view text) {
+    const auto word = lower(trimmed(text, punctuation));
+    return word == "true" || word == "false" || word == "null";
+  };
+  if (line.starts_with("-----BEGIN ") || line.starts_with("-----END "))
+    return line.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ -") == std::string_view::npos;
+  const auto split = line.find_first_of(":=");
+  if (split == std::string_view::npos)
+    return trimmed(line, punctuation).empty() || is_keyword(line);
+  const auto value = line.substr(split + 1);
+  // A line of Base64 can end with `=`.
+  return is_field_name(trimmed(line.substr(0, split), punctuation))
+         && (is_keyword(value) || (line[split] == ':' && trimmed(value, punctuation).empty()));
+}
+
 std::vector<std::string> patterns_of(std::string_view value) {
   std::vector<std::string> out{std::string{value}};
   if (trimmed(value).size() >= masked_min_bytes)
@@ -60,7 +91,8 @@ std::vector<std::string> patterns_of(std::string_view value) {
   add_base64_patterns(value, out);
   for (std::size_t at = 0; at < value.size();) {
     const auto end = std::min(value.find_first_of("\r\n", at), value.size());
-    if (const auto line = trimmed(value.substr(at, end - at)); line.size() >= masked_min_bytes)
+    if (const auto line = trimmed(value.substr(at, end - at));
+        line.size() >= masked_min_bytes && !is_structure_line(line))
       out.emplace_back(line);
     at = end + 1;
   }

@@ -5,6 +5,7 @@
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/mentions.hpp"
+#include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/dsl/yaml_tree.hpp"
 
 #include <algorithm>
@@ -162,8 +163,8 @@ private:
 
   model::run_strategy run_strategy() {
     if (!rule_ && concurrency_ > 1)
-      in_.out.hint(concurrency_entry_->key.at, path{where_, "workflow_concurrency"},
-                   "this has no effect unless run_strategy is PARALLEL");
+      report_ignored(*concurrency_entry_, where_,
+                     "this has no effect unless run_strategy is PARALLEL", in_);
     if (!rule_)
       return {};
     auto parallel = *rule_ == model::run_rule::parallel;
@@ -207,7 +208,7 @@ const entry* root_entry(const node& document, report& out) {
       root = &item;
     }
   for (const auto& item : document.entries) {
-    const auto beside = item.key.text.starts_with("x-")
+    const auto beside = item.key.text.starts_with("x-") || item.key.text == strict::version_key
                         || std::count(request_words.begin(), request_words.end(), item.key.text)
                              > 0;
     if (&item == root || !item.named() || (root && beside))
@@ -232,13 +233,7 @@ result<model::workflow_create_request> read_checked(std::string_view yaml,
   model::workflow_create_request request;
   if (auto document = load_tree(yaml, out)) {
     reading in{out, find_template};
-    in.mentioned = mentioned_names(*document);
-    if (const auto* whole = document->find(root_words[0]); whole && has_json_steps(whole->value)) {
-      request = read_json_request(*document, out).value_or(request);
-    } else if (const auto* root = root_entry(*document, out)) {
-      const auto respelled = with_usual_spellings(*root, in);
-      request = workflow_reader{respelled ? *respelled : *root, in}.read(*document);
-    }
+    request = read_document(*document, in);
   }
   if (hints)
     *hints = out.hints();
@@ -248,6 +243,25 @@ result<model::workflow_create_request> read_checked(std::string_view yaml,
 }
 
 } // namespace
+
+model::workflow_create_request read_document(node& document, reading& in) {
+  in.strict = strict::is_strict(document);
+  if (in.strict) {
+    strict::lower_document(document, in);
+    if (!in.out.empty())
+      return {};
+  } else {
+    in.mentioned = mentioned_names(document);
+  }
+  model::workflow_create_request request;
+  if (const auto* whole = document.find(root_words[0]); whole && has_json_steps(whole->value)) {
+    request = read_json_request(document, in.out).value_or(request);
+  } else if (const auto* root = root_entry(document, in.out)) {
+    const auto respelled = with_usual_spellings(*root, in);
+    request = workflow_reader{respelled ? *respelled : *root, in}.read(document);
+  }
+  return request;
+}
 
 result<model::workflow_create_request> read_workflow(std::string_view yaml,
                                                      const template_lookup& find_template,

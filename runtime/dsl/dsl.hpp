@@ -11,7 +11,8 @@
 #include <vector>
 
 /// The YAML DSL of workflows (spec 01 §15): a document with the root key `workflow` or `Workflow`
-/// becomes a create request. Beside Maestro's rules, for the sake of authors:
+/// becomes a create request. With the root key `tutti` it is in the strict format (`strict/`).
+/// Beside Maestro's rules, for the sake of authors:
 ///
 /// - All mistakes are found in one reading, each with its line, column and path.
 /// - A loop param of a foreach whose text is one whole reference, `${name}`, `${name@step}` or

@@ -15,9 +15,6 @@ namespace {
 
 using word = std::string_view;
 
-constexpr word hook_words[] = {"webhook",       "chat",    "mail",  "job",    "message",
-                               "headers",       "subject", "from",  "smtp",   "smtp_user",
-                               "smtp_password", "secrets", "retry", "timeout"};
 constexpr word call_words[] = {"url", "message", "headers", "secrets", "retry", "timeout"};
 constexpr word mail_words[] = {"to",        "message",       "subject", "from",   "smtp",
                                "smtp_user", "smtp_password", "retry",   "timeout"};

@@ -80,6 +80,7 @@ public:
       missing("id", "a string");
     finish();
     hint_at_wait_timeout();
+    check_interpreter();
     for (auto name : maps_of(x_.step.type))
       params_.mean_params(name);
     x_.step.params = std::move(params_).take();
@@ -111,6 +112,15 @@ private:
         && !item_.value.find("wait_timeout") && !in_.exact)
       in_.out.hint(timeout->key.at, path{where_, "timeout"},
                    "the timeout starts after the wait; to limit the wait, write wait_timeout");
+  }
+
+  void check_interpreter() const {
+    const auto* interpreter = item_.value.find("interpreter");
+    if (interpreter && x_.step.type == step_type::shell && item_.value.find("command"))
+      report_ignored(*interpreter, where_,
+                     "this applies only to a script, and has no effect on a command; write script "
+                     "in place of command",
+                     in_);
   }
 
   /// False if the entry is an ordinary param.
@@ -153,7 +163,7 @@ private:
                           || (is_process && key == "container" && item.value.find("image"));
     const auto runs_no_process = x_.step.kind == step_kind::step && !hands_on && built_in
                                  && !is_process && !item_.value.find("sub_type");
-    if (runs_no_process && is_process_setting(item) && !in_.mentioned.contains(key))
+    if (runs_no_process && !in_.strict && is_process_setting(item) && !in_.mentioned.contains(key))
       in_.out.hint(item.key.at, path{where_, key},
                    "for this job type, this key is an ordinary param; it applies only to jobs that "
                    "run a process");
@@ -274,9 +284,11 @@ private:
       return false;
     for (const auto* other : {"loop_params", "params", "ranges"})
       if (item_.value.find(other)) {
-        in_.out.hint(item.key.at, here,
-                     std::string{"beside "} + other
-                       + " this is an ordinary param; to combine both, nest two loops");
+        report_ignored(item, where_,
+                       std::string{"beside "} + other
+                         + (in_.strict ? " this is not allowed" : " this is an ordinary param")
+                         + "; to combine both, nest two loops",
+                       in_);
         return false;
       }
     loop_params_.replace(item.value, here);
@@ -478,7 +490,8 @@ private:
   const entry* dag_ = nullptr;
 };
 
-/// The job's step type, which may come from a job template; see `finish_job`.
+} // namespace
+
 const model::step_types::descriptor* type_of_job(const node& job, const reading& in) {
   const auto* type = declared_type(job);
   const auto* name = job.find("type");
@@ -488,8 +501,6 @@ const model::step_types::descriptor* type_of_job(const node& job, const reading&
   const auto id = in.find_template(name->value.text, version ? version->value.text : "default");
   return id ? model::step_types::find(*id) : type;
 }
-
-} // namespace
 
 job read_job(model::step_kind kind, const entry& item, const path& where, reading& in) {
   const auto gathered = kind == step_kind::step

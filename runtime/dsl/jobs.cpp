@@ -196,9 +196,16 @@ std::optional<model::parsable_long> read_time(const entry& item, const path& whe
   return time;
 }
 
+void report_ignored(const entry& item, const path& where, std::string message, reading& in) {
+  if (in.strict)
+    in.out.add(item.key.at, path{where, item.key.text}, std::move(message));
+  else
+    in.out.hint(item.key.at, path{where, item.key.text}, std::move(message));
+}
+
 void hint_at_key(const entry& item, const path& where, std::optional<model::step_kind> kind,
                  reading& in) {
-  if (hint_at_secret(item, where, in.out))
+  if (in.strict || hint_at_secret(item, where, in.out))
     return;
   if (in.out.hints_full() || in.mentioned.contains(item.key.text))
     return;

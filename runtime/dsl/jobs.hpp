@@ -2,6 +2,7 @@
 
 #include "runtime/dsl/transitions.hpp"
 
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -21,10 +22,20 @@ struct reading {
   std::unordered_set<std::string_view> trigger_signals{};
   /// The document has the root key `properties`: it gets none of the defaults of Maestro's DSL.
   bool exact = false;
+  /// The document is in the strict format, and `strict::lower_document` has checked its keys.
+  bool strict = false;
+  /// If set, it gets the places of the shaped keys that were read as settings.
+  std::set<place>* setting_keys = nullptr;
   /// The hooks of jobs, which become steps of the workflow after all others.
   std::vector<model::step> job_hooks{};
   std::size_t job_depth = 0; ///< 1 while a top-level job is read, and more inside it
 };
+
+/// Reads a whole document of either format. A strict one is rewritten.
+model::workflow_create_request read_document(node& document, reading& in);
+
+/// Reports a key that has no effect: an error in the strict format, and otherwise a hint.
+void report_ignored(const entry& item, const path& where, std::string message, reading& in);
 
 /// Members that stand in more than one kind.
 std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& where, report& out);

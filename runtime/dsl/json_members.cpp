@@ -5,6 +5,7 @@
 #include "runtime/dsl/pipelines/defaults.hpp"
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/places.hpp"
+#include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/model/json.hpp"
 
@@ -74,10 +75,23 @@ bool is_anchor_for_jobs(const entry& defaults, const node& owner) {
   return jobs != nullptr && has_key_between(jobs->value, defaults.key.at, last->key.at);
 }
 
+/// What a key that only modifies others requires.
+std::string_view partner_of(const shaped_key& key) {
+  if (key.name == "wait_timeout")
+    return "wait_for or depends_on_past";
+  if (key.name == "hook_for")
+    return "runs_on";
+  if (key.name == "sub_type")
+    return "a built-in type";
+  return key.name == "catchup" ? "a schedule" : "a schedule or due";
+}
+
 } // namespace
 
 bool json_members::take(const entry& item, param_collector& params) {
   const auto* key = find_shaped_key(item.key.text, kind_);
+  if (key && in_.strict)
+    return take_strictly(*key, item, params);
   if (!key || !key->fits(item.value) || names_no_template(item) || !applies_here(*key))
     return false;
   if (key->home == member_home::hooks && kind_ && in_.job_depth > 1) {
@@ -115,11 +129,9 @@ bool json_members::take(const entry& item, param_collector& params) {
   if (key->home == member_home::params) {
     if (auto all = read_json_params(item.value, path{where_, key->name}, in_.out))
       params.add_ready(*std::move(all), item, where_);
+    note_setting(*key, item);
     return true;
   }
-  if (key->name == "on_late" && !in_.exact && map_.find("due") == nullptr)
-    in_.out.hint(item.key.at, path{where_, key->name},
-                 R"(this hook runs only if the workflow has a deadline, such as due: "11:00")");
   const auto param = is_param_too(item);
   if (param)
     params.add(item, where_);
@@ -129,8 +141,39 @@ bool json_members::take(const entry& item, param_collector& params) {
       "with this value the key is an ordinary param; as a setting, it takes a value such as "
         + std::string{key->example});
   else
-    taken_.emplace_back(key, &item);
+    note_setting(*key, item);
   return true;
+}
+
+bool json_members::take_strictly(const shaped_key& key, const entry& item,
+                                 param_collector& params) {
+  const path here{where_, key.name};
+  if (key.home == member_home::params)
+    strict::read_declared_params(item, where_, params, in_.out);
+  else if (!key.fits(item.value) && is_fixed_key(key.name, kind_))
+    return false;
+  else if (!key.fits(item.value))
+    member_reader{item, here, in_.out}.wrong(
+      key.example.empty() ? "another value" : "a value such as " + std::string{key.example});
+  else if (names_no_template(item) || !applies_here(key))
+    in_.out.add(item.key.at, here, "this has no effect without " + std::string{partner_of(key)});
+  else if (key.home == member_home::hooks && kind_ && in_.job_depth > 1)
+    in_.out.add(item.key.at, here,
+                "a job inside a loop or a hook cannot have hooks; put the hook on a top-level job, "
+                "such as the loop");
+  else
+    note_setting(key, item);
+  return true;
+}
+
+void json_members::note_setting(const shaped_key& key, const entry& item) {
+  if (key.name == "on_late" && !in_.exact && map_.find("due") == nullptr)
+    in_.out.hint(item.key.at, path{where_, key.name},
+                 R"(this hook runs only if the workflow has a deadline, such as due: "11:00")");
+  if (key.home != member_home::params)
+    taken_.emplace_back(&key, &item);
+  if (in_.setting_keys != nullptr)
+    in_.setting_keys->insert(item.key.at);
 }
 
 /// Some keys only modify others.

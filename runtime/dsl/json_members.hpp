@@ -31,6 +31,8 @@ private:
   template <class T>
   void patch(T& x, member_home home, const model::param_map& params) const;
 
+  bool take_strictly(const shaped_key& key, const entry& item, param_collector& params);
+  void note_setting(const shaped_key& key, const entry& item);
   bool names_no_template(const entry& item) const;
   bool is_param_too(const entry& item) const;
   bool applies_here(const shaped_key& key) const;

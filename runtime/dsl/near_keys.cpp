@@ -75,7 +75,7 @@ constexpr foreign_key foreign_in_process[]
      {" memory mem ", "job_memory_mb"},
      {" nodelabel nodeselector runson ", "node_labels"},
      {" outputs output ", "",
-      "outputs need no declaration: write a JSON object to the file $$TUTTI_OUTPUT"},
+      "outputs need no declaration: write a JSON object to the file that TUTTI_OUTPUT names"},
      {" inputs ", "", "each input is a separate param, such as rows: ${rows@extract}"}};
 
 std::string squeezed(word text) {
@@ -167,10 +167,12 @@ word misspelled_key(word key, std::optional<step_kind> kind) {
   return near.empty() && kind ? find_near(key, job_keys()) : near;
 }
 
+std::string other_meaning(word key, std::optional<step_kind> kind) {
+  return key.empty() || key.size() > key_max ? std::string{} : meaning_of(key, kind);
+}
+
 std::string near_key_text(word key, std::optional<step_kind> kind) {
-  if (key.empty() || key.size() > key_max)
-    return {};
-  auto meaning = meaning_of(key, kind);
+  auto meaning = other_meaning(key, kind);
   if (meaning.empty())
     return {};
   return "unknown key is treated as a param; " + meaning;

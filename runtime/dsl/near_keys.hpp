@@ -18,6 +18,9 @@ bool is_near(std::string_view word, std::string_view known);
 /// that looks like nothing else. @pre the key is none of the known ones
 std::string near_key_text(std::string_view key, std::optional<model::step_kind> kind);
 
+/// What the author of an unknown key probably wants, such as `did you mean "retry"?`; may be empty.
+std::string other_meaning(std::string_view key, std::optional<model::step_kind> kind);
+
 /// Whether other tools describe a process by this key (`image`, `memory`, `inputs`).
 bool is_process_word(std::string_view key);
 

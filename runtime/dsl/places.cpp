@@ -27,6 +27,9 @@ const entry* find(const node& in, word key) {
   for (const auto& x : shaped_keys())
     if (!key.empty() && x.short_for == key)
       return in.find(x.name);
+  // The strict format has its params here.
+  if (const auto* params = in.find("params"); params && key != "jobs" && key != "id")
+    return find(params->value, key);
   return key == "jobs" ? in.find("steps") : nullptr;
 }
 

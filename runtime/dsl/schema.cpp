@@ -361,6 +361,14 @@ json::object definitions() {
 
 } // namespace
 
+json::object key_schema(const key_decl& key) {
+  return form_of(key);
+}
+
+std::string any_case_pattern(word_list words) {
+  return any_case(words);
+}
+
 json::value json_schema() {
   json::object properties;
   json::array one;

@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/bundles/bundle_keys.hpp"
 #include "runtime/dsl/short_forms.hpp"
+#include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 #include "runtime/dsl/yaml_writer.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
@@ -33,14 +34,18 @@ node text_node(std::string text, place at) {
 
 class script_inliner {
 public:
-  script_inliner(const file_reader& read, report& out) : read_(read), out_(out) {}
+  script_inliner(const file_reader& read, bool strict, report& out)
+    : read_(read),
+      strict_(strict),
+      out_(out) {}
 
   bool changed() const { return bytes_ > 0; }
 
   /// Only follows the keys that lead to jobs: a map among the params is data.
   void visit(node& x, const path& where) {
     constexpr std::string_view ways
-      = " workflow jobs job foreach while subworkflow on_failure on_success on_stop on_exit ";
+      = " workflow jobs job foreach while subworkflow on_failure on_success on_stop on_exit "
+        "on_late ";
     for (std::size_t i = 0; i < x.items.size(); ++i)
       visit(x.items[i], path{where, i});
     for (auto& item : x.entries)
@@ -109,7 +114,7 @@ private:
 
   std::string load(const node& form, const entry& file, const path& where, bool is_query = false) {
     constexpr std::string_view keys[] = {"file", "references"};
-    refuse_other_keys(form, std::span{keys}.first(is_query ? 1 : 2), where, out_);
+    refuse_other_keys(form, std::span{keys}.first(is_query || strict_ ? 1 : 2), where, out_);
     const auto fail = [&](const std::string& why) {
       out_.add(file.at(), where, why);
       return std::string{};
@@ -131,12 +136,14 @@ private:
     if (text.text().empty())
       return fail(name + " is empty");
     const auto* references = form.find("references");
+    // The server escapes the scripts of a strict document.
     return script_of(
-      text.text(),
-      is_query || (references && member_reader{*references, where, out_}.boolean() == true));
+      text.text(), is_query || strict_
+                     || (references && member_reader{*references, where, out_}.boolean() == true));
   }
 
   const file_reader& read_;
+  bool strict_;
   report& out_;
   std::size_t bytes_ = 0;
 };
@@ -199,7 +206,7 @@ result<std::string> inline_script_files(std::string_view yaml, const file_reader
   if (!document)
     return std::string{yaml};
   const auto mistakes = out.count();
-  script_inliner inliner{read, out};
+  script_inliner inliner{read, strict::is_strict(*document), out};
   inliner.visit(*document, path{""});
   if (!inliner.changed() && out.count() == mistakes)
     return std::string{yaml};

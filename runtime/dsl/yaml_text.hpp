@@ -35,9 +35,10 @@ public:
   /// What the author probably has to change, beginning with `; `, or nothing.
   std::string syntax_hint(place at, std::string_view parser_message) const;
 
+  std::size_t offset_of(place at) const;
+
 private:
   std::string_view line(std::size_t one_based) const;
-  std::size_t offset_of(place at) const;
 
   std::string_view text_;
   std::vector<std::size_t> line_starts_;

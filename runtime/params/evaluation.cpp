@@ -111,6 +111,19 @@ error required(std::string_view name, const param& x) {
                                                 + std::string{model::to_string(x.type)} + "])");
 }
 
+/// For a step that has completed without the output that is read.
+std::string missing_output_advice(host_functions* host, std::string_view step_id,
+                                  std::string_view name) {
+  const std::string step{step_id};
+  const auto status = host ? host->call("getFromStep", {step, "MAESTRO_STEP_STATUS"})
+                           : result<value>{value{}};
+  const auto* text = status ? status->as<std::string>() : nullptr;
+  return "Step " + bracketed(step) + (text ? " is " + *text + " and" : "")
+         + " has no such output; for a default value, write params."
+         + std::string{model::step_or_default} + "('" + step + "', '" + std::string{name}
+         + "', 'DEFAULT')";
+}
+
 void add_note(param& x, const conversion_note& note) {
   if (!note.key.empty())
     x.meta.set(std::string{note.key}, "\"" + note.text + "\"");
@@ -508,11 +521,13 @@ result<value> evaluation::from_signal(std::string_view signal, std::string_view 
   if (out)
     return out;
   const auto advice = !around_.step ? std::string{}
-                                    : ". A step can read only steps that are upstream of it, or of "
-                                      "a loop around it: add a transition, or set dag: sequential. "
-                                      "If the step may not have run, write params.getFromStep('"
-                                        + std::string{signal} + "', '" + std::string{name}
-                                        + "'), which is looked up only when it is reached";
+                      : upstream_param(signal, "step_id")
+                        ? ". " + missing_output_advice(around_.host, signal, name)
+                        : ". A step can read only steps that are upstream of it, or of "
+                          "a loop around it: add a transition, or set dag: sequential. "
+                          "If the step may not have run, write params.getFromStep('"
+                            + std::string{signal} + "', '" + std::string{name}
+                            + "'), which is looked up only when it is reached";
   auto reference = std::string{signal} + std::string{separator} + std::string{name};
   return kind::refuse(kind::invalid_expression,
                       "Failed to evaluate the param with a definition: " + bracketed(reference)
@@ -549,13 +564,15 @@ result<value> evaluation::call(std::string_view function, const std::vector<std:
     if (found && found->evaluated_result)
       return read_output(*found, args[1], args[0]);
     // The default does not stand in for a step that is not upstream, or is misspelled.
-    if (has_default && upstream_param(args[0], "step_id") != nullptr)
+    const auto has_completed = upstream_param(args[0], "step_id") != nullptr;
+    if (has_default && has_completed)
       return value{args[2]};
-    return kind::refuse(kind::internal, "Cannot find the param " + bracketed(args[1]) + " of step "
-                                          + bracketed(args[0])
-                                          + " among the completed steps before step "
-                                          + bracketed(around_.step->step_id)
-                                          + "; add a transition if it is not upstream");
+    return kind::refuse(
+      kind::internal,
+      "Cannot find the param " + bracketed(args[1]) + " of step " + bracketed(args[0])
+        + " among the completed steps before step " + bracketed(around_.step->step_id)
+        + (has_completed ? ". " + missing_output_advice(around_.host, args[0], args[1])
+                         : "; add a transition if it is not upstream"));
   }
   return ask_host(function, args);
 }

@@ -1,3 +1,4 @@
+#include "runtime/dsl/conversion/to_strict.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/write.hpp"
 #include "runtime/model/json.hpp"
@@ -67,6 +68,23 @@ TEST_CASE("documents come back from JSON as they were read") {
     CHECK(model::json_text(*again) == json);
   }
   CHECK(count > 0);
+}
+
+TEST_CASE("Maestro's definitions convert to the strict format, or the error names the cause") {
+  std::vector<std::string> documents;
+  for (const auto& path : files(".yaml"))
+    if (dsl::read_workflow(content_of(path), any_template))
+      documents.push_back(content_of(path));
+  std::size_t count = 0;
+  for (const auto& document : documents) {
+    // A conversion compares both definitions, and fails if they differ.
+    if (const auto strict = dsl::convert_to_strict(document, any_template))
+      ++count;
+    else
+      CHECK_MESSAGE(strict.error().message.find("cannot convert") != std::string::npos, document);
+  }
+  MESSAGE(count << " of " << documents.size() << " documents are strict or were converted");
+  CHECK(count * 10 >= documents.size() * 9);
 }
 
 TEST_CASE("definitions in JSON become documents that lose nothing") {

@@ -29,6 +29,14 @@ def code_blocks(page):
     return [(token.map[0] + 1, token.info, token.content) for token in tokens(page) if token.type == "fence"]
 
 
+def comment_before(page, line):
+    """The text of the HTML comment directly above the block that starts at this line, or an empty string."""
+    for previous, token in zip(tokens(page), tokens(page)[1:], strict=False):
+        if token.type == "fence" and token.map[0] + 1 == line and previous.type == "html_block":
+            return " ".join(previous.content.strip().removeprefix("<!--").removesuffix("-->").split())
+    return ""
+
+
 def links(page):
     """The targets of all links and images."""
     return [child.attrs.get("href") or child.attrs["src"] for token in tokens(page) for child in token.children or []

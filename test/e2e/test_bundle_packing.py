@@ -9,6 +9,7 @@ import subprocess
 import zipfile
 
 import pytest
+from harness import ROOT
 from isolation_harness import definition, job
 
 NAMES = ["a", "b", "a.log", "b.log", "data", "x y", "#n"]
@@ -57,6 +58,19 @@ def test_credentials_and_caches_stay_out_unless_tuttiignore_includes_them(node, 
     write(tmp_path / "code", dict.fromkeys([*left_out, "main.py", "ca.pem"], "x")
           | {".tuttiignore": "\ufeff*.csv\r\n!ca.pem\r\n", ".gitignore": "!.env\n"})
     assert packed_names(node, tmp_path) == {"main.py", "ca.pem", ".tuttiignore", ".gitignore"}
+
+
+def test_each_entry_of_the_shared_exclusion_list_is_left_out(node, tmp_path):
+    lists = json.loads((ROOT / "config/bundle_exclusions.json").read_text())
+
+    def samples(patterns):
+        return ["lib/" + pattern.lstrip("!").replace("*", "x").replace("/", "/file") for pattern in patterns]
+
+    patterns = lists["generated"] + lists["credentials"]
+    kept = ["main.py", "store/format", *samples(lists["generated_in_python_projects"]), *samples(x for x in patterns if x.startswith("!"))]
+    installations = [f"{names[0]}-directory/{name}" for names in lists["installation_markers"] for name in names]
+    write(tmp_path / "code", dict.fromkeys([*kept, *samples(patterns), *installations], "x"))
+    assert packed_names(node, tmp_path) == set(kept)
 
 
 @pytest.mark.parametrize("seed", range(25))

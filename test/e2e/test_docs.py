@@ -1,4 +1,6 @@
-"""The documentation: its definitions are valid, its commands work, its links resolve and its site builds.
+"""The documentation: its JSON definitions are valid, its commands work, its links resolve and its site builds.
+
+test/data/test_manual.py runs its YAML examples.
 
 In the pages of WALKTHROUGHS, the test follows the reader:
 
@@ -14,6 +16,7 @@ import subprocess
 import time
 import urllib.parse
 
+import jsonschema
 import pytest
 import skips
 import yaml
@@ -22,61 +25,35 @@ from markdown_pages import all_pages, anchors, code_blocks, links
 
 WALKTHROUGHS = ["README.md", "docs/guide/sql.md", "docs/guide/tutorial.md", "docs/guide/passing-data.md", "docs/migrate/airflow.md",
                 "docs/migrate/cron.md"]
-# A block with one of these top-level keys is for Prometheus, Kubernetes, --default-params or a job template.
-OTHER_FORMATS = {"scrape_configs", "rules", "apiVersion", "spec", "always_pass_down", "by_type", "definition"}
-WORKFLOW_KEYS = {"dag", "schedule", "on_failure", "on_success", "retention", "due", "run_strategy", "access_control",
-                 "signal_triggers", "time_triggers"}
 SEARCHES = {"retry": "guide/retries", "concurrency": "guide/limits", "authentication": "operate/login",
             "high availability": "operate/cluster", "idempotent": "guide/retries", "backfill": "guide/backfills",
             "sensor": "guide/signals", "downstream": "concepts"}
 
 
-def indent(text, spaces):
-    return "".join(" " * spaces + line for line in text.splitlines(keepends=True))
-
-
-def complete_definition(text):
-    """Puts a fragment into a workflow. Returns None if the block is not part of a definition."""
-    block = yaml.safe_load(text)
-    head = "workflow:\n  id: example\n  owner: ana\n"
-    if isinstance(block, list):
-        return f"{head}  jobs:\n{indent(text, 4)}"
-    if block is None or OTHER_FORMATS & block.keys():
-        return None
-    if block.keys() & {"workflow", "connection", "source", "sink"}:
-        return text
-    dag = block["dag"] if isinstance(block.get("dag"), dict) else {}
-    transitions = [*block.get("transition", []), *(target for targets in dag.values() for target in targets)]
-    steps = sorted({*dag, *(transition.split()[-1] for transition in transitions)}) or ["other"]
-    jobs = "  jobs:\n" + "".join(f"    - job: {{id: {step}, type: noop}}\n" for step in steps)
-    if WORKFLOW_KEYS & block.keys():
-        return head + indent(text, 2) + jobs
-    return f"{head}{jobs}    - job:\n        id: example\n        type: noop\n{indent(text, 8)}"
-
-
-def definition_blocks():
+def json_definitions():
     for page in all_pages():
         for line, language, text in code_blocks(page):
-            if language == "yaml" or (language == "json" and '"workflow": {' in text):
-                yield pytest.param(language, text, id=f"{page}:{line}")
+            if language == "json" and '"workflow": {' in text:
+                yield pytest.param(text, id=f"{page}:{line}")
 
 
-@pytest.mark.parametrize(("language", "text"), list(definition_blocks()))
-def test_a_definition_is_valid(language, text, tmp_path):
-    definition = text if language == "json" else complete_definition(text)
-    if definition is None:
-        return
-    path = tmp_path / f"example.{language}"
-    path.write_text(definition)
-    for script in re.findall(r"\{file: ([\w.]+)", definition):
-        (tmp_path / script).write_text("print(1)\n")
+@pytest.mark.parametrize("text", list(json_definitions()))
+def test_a_json_definition_is_valid(text, tmp_path):
+    path = tmp_path / "example.json"
+    path.write_text(text)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("TUTTI_")}
     result = subprocess.run([BIN / "tutti", "validate", path, "-o", "text"], env=environment, capture_output=True,
                             text=True, check=False)
-    assert result.returncode == 0, definition + result.stdout + result.stderr
-    # A fragment may refer to parameters that it does not define, but a complete example must not get a hint.
-    if definition == text:
-        assert result.stderr == ""
+    assert (result.returncode, result.stderr) == (0, ""), text + result.stdout
+
+
+def test_the_example_files_match_the_schema_of_the_strict_format():
+    validator = jsonschema.Draft7Validator(json.loads(subprocess.check_output([BIN / "tutti", "schema", "--strict"])))
+    documents = [yaml.safe_load(path.read_text()) for path in (ROOT / "examples").rglob("*.yaml")]
+    workflows = [document for document in documents if "workflow" in document]
+    assert workflows
+    for workflow in workflows:
+        validator.validate(workflow)
 
 
 def missing_lines(expected, output):

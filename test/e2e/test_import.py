@@ -44,7 +44,9 @@ def test_a_workflow_neither_retries_nor_catches_up(convert):
     files = written(convert("MAILTO=ops@example.com\nCRON_TZ=Asia/Tokyo\n# Copy it\n15 2 * * Sunday cd /srv && flock -n a.lock ./backup.sh\n"))
     assert files[4].name == "cron-backup.yaml"
     text = files[4].read_text()
-    for part in ("15 2 * * SUN", "timezone: Asia/Tokyo", "catchup: none", "PARALLEL", "retry: {errors: 0, platform: 0}", "mail: ", "Copy it"):
+    assert text.startswith("tutti: 1\n")
+    for part in ("15 2 * * SUN", "timezone: Asia/Tokyo", "catchup: none", "PARALLEL", "retry: {errors: 0, platform: 0, timeouts: 0}",
+                 "workflow_concurrency: 20", "step_concurrency: 20", "mail: ", "Copy it"):
         assert part in text
 
 
@@ -52,15 +54,42 @@ def test_a_step_as_large_as_its_field_leaves_the_first_value(convert):
     assert "0 0 * * *" in written(convert("*/60 */24 * * * report\n"))[1].read_text()
 
 
-def test_a_system_crontab_names_the_user(convert):
-    line = "17 * * * * root run-parts /etc/cron.hourly\n"
-    assert "add --system" in convert(line).stderr
-    assert "run_as: root" in written(convert(line, "--system"))[1].read_text()
+@pytest.mark.parametrize("user", ["root", "ubuntu", "daemon"])
+def test_a_system_crontab_names_the_user(convert, user):
+    line = f"17 * * * * {user} run-parts /etc/cron.hourly\n"
+    refused = convert(line)
+    assert (refused.returncode, "add --system" in refused.stderr) == (4, True)
+    assert f"run_as: {user}" in written(convert(line, "--system"))[1].read_text()
+
+
+def test_a_first_word_that_may_be_a_user_gets_a_warning(convert):
+    done = convert("@daily someone /opt/report\n@daily sync /srv\n@daily cd /srv\n")
+    assert (done.returncode, done.stderr.count("add --system")) == (0, 1)
+
+
+@pytest.mark.parametrize(("name", "command", "code"), [
+    ("last", "test -f up || nohup sh job.sh >/dev/null 2>&1 &", 0), ("comment", "sh job.sh& # it's slow", 0), ("first", "sh job.sh & exit 0", 0),
+    ("redirect", "sh job.sh &> /dev/null", 0), ("input", "sh job.sh &%text", 0), ("fails", "sh job.sh 3 &", 1),
+])
+def test_a_step_waits_for_its_background_process(node, convert, tmp_path, name, command, code):
+    (tmp_path / "job.sh").write_text("sleep 0.2; touch done; exit ${1:-0}")
+    done = convert(f"HOME={tmp_path}\n@yearly {command}\n", "--prefix", f"{name}-")
+    assert "background process" in done.stderr
+    node.tutti("run", written(done)[2], code=code)
+    assert (tmp_path / "done").exists()
+
+
+def test_other_ampersands_leave_the_command_as_it_is(convert):
+    command = """true && echo 'a&b' "c & d" \\& $((6 & 3)) 2>&1 # &"""
+    text = written(convert(f"@daily {command}\n"))[1].read_text()
+    assert "trap" not in text
+    assert " $((6 & 3)) 2>&1 # &" in text
 
 
 @pytest.mark.parametrize(("line", "message"), [
     ("@reboot start", "systemd"), ("0 6 */2 * MON report", "match both"), ("61 * * * * report", "61"), ("0~30 * * * * report", "0~30"),
     ("0 6 * * *", "a command"), ("report", "NAME=VALUE"), ("@weekdays report", "weekdays"),
+    ("@daily (server &)", "child shell"), ("@daily sh -c 'server &'", "child shell"),
 ])
 def test_a_line_that_is_not_converted_is_reported_and_the_others_are_written(convert, line, message):
     done = convert(f"@daily first\n{line}\n@daily first\n")

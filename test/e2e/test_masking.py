@@ -101,6 +101,12 @@ def test_a_secret_within_the_output_markers_does_not_lose_the_outputs(node):
     assert node.tutti("logs", "marker", 1, "use").stdout == "exports/analytics\n"
 
 
+def test_a_keyword_in_a_secret_file_does_not_spoil_the_outputs(node):
+    set_secret(node, "settings", json.dumps({"flags": [True], "ok": True, "key": "hunter22"}, indent=2))
+    node.run(workflow("keyword", export('{"ok": true, "all": [true]}', secrets={"U": {"secret": "settings"}}), use("echo ${ok@export}")))
+    assert node.tutti("logs", "keyword", 1, "use").stdout == "true\n"
+
+
 def test_a_masked_response_fails_only_where_it_is_used(node):
     with serving(lambda *_: (200, {"folder": "analytics"})) as url:
         call = {"id": "export", "type": "http", "secrets": USER, "http": {"url": url, "method": "GET"}}

@@ -34,11 +34,12 @@ def bob(node):
     return user
 
 
-def session(user, *calls, flags=()):
+def session(user, *calls, flags=(), directory=None):
     """Returns the names of the tools, and for each call whether it failed and its text."""
-    variables = clean_environment(user.node.folder, TUTTI_SERVER=user.node.url, TUTTI_TOKEN=user.token)
+    variables = clean_environment(user.node.folder, TUTTI_SERVER=user.node.url, TUTTI_TOKEN=user.token,
+                                  TUTTI_PYTHON=str(ROOT / "build/python/bin/python"), PYTHONPATH=str(ROOT / "sdk/python/src"))
     done = subprocess.run([ROOT / "build/sinks/bin/python", ROOT / "test/e2e/mcp_peer.py", BIN / "tutti", "mcp", *flags], input=json.dumps(calls),
-                          env=variables, capture_output=True, text=True, timeout=PATIENCE, check=False)
+                          env=variables, cwd=directory, capture_output=True, text=True, timeout=PATIENCE, check=False)
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout).values()
 
@@ -51,6 +52,11 @@ def test_an_agent_diagnoses_a_failure_with_the_permissions_of_its_user(bob):
         ("why", daily | {"instance": 1}, False, "exit_code"), ("why", daily, False, "sales.daily"), ("list_failures", {}, False, "disk full"),
         ("list_loop_failures", {"workflow": "sales.loop", "step": "each"}, False, "disk full"),
         ("read_logs", daily | {"errors": True}, False, "disk full"), ("read_logs", daily, False, "truncated"),
+        ("read_step_log", daily | {"step": "load", "offset": 3001}, False, '"next_offset":23001'),
+        ("read_step_log", daily | {"step": "load", "stream": "stderr"}, False, "disk full"),
+        ("search_manual", {"query": "Retry backoff?"}, False, "guide/retries.md"), ("search_manual", {"query": " "}, True, "1 to 20 words"),
+        ("start_trial", {"path": "a.yaml"}, True, "--allow-trial"), ("validate_definition", {"path": "a.py"}, True, "--allow-python"),
+        ("validate_definition", {}, True, "either path or definition"),
         ("validate_definition", {"definition": "workflow:\n  id: sales.new\n  jobs:\n    - job: {id: a, type: shel}"}, False, '"line":4'),
         ("get_definition", {"workflow": "payroll"}, True, "permission_denied"), ("get_run", {}, True, "workflow"),
         ("get_run", daily | {"instance": "1/../2"}, True, "integer"), ("start_run", daily, True, "--allow-write"),
@@ -73,6 +79,46 @@ def test_an_agent_changes_runs_only_when_it_is_allowed_to(bob):
     eventually(lambda: bob.get("/workflows/sales.wait/instances/1/runs/1")["status"] == "STOPPED")
     assert bob.get("/workflows/sales.wait/instances/1/runs/1")["run_params"]["limit"]["value"] == 7
     eventually(lambda: bob.get("/workflows/sales.daily/instances/1/runs/2")["status"] == "FAILED")
+
+
+def test_an_agent_validates_the_files_of_its_project_and_no_others(bob, tmp_path):
+    project = tmp_path / "project"
+    project.mkdir()
+    with_script = "workflow:\n  id: sales.new\n  jobs:\n    - job: {id: a, type: shell, script: {file: %s}}\n"
+    good = "import sys, tutti\nsys.stdin.read()\nprint('noise')\n@tutti.step\ndef one() -> int:\n    return 1\n" \
+           "@tutti.workflow(id='sales.flow')\ndef flow():\n    one()\n"
+    files = {"-my flow.yaml": with_script % "load.sh", "load.sh": "true", "lost.yaml": with_script % "lost.sh", "good.py": good,
+             "bad.py": "import tutti\nundefined_name\n", "../outside.yaml": with_script % "project/load.sh"}
+    for name, text in files.items():
+        (project / name).write_text(text)
+    (project / "link.yaml").symlink_to("../outside.yaml")
+    expected = [("-my flow.yaml", False, '"valid":true'), ("lost.yaml", False, '"line":4'), (f"{project}/good.py:flow", False, '"valid":true'),
+                ("bad.py", False, "undefined_name"), ("load.sh", True, "must name a"), ("absent.yaml", True, "is not a file in"),
+                ("../outside.yaml", True, "is not a file in"), ("link.yaml", True, "is not a file in")]
+    _, results = session(bob, *(("validate_definition", {"path": path}) for path, *_ in expected), flags=["--allow-python"], directory=project)
+    for (path, fails, part), (failed, text) in zip(expected, results, strict=True):
+        assert (failed, part in text) == (fails, True), f"{path}: {text}"
+
+
+def test_an_agent_tries_its_fix_and_restarts_with_the_pushed_version(bob, tmp_path):
+    bob.push("sales.fix", FAILING)
+    instance = bob.start("sales.fix")
+    assert eventually(lambda: bob.wait(instance) == "FAILED")
+    (tmp_path / "fix.yaml").write_text('workflow:\n  id: sales.fix\n  n: 1\n  jobs:\n    - job: {id: load, type: shell, script: {file: load.sh}}\n')
+    (tmp_path / "load.sh").write_text('echo "{\\"rows\\": $n}" > "$TUTTI_OUTPUT"')
+    tools, [(failed, text), rejected] = session(bob, ("start_trial", {"path": "fix.yaml", "params": {"n": 4711}}),
+                                                ("start_trial", {"path": "fix.yaml", "params": {"n": "many"}}),
+                                                flags=["--allow-trial"], directory=tmp_path)
+    assert (failed, rejected[0], "restart_run" in tools) == (False, True, False), text
+    trial = {name: json.loads(text)[name] for name in ("workflow", "instance")}
+    assert eventually(lambda: bob.get("/workflows/{workflow}/instances/{instance}".format(**trial))["status"] == "SUCCEEDED")
+    assert bob.get("/workflows/sales.fix/versions/latest")["metadata"]["workflow_version_id"] == 1
+
+    bob.push("sales.fix", {"step": FAILING["step"] | {"params": texts(script="true")}})
+    _, results = session(bob, ("get_outputs", trial), ("get_outputs", trial | {"step": "load"}),
+                         ("restart_run", {"workflow": "sales.fix", "instance": 1, "version": "latest"}), flags=["--allow-write"])
+    assert ["4711" in text for _, text in results[:2]] == [True, True], results
+    assert eventually(lambda: bob.wait(instance, run=2) == "SUCCEEDED")
 
 
 def test_a_malformed_message_gets_an_error_and_the_session_continues(node):

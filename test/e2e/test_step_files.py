@@ -46,6 +46,12 @@ def test_files_enter_nested_loops_and_are_gathered_from_iterations(node):
     assert run.log("sum") == "parts/1/r.txt:rows 5\nparts/3/r.txt:rows 7\n"
 
 
+def test_an_iteration_that_skips_the_producer_is_left_out(node):
+    inner = job("echo $n > r.txt", "fit", output_files=["r.txt"], **{"if": "n != 6"})
+    run = Run(node, foreach("each", [5, 6, 7], inner), job("grep -r . parts | sort", input_files={"parts": "each/fit/r.txt"})).succeeded()
+    assert run.log() == "parts/1/r.txt:5\nparts/3/r.txt:7\n"
+
+
 def test_a_step_reads_the_last_iteration_of_a_while_loop_and_a_subworkflow(node):
     assert push(node, "child", [WRITE]).status == 200
     count = job('echo $i > i.txt; echo "{\\"i\\": $((i + 1))}" > "$TUTTI_OUTPUT"', "count", output_files=["i.txt"])

@@ -46,3 +46,35 @@ def test_a_python_source_is_stored_outside_the_metadata(node):
     node.ok("POST", "/workflows", definition("traced") | {"tutti_source": source})
     assert source.items() <= node.get("/workflows/traced/versions/1/source").items()
     assert "tutti_source" not in node.get("/workflows/traced/versions/1")["metadata"]
+
+
+WITH_FILES = """# Lädt die Aufträge.
+x-shell: &shell {type: shell}
+workflow:
+  id: with-files
+  owner: ana
+  bundle: .
+  jobs:
+    - job: {<<: *shell, id: a, script: {file: load.sh}}  # the script is in the repository
+extra_info: {team: data}"""
+
+
+@pytest.mark.parametrize("head", ["", "tutti: 1\n"])
+def test_yaml_with_script_files_and_a_bundle_is_stored_as_written(node, tmp_path, head):
+    (tmp_path / "load.sh").write_text('echo "$(ls load.sh)"\n')
+    (tmp_path / "flow.yaml").write_text(head + WITH_FILES)
+    node.tutti("run", tmp_path / "flow.yaml")
+    assert node.tutti("logs", "with-files/latest", "a").stdout == "load.sh\n"
+    source = node.get("/workflows/with-files/versions/active/source")
+    assert source.items() >= {"text": head + WITH_FILES, "name": "flow.yaml", "needs_files": True, "generated": False}.items()
+    whole = node.get("/workflows/with-files/versions/active/yaml")["yaml"]
+    node.push(whole)
+    source = node.get("/workflows/with-files/versions/active/source")
+    assert (source["text"], source.get("needs_files")) == (whole, None)
+
+
+@pytest.mark.parametrize("line", ["see the wiki", "YQ==", "YQ== /w==", "YQ== YQ==\n# more"])
+def test_a_comment_that_resembles_a_source_stays_a_comment(node, line):
+    text = f"{YAML.replace('commented', 'resembling')}# tutti-source: {line}\n"
+    node.push(text)
+    assert node.get("/workflows/resembling/versions/latest/source")["text"] == text

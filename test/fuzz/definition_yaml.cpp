@@ -1,3 +1,4 @@
+#include "runtime/dsl/conversion/to_strict.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/write.hpp"
 #include "runtime/model/json.hpp"
@@ -24,6 +25,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     fuzz::require(first.error().code == ec::bad_request, "a refusal of another kind");
     return 0;
   }
+  if (const auto strict = dsl::convert_to_strict(text); !strict)
+    fuzz::require(strict.error().code == ec::bad_request, "a conversion fails in another way");
   const auto written = model::json_text(*first);
   const auto second = model::parse_json<request>(written);
   if (!second)

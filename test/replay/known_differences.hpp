@@ -15,6 +15,7 @@ struct known_difference {
 };
 
 inline constexpr known_difference known_differences[] = {
+  {"000", 66, "hints", "the concurrency of the loop exceeds its cap"},
   {"01", 0, "subworkflow_instance_id", "which child is started first is left to chance"},
   {"003", 0, "order of members", "the order of a hash table"},
   {"04", 0, "order of members", "the same"},

@@ -180,6 +180,16 @@ TEST_CASE("an approval without a timeout uses that of its job") {
   CHECK(w.reason() == "approval_expired");
 }
 
+TEST_CASE("the default timeout of jobs does not end an approval") {
+  approval_world w;
+  w.push("defaults: {timeout: 2s}\njobs: [job: {id: gate, approval: {prompt: Ship, timeout: 1h}}]");
+  w.start();
+  w.pass(3599);
+  CHECK(w.steps() == "gate#1 RUNNING");
+  w.pass(1);
+  CHECK(w.reason() == "approval_expired");
+}
+
 TEST_CASE("a shorter timeout of the job closes the approval without approving it") {
   approval_world w;
   w.open("timeout: 1h, on_timeout: approve", "timeout: 60");

@@ -62,7 +62,7 @@ TEST_CASE("on_failure runs after all other steps and names the one that failed")
   CHECK_FALSE(w.has_job("on_failure"));
   w.done("b");
   CHECK(w.run() == "IN_PROGRESS");
-  CHECK(w.step_param("on_failure", "said").starts_with("\"wf/1 FAILED at step a: User"));
+  CHECK(w.step_param("on_failure", "said").starts_with("\"wf/1 FAILED at step a: tester"));
   CHECK(w.restart_step("a") == "409");
   w.done("on_failure");
   CHECK(w.run() == "FAILED");
@@ -116,7 +116,7 @@ TEST_CASE(
   w.start();
   end_iterations_as(w, "-+-+");
   CHECK(w.step_param("on_failure", "failure_message")
-          .starts_with("\"2 of 4 iterations failed: 1, 3; iteration 1 FAILED at step s: User"));
+          .starts_with("\"2 of 4 iterations failed: 1, 3; iteration 1 FAILED at step s: tester"));
   w.done("on_failure");
   CHECK(w.run() == "FAILED");
   w.restart();

@@ -89,3 +89,28 @@ TEST_CASE("a message hook retries status 429, and no other client error") {
   w.answer("on_failure", 404);
   CHECK(w.attempts("on_failure") == "#1 USER_FAILED, #2 FATALLY_FAILED");
 }
+
+TEST_CASE("a message is sent although a reference in it has no value") {
+  world w;
+  w.push(std::string{R"(
+    table: orders
+    on_failure:
+      - {chat: "http://chat.example/1", message: "$$5 $$$table: ${rows@a} rows, $run_status"}
+      - {webhook: "http://chat.example/2", message: "${rows@a} rows"}
+      - {mail: a@example.com, subject: "${rows@a}!", message: "$table ${rows@a}"}
+      - {chat: "http://chat.example/${rows@a}", message: "${rows@a} rows"}
+    jobs: [)"}
+         + hooked_job + "]");
+  w.start();
+  w.user_error("a");
+  const auto has = [&](const char* hook, const char* param, const char* text) {
+    return w.step_param(hook, param).find(text) != std::string::npos;
+  };
+  CHECK(has("on_failure", "http", "$5 $orders: [no value] rows, FAILED"));
+  CHECK(has("on_failure_2", "http", "[no value] rows"));
+  CHECK(has("on_failure_3", "env", "[no value]!"));
+  CHECK(has("on_failure_3", "env", "orders [no value]"));
+  CHECK(w.calls.size() == 2);
+  CHECK(w.step_tells("on_failure", "in place of: a__rows"));
+  CHECK(w.attempts("on_failure_4") == "#1 INTERNALLY_FAILED");
+}

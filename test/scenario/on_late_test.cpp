@@ -94,6 +94,60 @@ TEST_CASE("a workflow without a schedule is reported once if no run has started 
   CHECK_FALSE(w.has_alert({0, 2}));
 }
 
+TEST_CASE("a run that has failed is reported once, at its deadline") {
+  deadline_world w;
+  w.push(due_soon());
+  w.start();
+  w.kill();
+  w.pass(99);
+  CHECK_FALSE(w.has_alert({0, 1}));
+  w.pass(2);
+  CHECK(w.step_param("on_late", "said", {0, 1})
+        == "\"wf/1 is late (due at 22:15): it is FAILED and has not been restarted\"");
+  w.restart();
+  w.pass(120);
+  CHECK_FALSE(w.has_alert({1, 2}));
+  CHECK_FALSE(w.has_alert({0, 2}));
+}
+
+TEST_CASE("a failed run is not reported if a restart or a newer run has succeeded in time") {
+  deadline_world w;
+  w.push(due_soon());
+  w.starts(2);
+  w.kill(1);
+  w.kill(2);
+  w.restart(run_policy::restart_from_incomplete, 2);
+  w.done("a", 2);
+  w.start();
+  w.stop(3);
+  w.pass(600);
+  CHECK_FALSE(w.has_alert({0, 1}));
+}
+
+TEST_CASE("a late run is not reported again when it fails") {
+  deadline_world w;
+  w.push(due_soon());
+  w.start();
+  w.pass(101);
+  w.done("on_late");
+  w.kill();
+  w.pass(600);
+  CHECK(w.run() == "FAILED");
+  CHECK_FALSE(w.has_alert({0, 1}));
+}
+
+TEST_CASE("a disabled schedule is reported on the days on which it would have started a run") {
+  deadline_world w;
+  // The clock starts on a Tuesday.
+  w.push(due_soon("schedule: '14 22 * * WED'\n    time_trigger_disabled: true"));
+  w.pass(86'400);
+  CHECK_FALSE(w.has_alert({0, 1}));
+  w.pass(101);
+  CHECK(w.step_param("on_late", "said", {0, 1}).ends_with("its schedule is disabled\""));
+  w.pass(86'400);
+  CHECK_FALSE(w.has_alert({0, 2}));
+}
+
 TEST_CASE("a forecast that is lost is requested again") {
   deadline_world w;
   w.push(due_soon());

@@ -38,6 +38,7 @@ constexpr const char* required_cases[] = {
   "deadlines: alerts in runs",
   "deadlines: alerts for queued runs",
   "deadlines: alerts for missing runs",
+  "deadlines: alerts for failed runs",
   "deadlines: runs without an alert",
   "deadlines: faults",
   "job-hooks: on_success",

@@ -7,6 +7,7 @@
 #include "config/options/node_options.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/dsl/dsl.hpp"
+#include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -18,6 +19,7 @@
 #include <iostream>
 #include <sstream>
 #include <system_error>
+#include <utility>
 
 namespace tutti::ctl {
 
@@ -46,8 +48,14 @@ result<model::workflow_create_request> read(const definition_file& file,
                                             const dsl::template_lookup& templates = {}) {
   if (file.incomplete)
     return *file.incomplete;
-  return file.json ? model::parse_json<model::workflow_create_request>(file.text)
-                   : dsl::read_workflow(file.text, templates, hints);
+  if (!file.json)
+    return dsl::read_workflow(file.text, templates, hints);
+  auto request = model::parse_text(file.text);
+  if (!request)
+    return request.error();
+  if (const auto expanded = dsl::expand_short_forms(*request); !expanded)
+    return expanded.error();
+  return model::from_json<model::workflow_create_request>(*request);
 }
 
 /// Reads one byte more than a document may have, at most.
@@ -123,7 +131,7 @@ const document_kind* definition_file::kind() const {
   return document_kind_of(text);
 }
 
-result<definition_file> read_definition(const std::string& name) {
+result<definition_file> read_definition_text(const std::string& name) {
   definition_file file{name, {}, false};
   std::ostringstream text;
   if (name == "-") {
@@ -141,6 +149,14 @@ result<definition_file> read_definition(const std::string& name) {
   if (file.text.starts_with("\xEF\xBB\xBF"))
     file.text.erase(0, 3);
   file.json = has_ending(name, ".json") || begins_with_brace(file.text);
+  return file;
+}
+
+result<definition_file> read_definition(const std::string& name) {
+  auto written = read_definition_text(name);
+  if (!written)
+    return written;
+  auto file = *std::move(written);
   if (file.json || file.kind())
     return file;
   auto whole = dsl::inline_script_files(file.text, [&](const std::string& script) {
@@ -150,10 +166,10 @@ result<definition_file> read_definition(const std::string& name) {
     whole = dsl::resolve_bundles(*whole, [&](const std::string& directory) {
       return add_bundle(file, directory);
     });
-  if (whole)
-    file.text = *std::move(whole);
-  else
+  if (!whole)
     file.incomplete = whole.error();
+  else if (*whole != file.text)
+    file.written = std::exchange(file.text, *std::move(whole));
   return file;
 }
 

@@ -42,6 +42,8 @@ struct definition_file {
   std::vector<version_pin> pins{};
   /// It was rewritten for `tutti run --trial`, and names no owner.
   bool trial = false;
+  /// The content of the file, if `text` has script files or bundles put in; else empty.
+  std::string written{};
 
   std::string_view content_type() const;
 
@@ -61,6 +63,9 @@ struct definition_set {
 /// Scripts that YAML names are read from beside it, and become a part of the text.
 /// Directories that it names as `bundle` are packed, and replaced by their digests.
 result<definition_file> read_definition(const std::string& name);
+
+/// The same, but the text stays as it is written.
+result<definition_file> read_definition_text(const std::string& name);
 
 /// Whether the word names a file rather than a workflow on the server.
 bool names_file(const std::string& word);

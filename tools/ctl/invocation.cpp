@@ -23,10 +23,10 @@ json_value error_json(const error& why, const std::string& next) {
   const auto fields = read_json(why.fields);
   boost::json::array details;
   for (const auto& detail : why.details)
-    details.emplace_back(plain_message(detail));
+    details.emplace_back(one_line(detail));
   boost::json::object described{{"reason", reason_or_generic(why)},
                                 {"fields", fields ? *fields : boost::json::object{}},
-                                {"message", plain_message(why.message)},
+                                {"message", one_line(why.message)},
                                 {"details", std::move(details)}};
   if (!next.empty())
     described["next"] = next;
@@ -42,10 +42,10 @@ exit_code report(const invocation& call, const error& why, std::string_view next
     err << compact(error_json(why, suggestion)) << "\n";
     return exit_code_of_error(why.code);
   }
-  const auto message = plain_message(why.message);
+  const auto message = one_line(why.message);
   err << "tutti: " << message << "\n";
   for (const auto& detail : why.details)
-    if (const auto line = plain_message(detail); message.find(line) == std::string::npos)
+    if (const auto line = one_line(detail); message.find(line) == std::string::npos)
       err << "  - " << line << "\n";
   if (!suggestion.empty())
     err << "Next: " << printable(suggestion) << "\n";
@@ -53,7 +53,7 @@ exit_code report(const invocation& call, const error& why, std::string_view next
 }
 
 exit_code report_usage(std::ostream& err, std::string_view verb_name, const std::string& why) {
-  err << "tutti" << (verb_name.empty() ? "" : " ") << verb_name << ": " << plain_message(why)
+  err << "tutti" << (verb_name.empty() ? "" : " ") << verb_name << ": " << one_line(why)
       << "\n"
       << "Next: tutti help" << (verb_name.empty() ? "" : " ") << verb_name << "\n";
   return exit_code::usage;

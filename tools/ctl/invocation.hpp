@@ -5,7 +5,6 @@
 #include "tools/ctl/arguments.hpp"
 #include "tools/ctl/exit_code.hpp"
 #include "tools/ctl/interrupt.hpp"
-#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/text.hpp"
 
 #include <ostream>
@@ -58,7 +57,7 @@ struct invocation {
     const auto logs_in = !login.token.empty() || !login.cert_file.empty();
     server_link link{server, logs_in && !user_named ? "" : user,
                      [to = &err()](const error& why) {
-                       *to << "tutti: " << plain_message(why.message) << "; retrying\n";
+                       *to << "tutti: " << one_line(why.message) << "; retrying\n";
                      },
                      login};
     link.on_incomplete_list([to = &err()] {

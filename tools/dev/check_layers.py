@@ -22,7 +22,7 @@ MAY_USE = {
     "runtime/cron": ["runtime/base", "runtime/model", "runtime/zones"],
     "runtime/params": ["runtime/base", "runtime/model", "runtime/cron"],
     "runtime/sel": ["runtime/base", "runtime/model", "runtime/params", "runtime/zones"],
-    "runtime/dsl": ["runtime/base", "runtime/model", "runtime/cron"],
+    "runtime/dsl": ["runtime/base", "runtime/model", "runtime/cron", "runtime/params"],
     "runtime/engine": ["runtime/access",
                        "runtime/base", "runtime/model", "runtime/params", "runtime/cluster",
                        "runtime/cron"],

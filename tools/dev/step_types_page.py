@@ -36,7 +36,7 @@ def entry_rows(path: str, spec: Spec) -> str:
 
 
 def table(specs: list[Spec], settings_map: str = "") -> str:
-    text = "| Parameter | Type | Meaning |\n| --- | --- | --- |\n"
+    text = "| Setting | Type | Meaning |\n| --- | --- | --- |\n"
     for spec in specs:
         if spec["name"] == settings_map:
             text += entry_rows(settings_map, spec)

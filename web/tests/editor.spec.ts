@@ -138,6 +138,7 @@ test('the form of a template checks its values, spares other workflows, and star
   await page.getByLabel('rows').fill('7');
   await refusal('Workflow ed_load already exists');
   await page.getByLabel('Workflow name').fill('ed form');
+  await expect(page.locator('pre.source')).toContainText(/^tutti: 1.*params:\s+table: "NO"/s);
   await button(page, 'Start now').click();
   await expect(page).toHaveURL('/w/ed_form/1');
   expect(await node.ended('ed_form', 1)).toBe('SUCCEEDED');
@@ -169,4 +170,33 @@ test('the form of a built-in type comes from its descriptor', async ({ page, nod
   await button(page, 'Start now').click();
   await expect(page).toHaveURL('/w/ed_jar/1');
   expect(await node.ended('ed_jar', 1)).toBe('SUCCEEDED');
+});
+
+test('a new workflow is strict, and its scripts reach the shell as written', async ({
+  page,
+  node,
+}) => {
+  const schema = page.waitForResponse('**/schemas/workflow?strict=true');
+  await page.goto('/edit/ed_strict');
+  await (await schema).finished();
+  await expect(source(page)).toContainText('tutti: 1');
+  await page.getByLabel('After').selectOption('greet');
+  await page.getByLabel(/^script/).fill('own=1; test "$own $who" = "1 world"');
+  await button(page, 'Add step').click();
+  await page.getByLabel('After').selectOption('shell');
+  await page.getByRole('button', { name: 'ed_load' }).click();
+  await page.getByLabel('table').fill('NO');
+  await page.getByLabel('rows').fill('7');
+  await button(page, 'Add step').click();
+  await expect(page.getByRole('group', { name: 'Steps' })).toContainText('ed_load');
+
+  await source(page).press('ControlOrMeta+End');
+  await page.keyboard.insertText('  ');
+  await page.keyboard.type('par');
+  await expect(page.getByRole('option', { name: 'params', exact: true })).toBeVisible();
+  await expect(page.getByRole('option', { name: 'workflow_params' })).toHaveCount(0);
+  for (let i = 0; i < 3; i++) await page.keyboard.press('Backspace');
+  await button(page, 'Push and run').click();
+  await expect(page).toHaveURL('/w/ed_strict/1');
+  expect(await node.ended('ed_strict', 1)).toBe('SUCCEEDED');
 });

@@ -13,7 +13,7 @@ test('the palette finds a workflow and an iteration, and Back returns', async ({
     );
   };
   await page.goto('/w/unknown');
-  await expect(page.getByRole('alert')).toContainText('Workflow unknown does not exist');
+  await expect(page.getByRole('alert')).toContainText('workflow "unknown" does not exist');
   await search('SOUG', 'sought');
   await expectAccessible(page);
   await page.keyboard.press('Enter');

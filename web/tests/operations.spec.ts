@@ -1,6 +1,6 @@
 import type { Page } from '@playwright/test';
 import { writeFile } from 'node:fs/promises';
-import type { Causes } from '../src/pages/home/types';
+import type { FailureCauses } from '../src/api/types';
 import { button, expect, expectAccessible, expectFitsPhone, link, region, test } from './support';
 
 const dialogButton = (page: Page, name: string) =>
@@ -28,7 +28,9 @@ test('one click restarts the 20 runs of an outage, and another failure is acknow
   await failing('fx_rates', 'echo "KeyError: currency" >&2; exit 1');
   await node.run('fx_rates', { RUN_DATE: { type: 'STRING', value: '20200304' } });
   const causeSizes = async () =>
-    (await node.get<Causes>('/failures?owner=on_call')).causes.map(({ runs }) => runs.length);
+    (await node.get<FailureCauses>('/failures?owner=on_call')).causes.map(
+      ({ runs }) => runs.length,
+    );
   await expect.poll(causeSizes).toEqual([20, 1]);
 
   await page.goto('/?owner=on_call');
@@ -158,12 +160,13 @@ test('a workflow is retried, restarted with other params, deactivated and delete
   await button(page, 'Deactivate…').click();
   await button(page, 'Deactivate').click();
   await expect(page.locator('.title')).toContainText('No active version');
+  await expect(region(page, 'Next starts')).toContainText('activate the workflow first');
+  await button(page, 'Activate version 1').click();
   await button(page, 'Add a schedule').click();
   await page.getByLabel('Repeat').selectOption('Cron expression');
   await page.getByLabel('Expression', { exact: true }).fill('0 6 29 2 *');
   await button(page, 'Save schedule').click();
-  await button(page, 'Activate version 2').click();
-  await button(page, 'Deactivate…').waitFor();
+  await button(page, 'Remove…').waitFor();
   expect(await node.get('/workflows/batches/versions/2')).toMatchObject({
     is_active: true,
     metadata: { ticket: 'DATA-7' },

@@ -32,6 +32,8 @@ struct served_link final : http::connection {
     open.erase(request);
     if (with.body.size() + request_head_max > link::service_frame_max || with.remainder.size != 0)
       with = http::to_response({ec::too_large, "the response is too large for a service link"});
+    if (with.status >= 400)
+      with = http::as_problem(std::move(with), {});
     hub->send(number, link::service_word::answer,
               model::encode(link::service_answer{request, with.status, std::move(with.body)}));
     if (with.status == http::http_status(ec::unauthorized))

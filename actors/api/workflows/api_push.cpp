@@ -11,6 +11,7 @@
 #include "runtime/base/md5.hpp"
 #include "runtime/dsl/changes.hpp"
 #include "runtime/dsl/dsl.hpp"
+#include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/locations.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/params/timed_evaluator.hpp"
@@ -46,6 +47,18 @@ result<workflow_create_request> from_yaml(const api_deps& deps, const request& a
   if (unreadable)
     return *unreadable;
   return read;
+}
+
+result<workflow_create_request> from_json_body(const request& sent) {
+  auto body = read_json_body(sent, "WorkflowCreateRequest");
+  if (!body)
+    return body.error();
+  if (const auto expanded = dsl::expand_short_forms(*body); !expanded)
+    return expanded.error();
+  auto parsed = model::from_json<workflow_create_request>(*body);
+  if (!parsed)
+    return body_error(parsed.error());
+  return parsed;
 }
 
 /// `WorkflowCreateResponse`.
@@ -104,8 +117,9 @@ push_verdict judge(const submission& x, const params::expression_evaluator& lang
   auto verdict = judge_push(x.body, x.deps->limits, language, x.deps->now(),
                             engine::views::templates_of(x.deps->rows), x.asked.user,
                             x.deps->default_params.get());
-  // The response to a JSON body is recorded from Maestro, and has no details.
-  if (x.yaml && verdict.invalid && verdict.invalid->details.empty())
+  // Maestro's response to a JSON body has no details.
+  if ((x.yaml || asks_for_problems(x.asked.accept)) && verdict.invalid
+      && verdict.invalid->details.empty())
     if (auto size = size_mistake(x.body, x.deps->limits.definition_max_bytes))
       verdict.invalid->details.push_back(std::move(*size));
   return verdict;
@@ -120,13 +134,14 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   x->if_changed = read.flag("if_changed", false);
   if (read.refusal())
     return x->to(*read.refusal());
-  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints)
-                      : read_body<workflow_create_request>(x->asked, "WorkflowCreateRequest");
+  auto written = x->yaml ? take_written_source(x->asked.body) : std::nullopt;
+  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints) : from_json_body(x->asked);
   if (!body)
     return then(*x, {.invalid = body.error(), .unfit = {}});
   x->readable = true;
   x->body = *std::move(body);
-  auto source = take_version_source(x->yaml ? x->asked.body : std::string_view{}, x->body);
+  auto source = take_version_source(x->yaml ? x->asked.body : std::string_view{},
+                                    std::move(written), x->body);
   if (!source)
     return x->to(to_response(source.error()));
   x->source = std::move(*source);

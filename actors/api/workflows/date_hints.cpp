@@ -1,7 +1,9 @@
 #include "actors/api/workflows/date_hints.hpp"
 
+#include "runtime/cron/jitter.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/wall_time.hpp"
+#include "runtime/dsl/dsl.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/defaults.hpp"
 
@@ -69,7 +71,65 @@ bool hour_repeats(const cron::schedule& times, const cron::zone& local) {
   return false;
 }
 
+/// Whether a delay below `bound_s` can move a run into the next day or hour of the zone.
+bool delay_crosses(const cron::schedule& times, std::int64_t bound_s, const cron::zone& zone,
+                   std::int64_t period_s) {
+  for (const auto season : {sample_year_s, sample_year_s + 182 * seconds_per_day}) {
+    // Looks at the last `bound_s` seconds of eight periods that have a run.
+    auto from_s = season;
+    for (int period = 0; period < 8; ++period) {
+      const auto run = times.next(from_s * 1000 - 1);
+      if (!run)
+        break;
+      from_s = *run / 1000 + period_s - cron::wall_time_at(zone, *run / 1000).local_s % period_s;
+      const auto last = times.next(std::max(*run - 1, (from_s - bound_s) * 1000));
+      if (last && *last < from_s * 1000)
+        return true;
+    }
+  }
+  return false;
+}
+
+/// The first of these dates that the delay of the trigger can change; empty if there is none.
+std::string date_moved_by_delay(const model::time_trigger& trigger,
+                                const std::vector<std::string>& names) {
+  auto plain = cron::trigger_of(trigger);
+  if (!plain.fuzzy_max_delay)
+    return {};
+  const auto bound_s = cron::delay_bound_s(*plain.fuzzy_max_delay);
+  // An interval without a start has no time of day to keep.
+  if (!bound_s || *bound_s == 0 || (plain.kind == cron::trigger_kind::interval && !plain.start_ms))
+    return {};
+  plain.fuzzy_max_delay.reset();
+  const auto times = cron::make_schedule(plain, {}, 0);
+  for (const auto& name : names) {
+    const auto& date = *params::find_default(params::system_defaults(), name);
+    const auto zone = cron::find_zone(
+      date.zone == trigger_zone_param ? trigger.timezone.value_or("") : std::string{date.zone});
+    if (times && zone
+        && delay_crosses(*times, *bound_s, *zone, date.hour_only ? 3600 : seconds_per_day))
+      return name;
+  }
+  return {};
+}
+
 } // namespace
+
+void add_jitter_hints(const model::workflow& definition, std::vector<std::string>& hints) {
+  const auto has_delay = [](const auto& trigger) { return trigger.fuzzy_max_delay.has_value(); };
+  if (!definition.time_triggers || std::ranges::none_of(*definition.time_triggers, has_delay))
+    return;
+  const auto& triggers = *definition.time_triggers;
+  auto names = dates_read_by(definition);
+  // Code in a bundle can read the date from its environment.
+  names.emplace_back("TARGET_RUN_DATE");
+  for (std::size_t i = 0; i < std::min(triggers.size(), dsl::hint_limit); ++i)
+    if (const auto name = date_moved_by_delay(triggers[i], names); !name.empty())
+      hints.push_back("workflow.timeTriggers[" + std::to_string(i) + "].fuzzy_max_delay can change "
+                      + name
+                      + ", because RUN_TS includes the delay; shorten the delay, schedule the run "
+                        "earlier, or use DATA_INTERVAL_END");
+}
 
 std::vector<std::string> dates_read_by(const model::workflow& definition) {
   const auto json = model::json_text(definition);

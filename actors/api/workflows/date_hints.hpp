@@ -12,6 +12,9 @@ namespace tutti::http {
 std::vector<std::string> date_hints(const model::time_trigger& trigger,
                                     const std::vector<std::string>& names_read);
 
+/// Adds a hint for each trigger whose `fuzzy_max_delay` can change the date or hour of a run.
+void add_jitter_hints(const model::workflow& definition, std::vector<std::string>& hints);
+
 /// The built-in date params that a definition mentions and does not define itself.
 std::vector<std::string> dates_read_by(const model::workflow& definition);
 

@@ -12,6 +12,7 @@
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
 #include "runtime/params/shadowing.hpp"
 
 #include <algorithm>
@@ -98,6 +99,13 @@ void reword_trigger_flaws(const std::vector<model::time_trigger>& all, sentences
   }
 }
 
+std::vector<dsl::mistake> in_plain_words(std::vector<dsl::mistake> mistakes) {
+  for (auto& found : mistakes)
+    if (auto plain = model::plain_error(found.message); !plain.empty())
+      found.message = std::move(plain);
+  return mistakes;
+}
+
 } // namespace
 
 std::vector<dsl::mistake> located_hints(const model::workflow_create_request* request,
@@ -135,13 +143,15 @@ std::vector<dsl::mistake> located_hints(const model::workflow_create_request* re
 std::vector<dsl::mistake> located_errors(const model::workflow_create_request* request,
                                          const error& refusal, std::string_view yaml) {
   if (auto located = dsl::mistakes_of(refusal); !located.empty())
-    return located;
+    return in_plain_words(std::move(located));
   auto found = refusal.details.empty() ? sentences{refusal.message} : refusal.details;
   found.erase(std::unique(found.begin(), found.end()), found.end());
   if (request && request->workflow.time_triggers)
     reword_trigger_flaws(*request->workflow.time_triggers, found);
-  found.front() += dollar_advice(refusal);
-  return dsl::locate(yaml, std::move(found));
+  // The positions are found by Maestro's words.
+  auto located = in_plain_words(dsl::locate(yaml, std::move(found)));
+  located.front().message += dollar_advice(refusal);
+  return located;
 }
 
 sentences definition_hints(const model::workflow_create_request* request,

@@ -3,6 +3,7 @@
 #include "actors/http/utf8.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/schema.hpp"
+#include "runtime/dsl/strict/schema.hpp"
 #include "runtime/dsl/write.hpp"
 #include "runtime/engine/index/version_source.hpp"
 #include "runtime/engine/rows/read_row.hpp"
@@ -73,6 +74,9 @@ engine::views::json_result source_of_version(const api_deps& deps, param_reader&
                    {"text", source.text}};
   if (!source.name.empty())
     out["name"] = source.name;
+  // YAML is stored with a name only if a client has put files into it.
+  if (source.language == "yaml" && !source.name.empty())
+    out["needs_files"] = true;
   return json::value(std::move(out));
 }
 
@@ -97,11 +101,15 @@ result<engine::version_source> read_python_source(const std::string& field) {
 } // namespace
 
 result<std::optional<engine::version_source>>
-take_version_source(std::string_view yaml, model::workflow_create_request& body) {
+take_version_source(std::string_view yaml, std::optional<written_source> written,
+                    model::workflow_create_request& body) {
   std::optional<engine::version_source> source;
   if (constexpr std::string_view bom = "\xEF\xBB\xBF"; yaml.starts_with(bom))
     yaml.remove_prefix(bom.size());
-  if (!yaml.empty() && is_utf8(yaml)) {
+  if (written) {
+    source
+      = {.language = "yaml", .name = std::move(written->name), .text = std::move(written->text)};
+  } else if (!yaml.empty() && is_utf8(yaml)) {
     source = {.language = "yaml", .text = std::string{yaml}};
   } else if (const auto* field = body.extras.find("tutti_source")) {
     auto python = read_python_source(*field);
@@ -114,8 +122,9 @@ take_version_source(std::string_view yaml, model::workflow_create_request& body)
 }
 
 void add_editor_routes(route_table& to, const deps_ptr& deps) {
-  add_read(to, needs::login, "/api/v3/schemas/workflow",
-           [](param_reader&) { return dsl::json_schema(); });
+  add_read(to, needs::login, "/api/v3/schemas/workflow", [](param_reader& read) {
+    return read.flag("strict", false) ? dsl::strict::document_schema() : dsl::json_schema();
+  });
   add_read(to, needs::view_workflow, workflow_path + "/versions/{version}/source",
            [deps](param_reader& read) { return source_of_version(*deps, read); });
   add_read(to, needs::view_workflow, workflow_path + "/versions/{version}/yaml",

@@ -1,5 +1,7 @@
 #include "actors/api/workflows/risky_settings.hpp"
 
+#include "actors/api/workflows/capped_settings.hpp"
+#include "actors/api/workflows/date_hints.hpp"
 #include "actors/api/workflows/trigger_hints.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/cron/schedule.hpp"
@@ -81,6 +83,8 @@ std::vector<std::string> risky_setting_hints(const model::workflow_create_reques
   if (checks_schedules && request.workflow.time_triggers)
     add_schedule_hints(*request.workflow.time_triggers, out);
   add_trigger_hints(request.workflow, out);
+  add_jitter_hints(request.workflow, out);
+  add_capped_setting_hints(request, out);
   return out;
 }
 

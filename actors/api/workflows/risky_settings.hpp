@@ -12,8 +12,8 @@ namespace tutti::http {
 /// Ages of `retention` that have no unit.
 std::vector<std::string> unitless_age_hints(const std::optional<model::properties>& properties);
 
-/// These, shell scripts that continue after a failed command, and with `checks_schedules` triggers
-/// that never fire.
+/// These, shell scripts that continue after a failed command, jitter that changes dates, settings
+/// that a limit overrides, and with `checks_schedules` triggers that never fire.
 std::vector<std::string> risky_setting_hints(const model::workflow_create_request& request,
                                              bool checks_schedules = true);
 

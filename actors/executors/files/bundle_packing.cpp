@@ -2,6 +2,7 @@
 
 #include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/files/bundle_archive.hpp"
+#include "actors/executors/files/bundle_exclusions.hpp"
 #include "actors/executors/files/file_system.hpp"
 #include "actors/executors/files/ignore_rules.hpp"
 #include "runtime/base/relative_path.hpp"
@@ -18,20 +19,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view generated_names
-  = ".git\n.hg\n.svn\n__pycache__/\n.ipynb_checkpoints/\n.mypy_cache/\n.pytest_cache/\n"
-    ".ruff_cache/\n.DS_Store";
-constexpr std::string_view private_names
-  = ".env\n.env.*\n*.env\n.envrc\n*.pem\n*.key\n*.p12\n*.pfx\n*.jks\n*.keytab\nid_rsa*\nid_dsa*\n"
-    "id_ecdsa*\nid_ed25519*\n.ssh\n.aws\n.netrc\n.pgpass\n.pypirc\n.git-credentials";
-
 /// Lists the files of a bundle in a fixed order. Rules see absolute paths.
 class bundle_selection {
 public:
-  explicit bundle_selection(fs::path root) : root_(std::move(root)) {
-    generated_.add(generated_names, "/");
-    private_.add(private_names, "/");
-  }
+  explicit bundle_selection(fs::path root) : root_(std::move(root)) {}
 
   /// The rules of the repository around the root apply too.
   status read_outer_rules() {
@@ -95,12 +86,10 @@ private:
   bool is_left_out(const fs::path& path, const std::string& name, bool is_directory) {
     if (const auto chosen = own_.ignores(path.native(), is_directory))
       return *chosen;
-    std::error_code failure;
     if (git_.ignores(path.native(), is_directory) == true
-        || generated_.ignores(path.native(), is_directory) == true
-        || (is_directory && fs::exists(path / "pyvenv.cfg", failure)))
+        || exclusions_.is_generated(path, is_directory))
       return true;
-    if (private_.ignores(path.native(), is_directory) != true)
+    if (!exclusions_.may_hold_credentials(path, is_directory))
       return false;
     private_files_.push_back(name);
     return true;
@@ -159,8 +148,7 @@ private:
   fs::path root_;
   ignore_rules git_;
   ignore_rules own_;
-  ignore_rules generated_;
-  ignore_rules private_;
+  bundle_exclusions exclusions_;
   std::vector<archive_entry> entries_;
   std::vector<std::string> private_files_;
   std::int64_t bytes_left_ = bundle_unpacked_max_bytes;

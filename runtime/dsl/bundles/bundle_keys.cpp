@@ -2,6 +2,7 @@
 
 #include "runtime/base/relative_path.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/model/blob.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 
@@ -56,7 +57,10 @@ void collect_jobs(node& tree, std::string_view key, std::vector<node*>& jobs) {
 
 class bundle_replacer {
 public:
-  bundle_replacer(const bundle_packer& pack, report& out) : pack_(pack), out_(out) {}
+  bundle_replacer(const bundle_packer& pack, bool strict, report& out)
+    : pack_(pack),
+      strict_(strict),
+      out_(out) {}
 
   /// Removes the key `bundle` if it names a directory, and returns it with its new value. Beside a
   /// `working_dir`, a relative path already has a meaning on the server.
@@ -68,12 +72,13 @@ public:
     const auto* long_form = value.entries.size() == 1 ? value.find("dir") : nullptr;
     const auto& directory = long_form ? long_form->value.text : value.text;
     const auto is_path = is_at_or_below(directory, ".") || is_at_or_below(directory, "..");
-    if (long_form ? directory.empty() : !is_path || !allows_plain_path)
+    const auto is_explicit = long_form || (strict_ && !directory.starts_with(model::bundle_prefix));
+    if (is_explicit ? directory.empty() : !is_path || !allows_plain_path)
       return std::nullopt;
     if (!digests_.contains(directory))
       digests_.emplace(directory, pack_(directory));
     const auto& digest = digests_.at(directory);
-    if (!digest && (long_form || digest.error().code != ec::not_found))
+    if (!digest && (is_explicit || digest.error().code != ec::not_found))
       out_.add(found->at(), path{model::bundle_param}, digest.error().message);
     if (!digest)
       return std::nullopt;
@@ -86,6 +91,7 @@ public:
 
 private:
   const bundle_packer& pack_;
+  bool strict_; ///< `bundle` is never an ordinary param
   report& out_;
   std::map<std::string, result<std::string>> digests_;
 };
@@ -96,7 +102,8 @@ bool replace_bundle_keys(node& document, const bundle_packer& pack, report& out)
   const auto is_bundle = [](const entry& item) { return item.key.text == model::bundle_param; };
   const auto workflow = std::find_if(document.entries.begin(), document.entries.end(),
                                      [](const auto& x) { return lower(x.key.text) == "workflow"; });
-  if (workflow == document.entries.end() || reads_bundle_param(document))
+  const auto strict = strict::is_strict(document);
+  if (workflow == document.entries.end() || (!strict && reads_bundle_param(document)))
     return false;
   std::vector<node*> jobs;
   collect_jobs(workflow->value, {}, jobs);
@@ -104,11 +111,15 @@ bool replace_bundle_keys(node& document, const bundle_packer& pack, report& out)
   const auto inherits = [](const node* job) {
     return is_process_job(*job) && !job->find("kubernetes") && !job->find(model::bundle_param);
   };
-  bundle_replacer replacer{pack, out};
+  bundle_replacer replacer{pack, strict, out};
   auto shared = std::any_of(jobs.begin(), jobs.end(), inherits)
                   ? replacer.take(workflow->value,
                                   std::none_of(jobs.begin(), jobs.end(), has_working_dir))
                   : std::nullopt;
+  if (const auto* unused = workflow->value.find(model::bundle_param);
+      strict && unused && std::none_of(jobs.begin(), jobs.end(), inherits))
+    out.add(unused->key.at, path{model::bundle_param},
+            "no job gets this bundle, since each has its own or runs no process on a node");
   auto changed = shared.has_value();
   // Hooks first: adding an entry to a job moves the hooks inside it.
   std::reverse(jobs.begin(), jobs.end());

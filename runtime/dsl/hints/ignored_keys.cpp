@@ -1,8 +1,10 @@
 #include "runtime/dsl/hints/ignored_keys.hpp"
 
+#include "runtime/dsl/hooks.hpp"
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/dsl/pipelines/defaults.hpp"
 #include "runtime/dsl/secrets.hpp"
+#include "runtime/dsl/shaped_keys.hpp"
 #include "runtime/dsl/short_forms.hpp"
 
 #include <algorithm>
@@ -65,6 +67,9 @@ std::string ignored_setting_text(const entry& item, std::optional<model::step_ki
   if (key == "approval" && (item.value.find("prompt") || item.value.find("approvers")))
     return "here the key is an ordinary param, so NOBODY is asked; write the approval as a job of "
            "its own, without a type";
+  if (const auto* known = find_shaped_key(key, kind); known && known->home == member_home::hooks)
+    if (const auto cause = unknown_field_text(item.value, hook_words); !cause.empty())
+      return cause + ", so there is NO hook";
   if (kind == model::step_kind::step) {
     const auto cause = key == "retry" ? unknown_field_text(item.value, retry_words)
                        : key == "retry_policy"

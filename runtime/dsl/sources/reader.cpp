@@ -9,6 +9,7 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/sources/types.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -100,7 +101,7 @@ private:
         out_.add(item.at(), here, "expected now or beginning");
     } else if (key == "signal") {
       if (const auto violation = model::name_flaw(text))
-        out_.add(item.at(), here, *violation);
+        out_.add(item.at(), here, model::plain_error(*violation));
       source_.signal = std::move(text);
     } else {
       (key == "owner" ? source_.owner : source_.description) = std::move(text);

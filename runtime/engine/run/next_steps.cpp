@@ -1,5 +1,6 @@
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/run/progress.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
 
 namespace tutti::engine {
 
@@ -40,7 +41,7 @@ void run_processor::start_ready(std::size_t at) {
   request.satisfied = !selected || *selected;
   request.ending = mem_.state.ending;
   if (!selected) {
-    mem_.state.ended_by = selected.error().message;
+    mem_.state.ended_by = model::plain_error(selected.error().message);
     note(model::log_level::error, mem_.state.ended_by);
     request.ending = terminate_run{.kind = stop_kind::kill, .caller = "maestro", .reason = {}};
   }

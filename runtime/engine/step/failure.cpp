@@ -1,7 +1,7 @@
 #include "runtime/engine/step/failure.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
-#include "runtime/engine/step/plain_errors.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
 
 #include <algorithm>
 
@@ -43,11 +43,7 @@ std::string last_error(const std::vector<model::timeline_event>& timeline) {
   if (last == timeline.rend())
     return {};
   // The message of an event with errors is only a headline, such as the new status.
-  std::string text;
-  if (last->errors)
-    for (const auto& error : *last->errors)
-      if (const auto detail = plain_error(error); text.find(detail) == std::string::npos)
-        text.append(text.empty() ? "" : "; ").append(detail);
+  auto text = last->errors ? model::plain_errors(*last->errors) : std::string{};
   return text.empty() ? std::string{last->message} : text;
 }
 
@@ -56,7 +52,7 @@ std::string failure_text(const step_state& attempt) {
   if (text.empty())
     text = attempt.loop ? failed_iterations_text(*attempt.loop) : http_failure_text(attempt);
   if (text.empty() && !attempt.timeline.empty())
-    text = attempt.timeline.back().message;
+    text = model::plain_note(attempt.timeline.back().message);
   return shortened_failure(std::move(text));
 }
 

@@ -1,4 +1,5 @@
 #include "runtime/engine/job/hook_escaping.hpp"
+#include "runtime/engine/job/hook_placeholders.hpp"
 #include "runtime/engine/loop/outer_params.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -9,6 +10,8 @@
 #include "runtime/model/step_types/connections.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/json_size.hpp"
+
+#include <fmt/format.h>
 
 #include <set>
 
@@ -39,6 +42,11 @@ bool step_processor::evaluate_params() {
     step_functions host{mem_, ctx_, true};
     in.host = &host;
     auto params = evaluate_step_params(in);
+    const auto hook = params || host.question() ? std::nullopt : replace_missing_references(in);
+    if (hook) {
+      in.definition = &hook->definition;
+      params = evaluate_step_params(in);
+    }
     if (host.broken()) {
       broken_ = host.broken();
       return false;
@@ -67,6 +75,9 @@ bool step_processor::evaluate_params() {
       internal_failure(params.error());
       return false;
     }
+    if (hook)
+      note(model::log_level::warn, fmt::format("The message has [no value] in place of: {:.300}",
+                                               fmt::to_string(fmt::join(hook->missing, ", "))));
     mem_.params = std::make_shared<const model::param_map>(std::move(*params));
     mem_.state.has_params = !mem_.params->empty();
     params_changed_ = mem_.state.has_params;

@@ -10,6 +10,7 @@
 #include "runtime/engine/trigger/retention.hpp"
 #include "runtime/engine/trigger/start.hpp"
 #include "runtime/engine/trigger/unused_events.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -275,7 +276,7 @@ private:
     auto request = start_of(workflow_id(), trigger, match, ctx_);
     if (!request) {
       ++trigger.skipped;
-      trigger.why_skipped = request.error().message;
+      trigger.why_skipped = model::plain_error(request.error().message);
       if (request.error().code != condition_is_false)
         tell_workflow(trigger, 1, "could not start a run: " + trigger.why_skipped);
       return;

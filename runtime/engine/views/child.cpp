@@ -35,13 +35,13 @@ std::string question_text(const step_question& question) {
 std::string child_text(const child_state& child) {
   if (child.instance_id == 0)
     return "workflow [" + child.workflow_id + "] has not responded yet";
-  return "workflow instance [" + child.workflow_id + "][" + std::to_string(child.instance_id)
-         + "], run " + std::to_string(child.run_id) + ", has not ended yet";
+  return "workflow instance " + child.workflow_id + "/" + std::to_string(child.instance_id)
+         + ", run " + std::to_string(child.run_id) + ", has not ended yet";
 }
 
 std::string while_text(const while_state& loop) {
-  return "iteration " + std::to_string(loop.last) + " of the while loop, instance ["
-         + loop.inline_id + "][" + std::to_string(loop.last) + "], is still running";
+  return "iteration " + std::to_string(loop.last) + " of the while loop, instance "
+         + loop.inline_id + "/" + std::to_string(loop.last) + ", is still running";
 }
 
 } // namespace

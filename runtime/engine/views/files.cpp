@@ -113,6 +113,10 @@ public:
     const auto& state = attempt->state;
     if (state.loop)
       return add_iterations(*state.loop, source, target.ends_with('/') ? target : target + "/");
+    if (foreach_depth_ > 0
+        && (state.state.status == model::step_status::skipped
+            || state.state.status == model::step_status::unsatisfied))
+      return unit{};
     if (state.attempt == 0 || state.state.status != model::step_status::succeeded)
       return bad_request(fmt::format("step [{}] is {}, so it has no output files", id,
                                      to_string(state.attempt == 0 ? model::step_status::not_created
@@ -151,7 +155,8 @@ private:
     return add_from_run(limit, source, target);
   }
 
-  /// Leaves out the iterations in which a step has failed, as `getFromForeach` does.
+  /// Leaves out the iterations in which a step has failed or the source has not run, as
+  /// `getFromForeach` does.
   status add_iterations(const foreach_state& loop, std::string_view source,
                         const std::string& target) {
     found_.directories.push_back(target);
@@ -161,9 +166,11 @@ private:
         return too_many();
       if (loop.with_errors.contains(number))
         continue;
+      ++foreach_depth_;
       const auto added
         = add_from_iteration({loop.inline_id, number, std::max(loop.inline_run, loop.last_run)},
                              source, fmt::format("{}{}/", target, number));
+      --foreach_depth_;
       if (!added)
         return error{added.error().code,
                      fmt::format("iteration {}: {}", number, added.error().message)};
@@ -184,6 +191,7 @@ private:
   const shard_reader& from_;
   located_inputs found_;
   std::size_t iterations_ = 0;
+  int foreach_depth_ = 0;
 };
 
 /// The run of a step, and then the runs that have the loops around it.

@@ -31,7 +31,7 @@ std::string step_text(const iteration_look& look, std::size_t at) {
   auto number = std::to_string(run.instance_id);
   auto out = is_inline(run.workflow_id)
                ? "iteration " + number
-               : "workflow instance [" + run.workflow_id + "][" + number + "]";
+               : "workflow instance " + run.workflow_id + "/" + number;
   out += ", step [" + look.view->steps()[at].id + "] is "
          + std::string{to_string(state.state.status)};
   auto why = failure_message(state);

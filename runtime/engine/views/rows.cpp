@@ -4,9 +4,9 @@
 #include "runtime/base/not_found.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/step/failure.hpp"
-#include "runtime/engine/step/plain_errors.hpp"
 #include "runtime/engine/views/run_pages.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
 
 #include <algorithm>
 
@@ -306,13 +306,13 @@ json::value enriched_timeline(const std::vector<model::timeline_event>& stored,
 std::string last_message(const std::vector<model::timeline_event>& timeline) {
   for (auto i = timeline.rbegin(); i != timeline.rend(); ++i)
     if (i->type == model::timeline_type::log || i->type == model::timeline_type::details)
-      return i->message;
+      return model::plain_note(i->message);
   return {};
 }
 
 std::string failure_message(const std::vector<model::timeline_event>& timeline) {
   auto text = last_error(timeline);
-  return text.empty() ? plain_note(last_message(timeline)) : text;
+  return text.empty() ? last_message(timeline) : text;
 }
 
 std::string failure_message(const step_state& attempt) {

@@ -2,8 +2,8 @@
 
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/wait_reasons.hpp"
-#include "runtime/engine/step/plain_errors.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
 
 /// Why a run, or a step of it, is where it is: in words, from its rows.
 namespace tutti::engine::views {
@@ -67,7 +67,7 @@ reason ended_run(const run_view& view, const std::vector<step_state>& attempts) 
   auto steps = failed_steps_text(view, attempts);
   auto outside = view.state.ended_by.empty() ? ended_from_outside(view.state.timeline)
                                              : view.state.ended_by;
-  out.summary = outside.empty() ? steps : plain_note(outside);
+  out.summary = outside.empty() ? steps : model::plain_note(outside);
   out.message = with_detail(out.message, out.summary);
   return out;
 }

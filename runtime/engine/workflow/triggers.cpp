@@ -2,6 +2,7 @@
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
 
 #include <algorithm>
 
@@ -101,7 +102,7 @@ void workflow_processor::note_refused_trigger(const start_run& x, const error& w
   if (x.request.initiator.type != model::initiator_type::signal)
     return;
   auto message = "Signal trigger [" + x.request.initiator.trigger_uuid.value_or("")
-                 + "] could not start a run: " + why.message;
+                 + "] could not start a run: " + model::plain_error(why.message);
   if (ctx_.client == 0)
     on(signals_dropped{.message = std::move(message)});
   else

@@ -4,6 +4,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/approval/approval.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 
 #include <algorithm>
@@ -148,7 +149,8 @@ status apply_defaults(const step_defaults& defaults, std::vector<step>& steps) {
     if (step_types::runs_process(own->type))
       apply_process_defaults(defaults, *own);
     // Hooks keep their short timeouts and retries, because their run waits for them.
-    if (own->runs_on)
+    // A default timeout would end an approval, or even approve it.
+    if (own->runs_on || own->type == step_types::approval::type_id)
       continue;
     set_if_absent(own->timeout, defaults.timeout);
     set_if_absent(own->retry_policy, defaults.retry_policy);

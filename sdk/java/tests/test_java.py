@@ -1,49 +1,11 @@
-"""Builds and installs the library with Maven, and then uses the installed jar from outside the checkout."""
+"""Uses the installed jar from outside the checkout."""
 
-import os
 import re
-import shutil
-import subprocess
 import zipfile
 
 import pytest
-from harness import BIN, PATIENCE, ROOT, Node
-
-VERSION = (ROOT / "version.txt").read_text().strip().replace("-dev", "-SNAPSHOT")
-REPOSITORY = (ROOT / "build/maven").resolve()
-SHORT_LIVED_JVM = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("TUTTI_")} | {
-    "TUTTI_BIN": str(BIN), "XDG_CONFIG_HOME": "/nonexistent", "MAVEN_OPTS": " ".join([os.environ.get("MAVEN_OPTS", ""), *SHORT_LIVED_JVM])}
-
-
-def run(*command, cwd, input="", **variables):
-    done = subprocess.run(command, cwd=cwd, env=ENVIRONMENT | variables, input=input, capture_output=True, text=True,
-                          timeout=10 * PATIENCE, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-def maven(source, directory, phase):
-    shutil.copytree(ROOT / source, directory, dirs_exist_ok=True, ignore=shutil.ignore_patterns("target"))
-    return run("mvn", "--batch-mode", "--no-transfer-progress", f"-Dmaven.repo.local={REPOSITORY}", phase, cwd=directory)
-
-
-@pytest.fixture(scope="module")
-def build_log(tmp_path_factory):
-    shutil.rmtree(REPOSITORY / "tutti", ignore_errors=True)
-    return maven("sdk/java", tmp_path_factory.mktemp("library"), "install")
-
-
-@pytest.fixture(scope="module")
-def jar(build_log):
-    return REPOSITORY / f"tutti/tutti-java/{VERSION}/tutti-java-{VERSION}.jar"
-
-
-@pytest.fixture(scope="module")
-def node(tmp_path_factory):
-    started = Node(tmp_path_factory.mktemp("node"))
-    yield started
-    started.stop()
+from harness import BIN, ROOT, Node
+from java_harness import SHORT_LIVED_JVM, maven, run
 
 
 def test_junit_and_checkstyle_pass(build_log):

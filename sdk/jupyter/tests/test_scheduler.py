@@ -1,6 +1,7 @@
 """The requests of JupyterLab's forms, against a real Jupyter server and a node that requires authentication."""
 
 import pytest
+from front_ends import TABLE, check_schedule, stored_steps
 from harness import eventually
 from lab_harness import PAPERMILL, running_lab, write_notebook
 from login_harness import LoginNode
@@ -97,6 +98,23 @@ def test_a_definition_can_be_paused_started_and_deleted(lab, node, root):
 def test_each_interval_of_the_form_is_accepted(lab, schedule):
     key = lab.ok("POST", "job_definitions", FORM | {"schedule": schedule, "timezone": "UTC"})["job_definition_id"]
     lab.ok("DELETE", f"job_definitions/{key}")
+
+
+@pytest.mark.parametrize("row", TABLE["schedules"], ids=lambda row: row["name"])
+def test_a_schedule_means_the_same_as_in_yaml(lab, node, row):
+    key = lab.ok("POST", "job_definitions", FORM | {"schedule": row["cron"], "timezone": row["timezone"]})["job_definition_id"]
+    try:
+        check_schedule(node, f"jupyter.bob.{key}", row, catchup="latest")
+        assert stored_steps(node, f"jupyter.bob.{key}")["notebook"]["retry_policy"] == TABLE["retries"][0]["stored"]
+    finally:
+        lab.ok("DELETE", f"job_definitions/{key}")
+
+
+@pytest.mark.parametrize("schedule", TABLE["invalid"]["cron"])
+def test_an_invalid_schedule_is_explained(lab, schedule):
+    status, response = lab.call("POST", "job_definitions", FORM | {"schedule": schedule, "timezone": "UTC"})
+    assert status == 500
+    assert "schedule" in response["message"]
 
 
 @pytest.mark.parametrize(("change", "message"), [({"input_uri": "absent.ipynb"}, "absent.ipynb"), ({"parameters": {"ids": "[1, 'a']"}}, "ids"),

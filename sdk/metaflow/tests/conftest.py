@@ -9,6 +9,9 @@ import tempfile
 
 import pytest
 from harness import Node
+from metaflow_harness import AWS_SECRETS, BOB_UID, PYTHON, sandboxing_node
+from minio_harness import Minio
+from role_harness import User
 from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 from wheel_harness import install_sdk_wheels
 
@@ -19,10 +22,26 @@ install_sdk_wheels(pathlib.Path(ROOT.name, "site"), "python", "metaflow")
 os.environ |= {"METAFLOW_DATASTORE_SYSROOT_LOCAL": ROOT.name, "METAFLOW_HOME": ROOT.name, "USER": "ana", "XDG_CONFIG_HOME": ROOT.name}
 
 
+def pytest_addoption(parser):
+    parser.addoption("--authentication", action="store_true", help="Use a node that requires a token, and runs steps in sandboxes.")
+
+
 @pytest.fixture(scope="session")
-def node(tmp_path_factory):
-    started = Node(tmp_path_factory.mktemp("node"))
+def node(tmp_path_factory, request):
+    directory = tmp_path_factory.mktemp("node")
+    if request.config.getoption("--authentication", False):
+        started = sandboxing_node(directory, "--run-as", f"ana={os.getuid()}", "--sandbox-write", f"{ROOT.name},{tmp_path_factory.getbasetemp()}")
+        os.environ.update(TUTTI_TOKEN=started.admin_token, METAFLOW_TUTTI_CREATE_PYTHON=PYTHON, METAFLOW_TUTTI_CREATE_SECRETS=" ".join(AWS_SECRETS))
+    else:
+        started = Node(directory)
     os.environ["TUTTI_SERVER"] = started.url
+    yield started
+    started.stop()
+
+
+@pytest.fixture
+def minio(tmp_path):
+    started = Minio(tmp_path)
     yield started
     started.stop()
 
@@ -42,3 +61,32 @@ def command(flows):
         return done
 
     return run
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("shared")
+    directory.chmod(0o755)
+    return directory
+
+
+@pytest.fixture(scope="module")
+def secured(tmp_path_factory, shared):
+    started = sandboxing_node(tmp_path_factory.mktemp("secured"), "--run-as", f"bob={BOB_UID}", "--sandbox-write", shared)
+    yield started
+    started.stop()
+
+
+@pytest.fixture(scope="module")
+def bob(secured):
+    return User(secured, "bob", "edit workflow:OnS3", "edit workflow:Publisher", "run namespace:metaflow.", "run secret:aws/*")
+
+
+@pytest.fixture
+def datastore(command, secured, bob, shared, tmp_path, monkeypatch):
+    """Makes `command` act as bob, with an empty local datastore that sandboxes can see."""
+    directory = shared / tmp_path.name / ".metaflow"
+    directory.mkdir(parents=True)
+    for name, value in {"TUTTI_SERVER": secured.url, "TUTTI_TOKEN": bob.token, "METAFLOW_DATASTORE_SYSROOT_LOCAL": directory.parent}.items():
+        monkeypatch.setenv(name, str(value))
+    return directory

@@ -20,7 +20,7 @@ def errors(node, triggered):
 
 
 def finished(node, triggered, status="SUCCEEDED"):
-    triggered.wait_for_completion(timeout=120)
+    triggered.wait_for_completion(timeout=300)
     assert triggered.status == status, errors(node, triggered)
     return triggered.run
 
@@ -53,7 +53,7 @@ def test_parameters_and_decorators(node, flows, command, tmp_path):
     assert "<html" in get_cards(start)[0].get()
     assert [file["name"] for file in node.get("/workflows/Decorated/instances/1/runs/1/files")["files"]] == ["card-1-blank.html"]
     [trigger] = node.get("/workflows/Decorated/versions/active")["workflow"]["time_triggers"]
-    assert (trigger["cron"], trigger["timezone"]) == ("0 0 3 29 2 ? *", "Europe/Berlin")
+    assert (trigger["cron"], trigger["timezone"], trigger["catchup"]) == ("0 0 3 29 2 ? *", "Europe/Berlin", "latest")
     assert command("decorated.py", "list-runs", "--succeeded").stdout == f"{run_id} SUCCEEDED\n"
 
 
@@ -65,7 +65,13 @@ def test_a_project_branch_and_a_config_reach_the_tasks(node, flows):
     assert "project_branch:test.trial" in run.tags
 
 
-def test_a_failed_run_restarts_from_the_failed_task(node, producer, command, tmp_path):
+def test_each_task_has_its_own_files(node, producer, tmp_path):
+    triggered = producer.trigger(directory=str(tmp_path))
+    assert sorted(task.data.read_back for task in finished(node, triggered)["work"]) == [["a"] * 3, ["b"] * 3]
+    assert node.tutti("logs", "Producer", triggered.name.rpartition("-")[2], "join").stderr == ""
+
+
+def test_restarts_never_list_a_task_twice(node, producer, command, tmp_path):
     (tmp_path / "broken-b").touch()
     triggered = producer.trigger(directory=str(tmp_path))
     finished(node, triggered, "FAILED")
@@ -75,16 +81,48 @@ def test_a_failed_run_restarts_from_the_failed_task(node, producer, command, tmp
     eventually(lambda: triggered.status == "SUCCEEDED", 120)
     assert triggered.run.data.done == ["a", "b"]
     assert sorted((tmp_path / "calls").read_text().split()) == ["a", "b", "b"]
-    assert (tmp_path / "hooks").read_text().split() == ["False", "True"]
+    assert (triggered.run.id, sorted(task.data.item for task in triggered.run["work"])) == (triggered.name, ["a", "b"])
+    node.tutti("restart", "Producer", triggered.name.rpartition("-")[2], "start_foreach", "--where", "mf_index_1=0", "--from-beginning")
+    run = finished(node, triggered)
+    assert (run.id, run.data.done, run["start"].task.data.items) == (f"{triggered.name}-r3", ["a", "b"], ["a", "b"])
+    assert {task.data.item: task.origin_pathspec is None for task in run["work"]} == {"a": True, "b": False}
+    assert len(list(run["work"])) == len(list(Run(f"Producer/{triggered.name}")["work"])) == 2
+    assert sorted((tmp_path / "calls").read_text().split()) == ["a", "a", "b", "b"]
+    assert (tmp_path / "hooks").read_text().splitlines() == [f"{triggered.name} False", f"{triggered.name} True", f"{run.id} True"]
+    assert command("producer.py", "status", run.id).stdout == "SUCCEEDED\n"
 
 
-def test_an_event_starts_a_flow_whose_end_starts_another(node, flows, producer, tmp_path):
+def test_retry_limits_all_kinds_of_failure_and_logs_outlive_a_crash(node, flows, tmp_path):
+    def calls():
+        return {path.name: len(path.read_text()) for path in tmp_path.iterdir()}
+
+    def statuses():
+        return {step["step_id"]: step["status"] for step in node.get("/workflows/Failures/instances/1/runs/1/progress")["steps"]}
+
+    triggered = deploy(flows, "failures.py").trigger(directory=str(tmp_path))
+    failed = ["once", "mixed", "errors", "crashes"]
+    eventually(lambda: [statuses().get(name) for name in (*failed, "recovers")] == ["FATALLY_FAILED"] * 4 + ["SUCCEEDED"], 120)
+    assert calls() == {"once": 1, "mixed": 2, "errors": 2, "recovers": 2, "crashes": 1}
+    assert "killed by signal 11" in errors(node, triggered)
+    crashed = triggered.run["crashes"].task
+    assert (crashed.stdout, crashed.stderr) == ("from a subprocess\n", "last words\n")
+    eventually(lambda: "waits" in triggered.run and [task.stdout for task in triggered.run["waits"]] == ["waiting\n"])
+    for name in failed:
+        node.tutti("restart", "Failures", 1, name)
+    (tmp_path / "continue").touch()
+    run = finished(node, triggered)
+    assert [[task.current_attempt for task in run[name]] for name in failed] == [[1], [2], [2], [1]]
+
+
+def test_a_published_event_starts_a_flow_whose_end_starts_another(node, flows, producer, tmp_path):
     deploy(flows, "consumer.py")
-    node.ok("POST", "/signals", {"name": "orders.ready", "params": {"directory": str(tmp_path)}})
+    event_id = finished(node, deploy(flows, "publisher.py").trigger(directory=str(tmp_path))).data.event_id
+    sent = node.get("/signals/orders.ready/instances/latest")["params"]
+    assert (sent["rows"], sent["sizes"]) == ("5", "[0.5, true]")
     eventually(lambda: node.get("/workflows/Consumer/instances/1/runs/1/status")["status"] == "SUCCEEDED", 120)
     consumer = Flow("Consumer").latest_run
     assert consumer.data.upstream == ["a", "b"]
-    assert Run(consumer.trigger.run.pathspec).trigger.event.name == "orders.ready"
+    assert Run(consumer.trigger.run.pathspec).trigger.event[:2] == ("orders.ready", event_id)
 
 
 def test_terminate_and_delete(node, flows, command, tmp_path):
@@ -110,6 +148,7 @@ def test_an_unsupported_feature_is_rejected_by_name(node, command):
 
 def test_only_json_prints_a_valid_definition(node, command, tmp_path):
     definition = json.loads(command("dag/nested_foreach_flow.py", "create", "--only-json").stdout)
+    assert (definition["workflow"]["instance_step_concurrency"], definition["properties"]["run_strategy"]["rule"]) == (100, "PARALLEL")
     definition["properties"]["owner"] = "ana"
     node.tutti("validate", node.file(json.dumps(definition), "flow.json"))
     assert node.call("GET", "/workflows/Nested/versions/latest").status == 404

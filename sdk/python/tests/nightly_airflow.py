@@ -40,7 +40,8 @@ def test_bash_dags_run_as_they_did_in_airflow(tutti, tmp_path):
     assert [(file["dag"], file["todo"]) for file in files] == [(name, []) for name in ("delta", "intervals", "manual", "orders", "preset")]
     tutti("validate", "workflows")
     orders = (tmp_path / "workflows/orders.yaml").read_text()
-    for line in ("catchup: latest", "timezone: Europe/Berlin", "timeout: 2h", "retry: {errors: 2, platform: 2, backoff: 1s}", "transition: [done]"):
+    for line in ("catchup: latest", "timezone: Europe/Berlin", "timeout: 2h", "retry: {errors: 2, platform: 2, timeouts: 2, backoff: 1s}",
+                 "transition: [done]"):
         assert line in orders
     tutti("push", "workflows")
     tutti("backfill", "orders", "--from", "2026-01-09", "--to", "2026-01-09", "--wait")

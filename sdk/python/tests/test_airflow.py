@@ -1,5 +1,6 @@
 """The parts of `tutti import airflow` that need no Airflow. nightly_airflow.py has the rest."""
 
+import datetime as dt
 import json
 import subprocess
 from types import SimpleNamespace
@@ -9,6 +10,7 @@ from harness import BIN
 
 from tutti._airflow.names import unique_ids
 from tutti._airflow.tasks import convert_task
+from tutti._airflow.workflow import convert_dag
 from tutti._airflow.yaml_text import block
 
 TEXTS = ["no", "010", "6h", "a: b # c", "echo ${x}", 'say "hi"', "it's \"x\"", "a\n\n  b\n", "a\nb\n\n", "  a\nb", "a\tb\nc\r\n", "twö 🎻\u2028", ""]
@@ -30,11 +32,32 @@ def test_a_valid_name_keeps_its_id():
     assert unique_ids(["a__b", "a_b", "größe", "grüße"]) == {"a_b": "a_b", "a__b": "a_b-2", "größe": "gr--e", "grüße": "gr--e-2"}
 
 
+def task(**settings):
+    return SimpleNamespace(**{"task_id": "a", "operator_name": "Other", "trigger_rule": "all_success", "priority_weight": 1, "retries": 0,
+                              "pool": None, "execution_timeout": None, "depends_on_past": False, "downstream_task_ids": (),
+                              "get_closest_mapped_task_group": lambda: None} | settings)
+
+
+class CronTriggerTimetable(SimpleNamespace):
+    pass
+
+
+@pytest.mark.parametrize(("catchup", "stored"), [(False, "latest"), (True, "all")])
+def test_a_workflow_states_its_retries_catchup_and_concurrency(catchup, stored, tmp_path):
+    dag = SimpleNamespace(timetable=CronTriggerTimetable(expression="30 2 * * *", timezone="Europe/Berlin"), catchup=catchup, start_date=None,
+                          end_date=None, description=None, tags=(), max_active_tasks=16, max_active_runs=1, dagrun_timeout=dt.timedelta(hours=1.5),
+                          tasks=[task()])
+    (tmp_path / "dag.yaml").write_text(convert_dag(dag, "dag", "ana").text)
+    definition = json.loads(tutti("convert", tmp_path / "dag.yaml").stdout)
+    properties, workflow = definition["properties"], definition["workflow"]
+    assert (properties["run_strategy"]["rule"], properties["step_concurrency"], workflow["timeout"]) == ("SEQUENTIAL", 16, "90min")
+    assert workflow["time_triggers"] == [{"type": "CRON", "cron": "30 2 * * *", "timezone": "Europe/Berlin", "run_in_gap": True, "catchup": stored}]
+    assert workflow["steps"][0]["step"]["retry_policy"] == {"error_retry_limit": 0, "platform_retry_limit": 0, "timeout_retry_limit": 0}
+
+
 @pytest.mark.parametrize(("weight", "priority", "notes"), [(1, None, 0), (10, 9, 0), (0, -1, 0), (1000, 100, 1)])
 def test_a_priority_weight_becomes_a_priority(weight, priority, notes):
-    task = SimpleNamespace(task_id="a", operator_name="Other", trigger_rule="all_success", priority_weight=weight, retries=0, pool=None,
-                           execution_timeout=None, depends_on_past=False, downstream_task_ids=(), get_closest_mapped_task_group=lambda: None)
-    job = convert_task(task, {"a": "a"}, None)
+    job = convert_task(task(priority_weight=weight), {"a": "a"}, None)
     assert (job.keys.get("priority"), len(job.notes)) == (priority, notes)
 
 

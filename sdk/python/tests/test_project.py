@@ -80,6 +80,12 @@ def test_only_tuttiignore_can_include_a_file_that_looks_private(tmp_path):
     assert list(map(os.path.basename, files.private)) == [".env", "key.pem"]
 
 
+def test_only_a_rule_with_its_name_includes_a_generated_directory(tmp_path):
+    write(tmp_path, {".tuttiignore": "*\n!*/\n!*.py\n!node_modules/",
+                     **dict.fromkeys(["src/a.py", "venv/pyvenv.cfg", "venv/b.py", ".tox/c.py", "node_modules/d.py"], "")})
+    assert list(map(os.path.basename, list_files(str(tmp_path)).included)) == ["d.py", "a.py"]
+
+
 def test_a_relative_path_and_a_list_that_is_too_long_fail_with_a_remedy(node, tmp_path):
     write(tmp_path, {"data/a.csv": "", "flow.py": """\
 import tutti

@@ -23,7 +23,6 @@ import tutti
 from tutti._api import location
 from tutti._api.control import LoopOptions
 from tutti._api.options import StepOptions, WorkflowOptions
-from tutti._compile.durations import duration_text
 from tutti.errors import DefinitionWarning
 
 
@@ -123,11 +122,11 @@ def test_options_give_a_valid_definition(tmp_path):
     done = subprocess.run([BIN / "tutti", "convert", tmp_path / "flow.json"], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     assert "MAIL_TO" in json.dumps(definition)
-    assert (definition["workflow"]["timeout"], definition["workflow"]["description"]) == ("90min", "Loads the sales.")
+    assert (definition["workflow"]["timeout"], definition["workflow"]["description"]) == ("1.5h", "Loads the sales.")
     assert definition["properties"]["run_strategy"] == {"rule": "SEQUENTIAL"}
     steps = steps_of(flow)
-    assert [steps[name]["retry_policy"]["error_retry_limit"] for name in ("add", "http")] == [3, 1]
-    assert steps["add"]["retry_policy"]["backoff"]["error_retry_limit_in_secs"] == 600
+    assert [steps[name]["retry"]["errors"] for name in ("add", "http")] == [3, 1]
+    assert steps["add"]["retry"]["backoff"] == {"first": 30, "most": "10min"}
 
 
 def test_a_mail_hook_has_the_script_by_which_the_engine_recognizes_it(tmp_path):
@@ -138,11 +137,6 @@ def test_a_mail_hook_has_the_script_by_which_the_engine_recognizes_it(tmp_path):
     (tmp_path / "flow.yaml").write_text("workflow: {id: a, on_failure: {mail: data@example.com}, jobs: [{job: {id: a, type: noop}}]}")
     from_yaml = json.loads(subprocess.check_output([BIN / "tutti", "convert", tmp_path / "flow.yaml"]))
     assert steps_of(flow)["mail"]["params"] == from_yaml["workflow"]["steps"][1]["step"]["params"]
-
-
-@pytest.mark.parametrize(("duration", "text"), [("1.5h", "90min"), ("1h30m", "90min"), ("2 days", "2d"), (0.25, "250ms"), ("90", "90s")])
-def test_durations(duration, text):
-    assert duration_text(duration) == text
 
 
 # The body of a workflow with the arguments `n: int` and `xs: list[int]`, and a part of the remedy. `# !` marks the line to report.
@@ -192,7 +186,6 @@ MISTAKES = [
     ("echo(threading.Lock())  # !", "Create the value in a step"),
     ("add(1)\ntutti.shell('true')  # !", "Call it"),
     ("add.options(retires=1)(1)  # !", "did you mean retries"),
-    ("add.options(timeout='soon')(1)  # !", "not a duration"),
     ("tutti.http('http://a', memory_mb=1)()  # !", "does not apply"),
     ("tutti.wait_for('a', ratio=0.5)  # !", "must be an int"),
     ("for i in range(9):\n    if n > i:  # !\n        add(i)", "combinations of branches"),

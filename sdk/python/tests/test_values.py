@@ -1,5 +1,6 @@
 """Values survive encoding, and what cannot is rejected."""
 
+import base64
 import collections
 import dataclasses
 import datetime as dt
@@ -246,6 +247,17 @@ def test_json_with_a_secret_is_not_uploaded(spelling, wrap):
     with pytest.raises(errors.EncodingError, match="contains a secret"):
         to_outputs(wrap({"text": spelling, "padding": "x" * 800_000}), Schema("any"), codec, inline=False)
     assert store.blobs == []
+
+
+def test_a_value_is_searched_for_what_the_server_masks():
+    key = "pä?>~ÿÿÿ€wörd".encode()
+    assert Secrets([key]).occur_in(json.dumps(repr(key)).encode())
+    assert Secrets([key]).occur_in(base64.urlsafe_b64encode(key))
+    structure = [b"true", b"}]},", b'"ok": false,', b'"keys": [', b"DEBUG=True", b"-----END CERTIFICATE-----"]
+    confidential = [b"true1", b'"pin": 1234', b'"key-7f3a": true', b"QUJD=", b"ana:hunter"]
+    secrets = Secrets([b"\n  ".join(structure + confidential)])
+    assert [line for line in structure + confidential if secrets.occur_in(line)] == confidential
+    assert Secrets([b"true\n"]).occur_in(b"true")
 
 
 def test_the_forms_of_earlier_releases_are_decoded(tmp_path):

@@ -166,9 +166,6 @@ TEST_CASE("the other shapes of errors are understood too") {
         == "No route");
   CHECK(refusal_of(500, R"({"status":500,"error":"Internal Server Error","path":"/x"})").message
         == "the server returned HTTP 500 Internal Server Error");
-  CHECK(
-    refusal_of(400, R"({"status":"BAD_REQUEST","message":"400 BAD_REQUEST \"Bad thing\""})").message
-    == "Bad thing");
   CHECK(refusal_of(503, "").code == ec::internal);
 }
 

@@ -96,26 +96,25 @@ TEST_CASE("mistakes that a schema can see are seen") {
   }
 }
 
-TEST_CASE("all documents of the examples and the fixtures are valid by the schema") {
+TEST_CASE("all documents of the fixtures are valid by the schema") {
   namespace fs = std::filesystem;
+  const auto* folder = "/../shared/fixtures/maestro";
+  const fs::path place = test::in_sources(folder);
+  if (!fs::exists(place)) {
+    tutti::test::skip_without_recording(folder);
+    return;
+  }
   std::size_t count = 0;
-  for (auto folder : {"/examples", "/../shared/fixtures/maestro"}) {
-    const fs::path place = test::in_sources(folder);
-    if (!fs::exists(place)) {
-      tutti::test::skip_without_recording(folder);
+  for (const auto& x : fs::recursive_directory_iterator{place}) {
+    if (!x.is_regular_file())
       continue;
-    }
-    for (const auto& x : fs::recursive_directory_iterator{place}) {
-      if (!x.is_regular_file())
-        continue;
-      std::ifstream in{x.path(), std::ios::binary};
-      const std::string text{std::istreambuf_iterator<char>{in}, {}};
-      if (x.path().extension() != ".yaml" || text.find("orkflow:") == std::string::npos)
-        continue;
-      ++count;
-      INFO(x.path().filename().string());
-      CHECK(flaw_of(text) == "");
-    }
+    std::ifstream in{x.path(), std::ios::binary};
+    const std::string text{std::istreambuf_iterator<char>{in}, {}};
+    if (x.path().extension() != ".yaml" || text.find("orkflow:") == std::string::npos)
+      continue;
+    ++count;
+    INFO(x.path().filename().string());
+    CHECK(flaw_of(text) == "");
   }
   CHECK(count > 0);
 }

@@ -1,8 +1,10 @@
+#include "runtime/base/base64.hpp"
 #include "runtime/base/json_masking.hpp"
 #include "runtime/base/masker.hpp"
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <cstdio>
@@ -70,6 +72,51 @@ TEST_CASE("a value is masked in any mixture of escapes, wherever the stream is c
     REQUIRE(masked_in_pieces(secrets, text, random) == "before *** after 100%");
     REQUIRE(secrets.find(text).value_or("") == "name");
   }
+}
+
+TEST_CASE("arbitrary bytes are masked in URL-safe Base64 and in the literals of Python") {
+  for (unsigned seed = 1; seed <= 300; ++seed) {
+    std::mt19937 random{seed};
+    std::string value;
+    std::string bytes_literal;
+    std::string string_literal;
+    for (auto count = 3 * (2 + random() % 10); count > 0; --count) {
+      const auto byte = static_cast<unsigned>(random() % 3 == 0 ? 'a' + random() % 26
+                                                                : 0x80 + random() % 0x80);
+      value += static_cast<char>(byte);
+      bytes_literal += formatted(byte < 0x80 ? "%c" : "\\x%02x", byte);
+      string_literal += formatted(byte < 0x80 ? "%c" : "\\udc%02x", byte);
+    }
+    auto url_safe = to_base64(value);
+    std::ranges::replace(url_safe, '+', '-');
+    std::ranges::replace(url_safe, '/', '_');
+    const masker secrets{std::vector{value}};
+    for (const auto& text : {url_safe, bytes_literal, string_literal}) {
+      INFO("seed ", seed, ": ", text);
+      REQUIRE(masked_in_pieces(secrets, "b'" + text + "'", random) == "b'***'");
+    }
+  }
+}
+
+TEST_CASE("the lines of a value that are only structure are not masked by themselves") {
+  const std::vector<std::string> structure{
+    "true",        "false,",         "null",
+    "}]},",        R"("ok": true,)", R"("keys": [)",
+    "DEBUG=False", "- users:",       "-----END CERTIFICATE-----"};
+  const std::vector<std::string> confidential{
+    "true1", R"("pin": 1234)", R"("key-7f3a": true)",         "QUJD=",
+    "!#$%&", "ana:hunter",     "-----BEGIN KEY----- c2VjcmV0"};
+  std::string value;
+  for (const auto& lines : {structure, confidential})
+    for (const auto& line : lines)
+      value += "  " + line + "\r\n";
+  const masker secrets{std::vector{value}};
+  CHECK(secrets.mask(value) == "***");
+  for (const auto& line : structure)
+    CHECK(secrets.mask(line) == line);
+  for (const auto& line : confidential)
+    CHECK(secrets.mask(line) == "***");
+  CHECK(masker{std::vector<std::string>{"true\n"}}.mask("true") == "***");
 }
 
 TEST_CASE("text that only resembles a value is not masked") {

@@ -32,7 +32,7 @@ std::string instance_action_page(const json_value& answer) {
   text += "  " + text_of(answer, "workflow_id") + "/" + text_of(answer, "workflow_instance_id")
           + " run " + text_of(answer, "workflow_run_id");
   const auto info = text_of(answer, "info");
-  const auto said = info.empty() ? message_of(member(answer, "timeline_event")) : info;
+  const auto said = info.empty() ? event_words(member(answer, "timeline_event")) : info;
   return text + (said.empty() ? "" : "  " + one_line(said)) + "\n";
 }
 

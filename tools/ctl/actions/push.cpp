@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/push.hpp"
 
+#include "actors/api/workflows/written_source.hpp"
 #include "actors/http/utf8.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
@@ -75,6 +76,14 @@ result<json_value> push_traced(const invocation& call, const server_link& link,
   return link.send("POST", target, compact(*definition), file.content_type());
 }
 
+std::string text_with_source(const definition_file& file) {
+  if (file.written.empty())
+    return file.text;
+  const auto name = std::filesystem::path{file.name}.filename().string();
+  return http::with_written_source(file.text, {.name = http::is_utf8(name) ? name : "-",
+                                               .text = file.written});
+}
+
 result<json_value> push_definition(const invocation& call, const server_link& link,
                                    const definition_file& file, bool if_changed,
                                    const std::vector<json_value>& earlier) {
@@ -84,8 +93,9 @@ result<json_value> push_definition(const invocation& call, const server_link& li
     return uploaded.error();
   const auto target = std::string{file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml"}
                       + (if_changed ? "?if_changed=true" : "");
-  return file.traced || file.trial ? push_traced(call, link, target, file, earlier)
-                                   : link.send("POST", target, file.text, file.content_type());
+  return file.traced || file.trial
+           ? push_traced(call, link, target, file, earlier)
+           : link.send("POST", target, text_with_source(file), file.content_type());
 }
 
 } // namespace

@@ -79,8 +79,8 @@ private:
                                        + "/actions/restart",
                                      compact(body), "application/json");
     if (!response) {
-      call_.err() << "tutti: cannot restart " << label << ": "
-                  << one_line(plain_message(response.error().message)) << "\n";
+      call_.err() << "tutti: cannot restart " << label << ": " << one_line(response.error().message)
+                  << "\n";
       return false;
     }
     restarted_.emplace_back(label);

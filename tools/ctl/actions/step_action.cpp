@@ -18,7 +18,7 @@ std::string page_of(const json_value& answer, const address& step) {
   const auto attempt = text_of(answer, "step_attempt_id");
   if (!attempt.empty())
     text += " attempt " + attempt;
-  const auto said = message_of(member(answer, "timeline_event"));
+  const auto said = event_words(member(answer, "timeline_event"));
   return text + (said.empty() ? "" : "  " + one_line(said)) + "\n";
 }
 

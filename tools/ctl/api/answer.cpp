@@ -1,12 +1,9 @@
 #include "tools/ctl/api/answer.hpp"
 
+#include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
-#include "tools/ctl/api/reason_messages.hpp"
 #include "tools/ctl/output/json_view.hpp"
-#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/text.hpp"
-
-#include <algorithm>
 
 namespace tutti::ctl {
 
@@ -47,15 +44,6 @@ std::string first_text(const json_value& body, std::initializer_list<std::string
   return {};
 }
 
-/// `400 BAD_REQUEST "Validation failure"` repeats what is said before it.
-std::string without_status(std::string words, unsigned status) {
-  const auto quote = words.find('"');
-  if (words.rfind(std::to_string(status) + " ", 0) != 0 || quote == std::string::npos
-      || words.size() < quote + 2 || words.back() != '"')
-    return words;
-  return words.substr(quote + 1, words.size() - quote - 2);
-}
-
 /// For a body that is not made by a Tutti server; a page of a proxy is of no use to anyone.
 std::string stranger_text(std::string_view body, unsigned status) {
   const auto line = one_line(body);
@@ -65,7 +53,7 @@ std::string stranger_text(std::string_view body, unsigned status) {
 }
 
 std::string server_text(const json_value& body, unsigned status) {
-  const auto words = one_line(without_status(first_text(body, {"message", "detail"}), status));
+  const auto words = one_line(first_text(body, {"message", "detail"}));
   if (!words.empty())
     return status < 500 ? words
                         : (status == 503 ? "server unavailable: " : "server error: ") + words;
@@ -83,14 +71,13 @@ error refusal_of(unsigned status, std::string_view body) {
   made.reason = intern_reason(text_of(said, "reason"));
   if (!object_of(said, "fields").empty())
     made.fields = compact(member(said, "fields"));
-  made.message = message_for_reason(made);
-  if (made.message.empty())
-    made.message = said.is_object() ? server_text(said, status) : stranger_text(body, status);
+  made.message = said.is_object() ? server_text(said, status) : stranger_text(body, status);
+  // Only the client knows that it asked for a route that a current server has.
+  if (made.reason == error_reason::route_not_found)
+    made.message = "the server does not support this request; it may be an older version";
   for (const auto& x : elements_of(said, "errors"))
-    if (x.is_string() && !is_exception_name(x.get_string()))
+    if (x.is_string())
       made.details.push_back(one_line(x.get_string()));
-  // The API tells the flaw of a time trigger twice, as Maestro does.
-  made.details.erase(std::unique(made.details.begin(), made.details.end()), made.details.end());
   return made;
 }
 

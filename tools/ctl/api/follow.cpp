@@ -1,8 +1,8 @@
 #include "tools/ctl/api/follow.hpp"
 
 #include "tools/ctl/exit_code.hpp"
-#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/statuses.hpp"
+#include "tools/ctl/output/text.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -154,7 +154,7 @@ void live_view::tick(std::chrono::milliseconds since) {
 
 void live_view::miss(const error& why) {
   const bool known = !missed_.empty();
-  missed_ = "the server is not responding; retrying: " + plain_message(why.message);
+  missed_ = "the server is not responding; retrying: " + one_line(why.message);
   // A picture says it at its next tick, with the clocks of that moment.
   if (!how_.terminal && !known)
     out_ << missed_ << "\n" << std::flush;

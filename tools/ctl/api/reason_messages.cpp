@@ -10,34 +10,19 @@ namespace tutti::ctl {
 namespace {
 
 /// `{name}` stands for a field of the error.
-struct reason_wording {
-  std::string_view reason;
-  std::string_view message;
-  std::string_view next;
-};
-
-constexpr reason_wording reason_wordings[] = {
-  {error_reason::workflow_not_found, R"(workflow "{workflow_id}" does not exist)",
-   "tutti ps --all"},
-  {error_reason::version_not_found, R"(workflow "{workflow_id}" has no version "{version}")",
-   "tutti ps --all"},
-  {error_reason::instance_not_found, R"(workflow "{workflow_id}" has no instance {instance_id})",
-   "tutti runs {workflow_id}"},
-  {error_reason::run_not_found, "{workflow_id}/{instance_id} has no run {run_id}",
-   "tutti get {workflow_id} {instance_id}"},
-  {error_reason::step_not_found,
-   R"({workflow_id}/{instance_id} has no step "{step_id}", or the step or attempt has not started)",
-   "tutti get {workflow_id} {instance_id}"},
-  {error_reason::run_expired,
-   "{workflow_id}/{instance_id} has finished and was removed by retention",
-   "tutti runs {workflow_id}"},
-  {error_reason::secret_not_found, R"(secret "{name}" does not exist)", "tutti secret list"},
-  {error_reason::route_not_found,
-   "the server does not support this request; it may be an older version", "tutti node"},
+constexpr std::pair<std::string_view, std::string_view> commands_by_reason[] = {
+  {error_reason::workflow_not_found, "tutti ps --all"},
+  {error_reason::version_not_found, "tutti ps --all"},
+  {error_reason::instance_not_found, "tutti runs {workflow_id}"},
+  {error_reason::run_not_found, "tutti get {workflow_id} {instance_id}"},
+  {error_reason::step_not_found, "tutti get {workflow_id} {instance_id}"},
+  {error_reason::run_expired, "tutti runs {workflow_id}"},
+  {error_reason::secret_not_found, "tutti secret list"},
+  {error_reason::route_not_found, "tutti node"},
 };
 
 /// Empty if a field is missing.
-std::string with_fields(std::string_view text, const error& failure, bool for_shell) {
+std::string with_fields(std::string_view text, const error& failure) {
   const auto fields = read_json(failure.fields);
   std::string filled;
   for (auto open = text.find('{'); open != std::string_view::npos; open = text.find('{')) {
@@ -46,7 +31,7 @@ std::string with_fields(std::string_view text, const error& failure, bool for_sh
                               : "";
     if (value.empty())
       return {};
-    filled.append(text.substr(0, open)).append(for_shell ? shell_word(value) : value);
+    filled.append(text.substr(0, open)).append(shell_word(value));
     text.remove_prefix(close + 1);
   }
   return filled.append(text);
@@ -54,17 +39,10 @@ std::string with_fields(std::string_view text, const error& failure, bool for_sh
 
 } // namespace
 
-std::string message_for_reason(const error& failure) {
-  for (const auto& wording : reason_wordings)
-    if (wording.reason == failure.reason)
-      return with_fields(wording.message, failure, false);
-  return {};
-}
-
 std::string next_for_reason(const error& failure) {
-  for (const auto& wording : reason_wordings)
-    if (wording.reason == failure.reason)
-      return with_fields(wording.next, failure, true);
+  for (const auto& [reason, command] : commands_by_reason)
+    if (reason == failure.reason)
+      return with_fields(command, failure);
   return {};
 }
 

@@ -4,11 +4,8 @@
 
 #include <string>
 
-/// The CLI's own words for the reason codes of docs/reference/reasons.md.
+/// What the CLI adds to the reason codes of docs/reference/reasons.md.
 namespace tutti::ctl {
-
-/// Empty if the server's message is to be shown: the reason is generic, or a field is missing.
-std::string message_for_reason(const error& failure);
 
 /// The command that helps after this error; empty if the reason suggests none.
 std::string next_for_reason(const error& failure);

@@ -17,7 +17,7 @@ exit_code handle_break(const invocation& call) {
     auto answer = call.link().send("DELETE", target);
     if (!answer)
       return report(call, answer.error(), next);
-    print(call, *answer, message_of(member(*answer, "timeline_event")) + "\n");
+    print(call, *answer, event_words(member(*answer, "timeline_event")) + "\n");
     return exit_code::ok;
   }
   const boost::json::object body{{"workflow_id", words[0]}, {"step_id", words[1]}};

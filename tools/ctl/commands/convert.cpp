@@ -2,6 +2,7 @@
 #include "runtime/dsl/write.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/actions/strict_conversion.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/json_view.hpp"
@@ -28,8 +29,12 @@ exit_code write_yaml(const invocation& call, const std::string& file,
 exit_code handle_convert(const invocation& call) {
   const auto& name = call.given.words.front();
   const auto form = call.given.text("to");
+  if (form == "strict")
+    return convert_to_strict(call, name, call.given.has("write"));
   if (call.given.has("to") && form != "yaml" && form != "json")
-    return report_usage(call, "--to " + form + ": must be yaml or json");
+    return report_usage(call, "--to " + form + ": must be yaml, json or strict");
+  if (call.given.has("write"))
+    return report_usage(call, "--write requires --to strict");
   const auto definitions = load_main_definition(call, name);
   if (!definitions)
     return report_load_error(call, definitions.error());
@@ -54,15 +59,19 @@ command convert_command() {
   return {
     .name = "convert",
     .group = command_group::define,
-    .summary = "convert a definition between YAML and JSON",
+    .summary = "convert a definition between YAML, JSON and strict YAML",
     .arguments = {"FILE", 1, 1},
-    .flags = {{"to", 0, "FORM", "yaml or json; default: json for YAML, otherwise yaml"},
+    .flags = {{"to", 0, "FORM", "yaml, json or strict; default: json for YAML, otherwise yaml"},
+              {"write", 0, "", "with --to strict, replace the file instead of printing it"},
               {"force", 'f', "", "no effect; accepted for compatibility"}},
     .help
     = "  The conversion keeps everything except comments. Short forms, aliases and script files\n"
-      "  are expanded. For FILE.py[:NAME], it prints the definition that the SDK generates.\n",
+      "  are expanded. For FILE.py[:NAME], it prints the definition that the SDK generates.\n"
+      "  --to strict rewrites YAML in Maestro's format and keeps its comments, or names what it\n"
+      "  cannot convert.\n",
     .examples = "  tutti convert backfill.yaml > backfill.json\n"
                 "  tutti convert backfill.json > backfill.yaml\n"
+                "  tutti convert --to strict --write backfill.yaml\n"
                 "  tutti convert flow.py:sweep\n",
     .run = handle_convert,
   };

@@ -11,8 +11,7 @@ namespace {
 std::string cause_lines(const json_value& cause) {
   const auto count = number_of(cause, "count");
   auto out = "  cause " + text_of(cause, "cause") + ": " + counted(count, "iteration") + ": "
-             + plain_message(text_of(cause, "example")) + "\n    in step "
-             + text_of(cause, "step_id");
+             + one_line(text_of(cause, "example")) + "\n    in step " + text_of(cause, "step_id");
   if (text_of(cause, "place") != text_of(cause, "step_id"))
     out += ", at " + one_line(text_of(cause, "place"));
   out += "; first at " + time_text(number_of(cause, "first_time")) + " UTC\n";

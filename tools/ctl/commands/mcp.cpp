@@ -9,7 +9,7 @@ namespace tutti::ctl {
 namespace {
 
 exit_code handle_mcp(const invocation& call) {
-  mcp::serve(call.link(), call.given.has("allow-write"), std::cin, call.out());
+  mcp::serve(call, std::cin, call.out());
   return exit_code::ok;
 }
 
@@ -20,9 +20,12 @@ command mcp_command() {
     .name = "mcp",
     .group = command_group::inspect,
     .summary = "serve the Model Context Protocol to a coding agent",
-    .flags = {{"allow-write", 0, "", "also let the agent start, restart and stop runs"}},
-    .help = "  Uses standard input and output. The agent acts with your permissions, and can only\n"
-            "  read and validate unless you pass --allow-write.\n",
+    .flags = {{"allow-write", 0, "", "also let the agent start, restart and stop runs"},
+              {"allow-python", 0, "", "also let the agent load Python files, which runs them here"},
+              {"allow-trial", 0, "", "also let the agent run files on the server as trials"}},
+    .help
+    = "  Uses standard input and output. The agent acts with your permissions, and can only\n"
+      "  read and validate unless you allow more. Its files must be below the current directory.\n",
     .examples = "  tutti mcp --context production\n",
     .run = handle_mcp,
   };

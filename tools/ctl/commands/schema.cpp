@@ -1,5 +1,6 @@
 #include "runtime/dsl/schema.hpp"
 
+#include "runtime/dsl/strict/schema.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/json_view.hpp"
@@ -9,7 +10,8 @@ namespace tutti::ctl {
 namespace {
 
 exit_code handle_schema(const invocation& call) {
-  call.out() << pretty(dsl::json_schema());
+  call.out() << pretty(call.given.has("strict") ? dsl::strict::document_schema()
+                                                : dsl::json_schema());
   return exit_code::ok;
 }
 
@@ -20,11 +22,12 @@ command schema_command() {
     .name = "schema",
     .group = command_group::define,
     .summary = "print the JSON Schema for YAML definitions",
+    .flags = {{"strict", 0, "", "for files with the root key tutti; default: Maestro's format"}},
     .help
     = "  Editors use the schema for validation and completion. With the YAML language server,\n"
       "  name it in the first line of a definition:\n"
       "    # yaml-language-server: $schema=workflow.schema.json\n",
-    .examples = "  tutti schema > workflow.schema.json\n",
+    .examples = "  tutti schema --strict > workflow.schema.json\n",
     .run = handle_schema,
   };
 }

@@ -22,7 +22,7 @@ exit_code handle_why(const invocation& call) {
       [&](const json_value& x) {
         auto page = triggers_page(x, wall_clock_ms(), call.how);
         if (run.error().reason == error_reason::run_expired)
-          return plain_message(run.error().message) + "\n" + page;
+          return one_line(run.error().message) + "\n" + page;
         return page.empty() ? asked->workflow_id + " has never run and has no time triggers\n"
                             : page;
       },

@@ -99,7 +99,8 @@ crontab_conversion convert_crontab(crontab read, crontab_context context, const 
     find_crontab_account(entry.user, context);
     std::vector<std::string> warnings;
     auto yaml = crontab_workflow(id, entry, context, warnings);
-    const auto found = examine({.name = id, .text = yaml});
+    const auto found = yaml ? examine({.name = id, .text = *yaml})
+                            : findings{diagnostics_of({yaml.error().message}), {}};
     if (!found.mistakes.empty()) {
       out.errors.push_back(
         {.line = entry.line, .column = 1, .path = {}, .message = found.mistakes.front().message});
@@ -112,7 +113,7 @@ crontab_conversion convert_crontab(crontab read, crontab_context context, const 
     add_crontab_findings(out.warnings, warnings, entry.line);
     ids.insert(id);
     out.workflows.push_back(
-      {.path = directory / (id + ".yaml"), .yaml = std::move(yaml), .line = entry.line});
+      {.path = directory / (id + ".yaml"), .yaml = std::move(*yaml), .line = entry.line});
   }
   std::ranges::stable_sort(out.errors, {}, &diagnostic::line);
   return out;

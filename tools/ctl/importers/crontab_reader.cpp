@@ -2,8 +2,6 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/cron/dialects.hpp"
-#include "runtime/cron/expression.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 
 #include <algorithm>
@@ -98,9 +96,6 @@ result<std::string> take_crontab_schedule(std::string_view& rest) {
   auto schedule = minute + " " + hour + " " + day + " " + month + " " + weekday;
   if (schedule.find('~') != std::string::npos)
     return bad_request("[" + schedule + "] has a random time; choose a time");
-  // A workflow would take a schedule that does not look like one for a param.
-  if (!weekday.empty() && !cron::parse(cron::with_common_forms(schedule)))
-    return bad_request("[" + schedule + "] is not a valid minute, hour, day, month and weekday");
   return schedule;
 }
 
@@ -131,9 +126,6 @@ status read_crontab_entry(std::string_view rest, bool system, crontab_entry& ent
   entry.schedule = *std::move(schedule);
   if (system)
     entry.user = take_crontab_field(rest);
-  else if (auto copy = rest; take_crontab_field(copy) == "root" && !copy.empty())
-    return bad_request("the command starts with the user root; for /etc/crontab and the files of "
-                       "/etc/cron.d, add --system");
   // Cronie's option to send mail only after a failure.
   if (rest.starts_with("-n "))
     take_crontab_field(rest);

@@ -1,10 +1,9 @@
 #include "tools/ctl/importers/crontab_workflow.hpp"
 
-#include "runtime/base/shell_word.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/dsl/hints/shell_errors.hpp"
 #include "runtime/dsl/yaml_writer.hpp"
 #include "runtime/params/interpolate.hpp"
+#include "tools/ctl/importers/crontab_command.hpp"
 
 #include <algorithm>
 #include <sstream>
@@ -65,17 +64,6 @@ void write_crontab_env(dsl::yaml_writer& out, const crontab_entry& entry,
   out.close();
 }
 
-std::string crontab_command(const crontab_entry& entry) {
-  auto command = entry.command;
-  if (!entry.input.empty())
-    command = "printf %s " + shell_word(entry.input) + " | {\n" + command + "\n}";
-  // Cron continues after a command that fails. Saying so avoids the warning about it.
-  if (!entry.variables.contains("SHELL") || *entry.variables.find("SHELL") == "/bin/sh")
-    if (!dsl::unchecked_command(command, {}).empty())
-      command.insert(0, "set +e; ");
-  return params::escape_dollars(command);
-}
-
 } // namespace
 
 std::string crontab_entry_name(const crontab_entry& entry) {
@@ -99,9 +87,14 @@ std::string crontab_entry_name(const crontab_entry& entry) {
   return "job";
 }
 
-std::string crontab_workflow(const std::string& id, const crontab_entry& entry,
-                             const crontab_context& context, std::vector<std::string>& warnings) {
+result<std::string> crontab_workflow(const std::string& id, const crontab_entry& entry,
+                                     const crontab_context& context,
+                                     std::vector<std::string>& warnings) {
+  const auto command = crontab_command(entry, warnings);
+  if (!command)
+    return command.error();
   dsl::yaml_writer out;
+  out.scalar("tutti", "1");
   out.open("workflow");
   out.text("id", id);
   if (!entry.comment.empty())
@@ -111,6 +104,8 @@ std::string crontab_workflow(const std::string& id, const crontab_entry& entry,
   out.text("timezone", crontab_variable(entry, "CRON_TZ", context.timezone));
   out.scalar("catchup", "none");
   out.scalar("run_strategy", "PARALLEL");
+  out.scalar("workflow_concurrency", "20");
+  out.scalar("step_concurrency", "20");
   write_crontab_mail(out, entry, warnings);
   if (const auto shell = crontab_variable(entry, "SHELL", "/bin/sh"); shell != "/bin/sh")
     out.scalar("defaults",
@@ -119,8 +114,8 @@ std::string crontab_workflow(const std::string& id, const crontab_entry& entry,
   out.open_item("job");
   out.scalar("id", "command");
   out.scalar("type", "shell");
-  out.text("command", crontab_command(entry));
-  out.scalar("retry", "{errors: 0, platform: 0}");
+  out.text("command", *command);
+  out.scalar("retry", "{errors: 0, platform: 0, timeouts: 0}");
   if (!entry.user.empty())
     out.text("run_as", params::escape_dollars(entry.user));
   if (const auto home = crontab_variable(entry, "HOME", context.home); !home.empty())

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/base/error.hpp"
 #include "tools/ctl/importers/crontab_reader.hpp"
 
 #include <string>
@@ -18,8 +19,9 @@ struct crontab_context {
 /// A name for the entry, taken from the program that it runs: `export` for `/opt/export.sh -v`.
 std::string crontab_entry_name(const crontab_entry& entry);
 
-/// The YAML of a workflow that behaves like the entry. Adds to `warnings` where it does not.
-std::string crontab_workflow(const std::string& id, const crontab_entry& entry,
-                             const crontab_context& context, std::vector<std::string>& warnings);
+/// The strict YAML of a workflow that behaves like the entry. Adds to `warnings` where it does not.
+result<std::string> crontab_workflow(const std::string& id, const crontab_entry& entry,
+                                     const crontab_context& context,
+                                     std::vector<std::string>& warnings);
 
 } // namespace tutti::ctl

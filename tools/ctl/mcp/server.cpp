@@ -15,7 +15,6 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::size_t request_bytes_max = std::size_t{4} << 20;
-constexpr std::size_t result_bytes_max = 40'000;
 constexpr std::size_t string_bytes_max = 4000;
 /// Newest first.
 constexpr std::array<std::string_view, 4> protocol_versions{"2025-11-25", "2025-06-18",
@@ -90,7 +89,14 @@ status check_tool_arguments(const tool& called, const json::object& arguments) {
   return unit{};
 }
 
-json::object describe_tool(const tool& described) {
+bool is_enabled(const session& agent, const tool& each) {
+  return each.flag.empty() || agent.call.given.has(each.flag);
+}
+
+json::object describe_tool(const session& agent, const tool& described) {
+  const auto runs_python = agent.call.given.has("allow-python")
+                           && std::ranges::count(described.arguments, "path", &tool_argument::name)
+                                > 0;
   json::object properties;
   json::array required;
   for (const auto& argument : described.arguments) {
@@ -106,7 +112,7 @@ json::object describe_tool(const tool& described) {
   return {{"name", described.name},
           {"description", described.description},
           {"inputSchema", schema},
-          {"annotations", json::object{{"readOnlyHint", !described.writes}}}};
+          {"annotations", json::object{{"readOnlyHint", described.flag.empty() && !runs_python}}}};
 }
 
 json::object initialize(const json_value& params) {
@@ -117,7 +123,7 @@ json::object initialize(const json_value& params) {
           {"serverInfo", json::object{{"name", "tutti"}, {"version", actors::program_version}}}};
 }
 
-json::object call_tool(const server_link& link, bool allows_writes, const json_value& params) {
+json::object call_tool(const session& agent, const json_value& params) {
   const auto name = text_of(params, "name");
   const auto tools = all_tools();
   const auto called = std::find_if(tools.begin(), tools.end(),
@@ -126,9 +132,10 @@ json::object call_tool(const server_link& link, bool allows_writes, const json_v
     return error_body(rpc_error::invalid_params, "unknown tool " + name);
   const auto& arguments = object_of(params, "arguments");
   auto checked = check_tool_arguments(*called, arguments);
-  if (called->writes && !allows_writes)
-    checked = error{ec::bad_request, name + " requires 'tutti mcp --allow-write'"};
-  const auto response = checked ? called->call(link, arguments)
+  if (!is_enabled(agent, *called))
+    checked = error{ec::bad_request,
+                    name + " requires 'tutti mcp --" + std::string{called->flag} + "'"};
+  const auto response = checked ? called->call(agent, arguments)
                                 : result<json_value>{checked.error()};
   const auto text
     = response
@@ -141,20 +148,20 @@ json::object call_tool(const server_link& link, bool allows_writes, const json_v
   return result_body({{"content", content}, {"isError", !response}});
 }
 
-json::object respond(const server_link& link, bool allows_writes, const json_value& request) {
+json::object respond(const session& agent, const json_value& request) {
   const auto method = text_of(request, "method");
   if (method == "initialize")
     return result_body(initialize(member(request, "params")));
   if (method == "ping")
     return result_body({});
   if (method == "tools/call")
-    return call_tool(link, allows_writes, member(request, "params"));
+    return call_tool(agent, member(request, "params"));
   if (method != "tools/list")
     return error_body(rpc_error::unknown_method, "unknown method " + method);
   json::array tools;
   for (const auto& each : all_tools())
-    if (allows_writes || !each.writes)
-      tools.emplace_back(describe_tool(each));
+    if (is_enabled(agent, each))
+      tools.emplace_back(describe_tool(agent, each));
   json::object list;
   list["tools"] = std::move(tools);
   return result_body(std::move(list));
@@ -171,7 +178,8 @@ bool read_message(std::istream& in, std::string& line) {
 
 } // namespace
 
-void serve(const server_link& link, bool allows_writes, std::istream& in, std::ostream& out) {
+void serve(const invocation& call, std::istream& in, std::ostream& out) {
+  const session agent{call, call.link()};
   for (std::string line; read_message(in, line);) {
     if (line.find_first_not_of(" \t\r") == std::string::npos)
       continue;
@@ -179,7 +187,7 @@ void serve(const server_link& link, bool allows_writes, std::istream& in, std::o
     const auto is_object = request && request->is_object();
     if (is_object && member(*request, "id").is_null())
       continue; // A notification gets no response.
-    auto response = is_object ? respond(link, allows_writes, *request)
+    auto response = is_object ? respond(agent, *request)
                               : error_body(request ? rpc_error::invalid_request : rpc_error::parse,
                                            "expected a JSON object of at most 4 MiB on each line");
     response["jsonrpc"] = "2.0";

@@ -1,12 +1,12 @@
 #pragma once
 
-#include "tools/ctl/api/server_link.hpp"
+#include "tools/ctl/invocation.hpp"
 
 #include <iosfwd>
 
 namespace tutti::ctl::mcp {
 
 /// Serves JSON-RPC messages, one on each line, until `in` ends.
-void serve(const server_link& link, bool allows_writes, std::istream& in, std::ostream& out);
+void serve(const invocation& call, std::istream& in, std::ostream& out);
 
 } // namespace tutti::ctl::mcp

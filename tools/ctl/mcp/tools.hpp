@@ -1,6 +1,6 @@
 #pragma once
 
-#include "tools/ctl/api/server_link.hpp"
+#include "tools/ctl/invocation.hpp"
 
 #include <span>
 #include <string_view>
@@ -8,6 +8,14 @@
 
 /// What a coding agent can do through the Model Context Protocol.
 namespace tutti::ctl::mcp {
+
+/// A longer result is shortened.
+inline constexpr std::size_t result_bytes_max = 40'000;
+
+struct session {
+  const invocation& call;
+  server_link link;
+};
 
 struct tool_argument {
   std::string_view name;
@@ -21,10 +29,14 @@ struct tool {
   std::string_view description;
   std::vector<tool_argument> arguments{};
   /// Gets arguments that match the declaration.
-  result<json_value> (*call)(const server_link& link, const json_value& arguments) = nullptr;
-  bool writes = false;
+  result<json_value> (*call)(const session& agent, const json_value& arguments) = nullptr;
+  /// The option of `tutti mcp` that enables the tool. Empty for a tool that only reads.
+  std::string_view flag{};
 };
 
 std::span<const tool> all_tools();
+
+/// The argument `params` in the form of the option `--param`.
+std::vector<std::string> param_assignments(const json_value& arguments);
 
 } // namespace tutti::ctl::mcp

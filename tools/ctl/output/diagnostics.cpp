@@ -1,7 +1,6 @@
 #include "tools/ctl/output/diagnostics.hpp"
 
 #include "runtime/base/error_reasons.hpp"
-#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/text.hpp"
 
 namespace tutti::ctl {
@@ -18,12 +17,11 @@ std::string diagnostic_line(const std::string& file, std::string_view severity,
                             const diagnostic& found) {
   const auto position
     = found.line == 0 ? "" : ":" + std::to_string(found.line) + ":" + std::to_string(found.column);
-  return one_line(file) + position + ": " + std::string{severity} + ": "
-         + plain_message(found.message);
+  return one_line(file) + position + ": " + std::string{severity} + ": " + one_line(found.message);
 }
 
 json_value diagnostic_json(std::string_view severity, const diagnostic& found) {
-  boost::json::object described{{"severity", severity}, {"message", plain_message(found.message)}};
+  boost::json::object described{{"severity", severity}, {"message", one_line(found.message)}};
   if (found.line != 0) {
     described["line"] = found.line;
     described["column"] = found.column;

@@ -100,6 +100,19 @@ std::string text_of(const json_value& object, std::string_view name) {
   return value.is_null() ? std::string{} : compact(value);
 }
 
+std::string message_of(const json_value& object) {
+  return one_line(text_of(object, "message"));
+}
+
+std::string event_words(const json_value& event) {
+  if (const auto plain = text_of(event, "text"); !plain.empty())
+    return one_line(plain);
+  auto words = text_of(event, "message");
+  for (const auto& detail : strings_of(event, "errors"))
+    words.append("; ").append(detail);
+  return one_line(words);
+}
+
 std::int64_t number_of(const json_value& object, std::string_view name) {
   const auto& value = member(object, name);
   if (const auto* number = value.if_int64())

@@ -23,6 +23,12 @@ const json_value& member(const json_value& object, std::string_view name);
 /// The member as text: null and what is missing as empty text, the rest as `compact` writes it.
 std::string text_of(const json_value& object, std::string_view name);
 
+/// The field `message`, on one line.
+std::string message_of(const json_value& object);
+
+/// The plain words of a timeline event, on one line. Older servers send only Maestro's.
+std::string event_words(const json_value& event);
+
 std::int64_t number_of(const json_value& object, std::string_view name);
 
 /// The member's elements; none when it is not an array.

@@ -1,7 +1,7 @@
 #include "tools/ctl/output/pages.hpp"
 
-#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/statuses.hpp"
+#include "tools/ctl/output/text.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -82,13 +82,11 @@ void say_params(fact_sheet& sheet, const json_value& owner) {
 
 std::string event_text(const json_value& event) {
   auto text = time_text(number_of(event, "timestamp"));
-  for (auto key : {"level", "status", "action", "message"})
-    if (auto word = plain_message(text_of(event, key)); !word.empty() && word != "INFO")
+  for (auto key : {"level", "status", "action"})
+    if (auto word = one_line(text_of(event, key)); !word.empty() && word != "INFO")
       text += "  " + word;
-  for (const auto& detail : strings_of(event, "errors"))
-    if (!is_exception_name(detail))
-      text += "; " + plain_message(detail);
-  return text;
+  const auto words = event_words(event);
+  return words.empty() ? text : text + "  " + words;
 }
 
 void say_timeline(fact_sheet& sheet, const json_value& owner) {

@@ -1,7 +1,7 @@
 #include "tools/ctl/output/progress_view.hpp"
 
-#include "tools/ctl/output/plain_message.hpp"
 #include "tools/ctl/output/statuses.hpp"
+#include "tools/ctl/output/text.hpp"
 
 #include <algorithm>
 
@@ -94,7 +94,7 @@ void append_step(text_lines& lines, const step_progress& step, const columns& wi
   const auto end = std::min(whole.size(), status.size());
   lines.push_back(coloured(whole.substr(0, end), step.status, how) + whole.substr(end));
   if (has_failure(step) && !step.message.empty())
-    lines.push_back(cut("    " + plain_message(step.message), how.width));
+    lines.push_back(cut("    " + one_line(step.message), how.width));
 }
 
 /// How much a step deserves a line of its own when there are too few; least first.
@@ -231,7 +231,7 @@ text_lines change_lines(const run_progress& before, const run_progress& now) {
       text += "  " + duration_text(step_time_ms(x, now.now_ms));
     text += loop;
     if (has_failure(x) && !x.message.empty())
-      text += "  " + plain_message(x.message);
+      text += "  " + one_line(x.message);
     say(text);
   }
   return lines;
@@ -245,7 +245,7 @@ text_lines summary_lines(const run_progress& run, const look& how) {
   lines.push_back(coloured(run.status, run.status, how) + "  " + name_of(run) + " after "
                   + duration_text(run_time_ms(run)));
   if (!run.reason.empty())
-    lines.push_back("  " + pad("why", 11) + plain_message(run.reason));
+    lines.push_back("  " + pad("why", 11) + one_line(run.reason));
   if (!run.steps.empty())
     say("steps", std::to_string(run.steps.size()) + ": " + counts_text(step_counts(run), true));
   if (const auto total = iteration_total(run); total > 0)
@@ -259,7 +259,7 @@ text_lines summary_lines(const run_progress& run, const look& how) {
     const auto& x = *failed[i];
     say("failed", one_line(x.id) + " " + x.status
                     + (x.attempt > 1 ? ", attempt " + std::to_string(x.attempt) : "")
-                    + (x.message.empty() ? "" : ": " + plain_message(x.message)));
+                    + (x.message.empty() ? "" : ": " + one_line(x.message)));
   }
   if (failed.size() > failed_shown_max)
     say("", "and " + std::to_string(failed.size() - failed_shown_max) + " more");

@@ -26,7 +26,8 @@ constexpr std::int64_t deadline_instances = 3;
 /// twice or never.
 ///
 /// `on_late` starts once for each run that is held past its deadline, once for a run that is
-/// missing, and never earlier than the duration of the longest finished run before the deadline.
+/// missing, once for a last run that has failed, and never earlier than the duration of the longest
+/// finished run before the deadline.
 ///
 /// `double-alerts` makes the workflow forget that it has reported a run.
 class deadlines_feature final : public feature {
@@ -46,6 +47,7 @@ public:
     for (std::int64_t instance = 1; instance <= deadline_instances; ++instance)
       if (dice(3) != 0)
         held_.insert(instance);
+    fails_last_run_ = !held_.contains(deadline_instances);
   }
 
   void on_effect(const engine::entity_id& sender, const engine::effect& effect,
@@ -94,7 +96,7 @@ private:
       if (!is_terminal(run.summary.status) && !run.summary.queued && may_release(run))
         release(run.id);
     if (start_count_ == deadline_instances && is_idle(deadlines_workflow)
-        && alert_runs_have_finished(*state))
+        && !awaits_failure_alert(*state) && alert_runs_have_finished(*state))
       finish();
   }
 
@@ -123,6 +125,19 @@ private:
     return false;
   }
 
+  bool awaits_failure_alert(const engine::workflow_state& state) const {
+    const auto all = runs(deadlines_workflow);
+    if (std::ssize(all) < deadline_instances)
+      return true;
+    const auto& last = all.back().summary;
+    // One alert outside the runs is enough for a deadline.
+    if (last.status != model::run_status::failed || last.due_time != due_time_ || last.reported_late
+        || state.deadlines.missing_due >= due_time_ || !server().clocks_agree())
+      return false;
+    check_timeout("the failed run");
+    return true;
+  }
+
   void check_timeout(const std::string& late) const {
     if (server().clocks_agree() && server().now() > due_time_ + alert_timeout_ms)
       violation(late + " is late, and on_late has not started");
@@ -131,8 +146,10 @@ private:
   void release(const engine::entity_id& run) {
     const auto step = step_of(run, "hold");
     if (const auto open = engine::read_open_approval(reader().of(step), step); open && *open)
-      send(step, engine::make_message(
-                   engine::answer_approval{.attempt = 1, .approved = true, .caller = "sim"}));
+      send(step, engine::make_message(engine::answer_approval{
+                   .attempt = 1,
+                   .approved = !fails_last_run_ || run.instance_id != deadline_instances,
+                   .caller = "sim"}));
   }
 
   /// An alert outside the late run names the instance in its message, unless that is missing.
@@ -150,6 +167,11 @@ private:
     if (!is_new)
       return;
     const auto* outside = instance == 0 ? "alerts for missing runs" : "alerts for queued runs";
+    if (text.find("it is FAILED") != std::string::npos) {
+      outside = "alerts for failed runs";
+      if (!fails_last_run_ || instance != deadline_instances)
+        violation("on_late has started for a run that has not failed: " + text);
+    }
     count(hook.instance_id == 0 ? outside : "alerts in runs");
     if (server().clocks_agree() && !is_justified(instance))
       violation("on_late has started for a run that was not late: " + text);
@@ -190,6 +212,7 @@ private:
   time_ms due_time_;
   bool has_schedule_;
   bool awaits_missing_alert_ = false;
+  bool fails_last_run_ = false;
   bool has_started_in_time_ = false;
   bool is_deleted_ = false;
   std::int64_t start_count_ = 0;

@@ -1,32 +1,17 @@
+import type { Input, Method, QueryOf, Result, Route } from './routes';
+import type { Caller, MaestroError, Problem } from './types';
 import { parseJson, toJson } from '../lib/json';
 import { queryString, type Query } from '../lib/links';
-import { describeProblem, plain, plainErrors } from '../lib/plain';
 import { userName } from '../lib/settings';
 import { createStore } from '../lib/store';
-import type { Caller, RunRef } from './types';
 
 const BASE = '/api/v3';
-
-/** A template tag that encodes what is put into a path. */
-export const path = (texts: TemplateStringsArray, ...parts: (string | number)[]) =>
-  String.raw(texts, ...parts.map(encodeURIComponent));
-
-export const instancePath = (run: Omit<RunRef, 'workflow_run_id'>) =>
-  path`/workflows/${run.workflow_id}/instances/${run.workflow_instance_id}`;
-export const runPath = (run: RunRef) => `${instancePath(run)}/runs/${run.workflow_run_id}`;
-export const stepPath = (run: RunRef, step: string) => runPath(run) + path`/steps/${step}`;
 
 export const apiUrl = (route: string, query?: Query) =>
   (/^\/(api|auth)\//.test(route) ? '' : BASE) + route + queryString(query);
 
-interface Problem {
-  detail?: string;
-  message?: string;
-  errors?: string[];
-  reason?: string;
-  fields?: Record<string, string | number>;
-  retryable?: boolean;
-}
+/** Responses that do not come from the API's routes can have Maestro's format, or no body. */
+type ErrorBody = Partial<Problem & Pick<MaestroError, 'message'>>;
 
 export class ApiError extends Error {
   readonly errors: string[];
@@ -35,13 +20,10 @@ export class ApiError extends Error {
   /** The status is 0 if no answer came. */
   constructor(
     readonly status: number,
-    readonly body: Problem,
+    readonly body: ErrorBody,
   ) {
-    super(
-      describeProblem(body.reason, body.fields) ??
-        plain(body.detail ?? body.message ?? `The server returned status ${status}.`),
-    );
-    this.errors = plainErrors(body.errors);
+    super(body.detail ?? body.message ?? `The server returned status ${status}.`);
+    this.errors = body.errors ?? [];
     this.retryable = body.retryable ?? (status === 0 || status >= 502);
   }
 }
@@ -81,12 +63,15 @@ interface Options {
   token?: string;
 }
 
-/** Returns the JSON of the answer, its text if it is no JSON, or null if it is empty. */
-export async function request<T>(
+/**
+ * Returns the JSON of the response, its text if it is no JSON, or null if it is empty. Call this
+ * only with a URL that the server has supplied; `request` checks all other calls.
+ */
+export async function send(
   method: string,
   route: string,
   { query, body, signal, token }: Options = {},
-) {
+): Promise<unknown> {
   const headers = new Headers({ Accept: 'application/json, application/problem+json, */*' });
   if (token) headers.set('Authorization', `Bearer ${token}`);
   else if (method !== 'GET' && !account.get()) {
@@ -110,23 +95,37 @@ export async function request<T>(
   const text = await response.text();
   const json = text && response.headers.get('Content-Type')?.includes('json');
   if (response.status === 401) signedOut.set(true);
-  if (!response.ok) throw new ApiError(response.status, json ? (parseJson(text) as Problem) : {});
+  if (!response.ok) throw new ApiError(response.status, json ? (parseJson(text) as ErrorBody) : {});
   noteAge(Number(response.headers.get('Age')));
-  return (json ? parseJson(text) : text || null) as T;
+  return json ? parseJson(text) : text || null;
+}
+
+type Arguments<T> = object extends T ? [options?: T] : [options: T];
+
+/** Sends a request. Its query, body and result have the types of the OpenAPI document. */
+export function request<M extends Method, R extends Route<M>>(
+  method: M,
+  route: R,
+  ...[options]: Arguments<NoInfer<Input<R, M>> & Pick<Options, 'signal' | 'token'>>
+) {
+  return send(method, route, options as Options) as Promise<Result<R, M>>;
 }
 
 /** Reads, and falls back to the node's own copies and partial lists while a shard has no leader. */
-export async function get<T>(route: string, query?: Query, signal?: AbortSignal): Promise<T> {
+async function read(route: string, query?: Query, signal?: AbortSignal) {
   if (!lostSince.get() && !staleSince.get()) {
     try {
-      return await request<T>('GET', route, { query, signal });
+      return await send('GET', route, { query, signal });
     } catch (error) {
       if (!(error instanceof ApiError && error.status === 503)) throw error;
     }
   }
   const partial = PARTIAL_LISTS.test(route) || undefined;
-  return request<T>('GET', route, { query: { ...query, stale: true, partial }, signal });
+  return send('GET', route, { query: { ...query, stale: true, partial }, signal });
 }
+
+export const get = <R extends Route>(route: R, query?: NoInfer<QueryOf<R>>, signal?: AbortSignal) =>
+  read(route, query as Query, signal) as Promise<Result<R>>;
 
 /** A random UUID. `crypto.randomUUID` is missing on pages that come over plain HTTP. */
 export const newRequestId = () =>

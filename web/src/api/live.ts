@@ -1,9 +1,10 @@
 import type { Query } from '@tanstack/react-query';
 import { useEffect, useEffectEvent, useSyncExternalStore } from 'react';
+import type { Route } from './routes';
+import type { RunRef } from './types';
 import { createStore, useStore } from '../lib/store';
 import { apiUrl, isForbidden, lostSince, staleSince } from './client';
 import { paused, queryClient } from './queries';
-import type { RunRef } from './types';
 
 const RENEW_MS = 1000;
 const RECONNECT_MS = 2000;
@@ -19,7 +20,7 @@ const pageStreams = createStore(0);
 type Handlers = Record<string, (data: never) => void>;
 
 /** Keeps a stream connected until its event `end`, or until the returned function is called. */
-function connect(route: string, names: string[], handle: (name: string, data?: unknown) => void) {
+function connect(route: Route, names: string[], handle: (name: string, data?: unknown) => void) {
   let source: EventSource;
   let timer: ReturnType<typeof setTimeout>;
   const close = () => {
@@ -59,7 +60,7 @@ export const useVisible = () => useSyncExternalStore(onVisibility, () => !docume
  * Follows the stream of a page while the tab is visible and live. It takes the place of the stream
  * over all runs, because browsers allow only six connections to a server for all their tabs.
  */
-export function useStream(route: string | false | undefined, handlers: Handlers) {
+export function useStream(route: Route | false | undefined, handlers: Handlers) {
   const isPaused = useStore(paused);
   const active = useVisible() && !isPaused && route;
   const names = Object.keys(handlers).join();

@@ -1,22 +1,14 @@
 import { useQueries } from '@tanstack/react-query';
 import { account } from './client';
 import { apiQuery, useApi } from './queries';
-import type { Paged } from './types';
+import type { Role } from './types';
 
-export type Permission = [role: 'view' | 'run' | 'edit' | 'admin', scope: string];
-
-export interface Grant {
-  subject: string;
-  role: Permission[0];
-  scope: string;
-  author: string;
-  create_time: number;
-}
+export type Permission = [role: Role, scope: string];
 
 /** The grants of a user who is no administrator. Undefined for others, and while it is unknown. */
 export function useOwnGrants(enabled: boolean) {
   const me = account.get();
-  const { data } = useApi<Paged<Grant>>(enabled && me?.admin === false && '/grants', {
+  const { data } = useApi(enabled && me?.admin === false && '/grants', {
     live: false,
   });
   if (!enabled || !me || !data || data.page_info.has_next_page) return undefined;
@@ -27,8 +19,8 @@ export function useOwnGrants(enabled: boolean) {
 /** Undefined while it is unknown. Checking before a read keeps denials out of the audit log. */
 export function useAllowed(permission?: Permission) {
   const isLimited = !!permission && account.get()?.admin === false;
-  const { data, isError } = useApi<{ allowed: boolean }>(isLimited && '/grants/check', {
-    query: { role: permission?.[0], scope: permission?.[1] },
+  const { data, isError } = useApi(isLimited && '/grants/check', {
+    query: permission && { role: permission[0], scope: permission[1] },
     live: false,
   });
   return !isLimited || (data?.allowed ?? (isError || undefined));
@@ -43,7 +35,7 @@ export function useDenial(...permissions: (Permission | false)[]) {
   const required = isLimited ? permissions.filter((each) => !!each) : [];
   const checks = useQueries({
     queries: required.map(([role, scope]) =>
-      apiQuery<{ allowed: boolean }>('/grants/check', { query: { role, scope }, live: false }),
+      apiQuery('/grants/check', { query: { role, scope }, live: false }),
     ),
   });
   const missing = required.find((_, i) => checks[i]?.data?.allowed === false);

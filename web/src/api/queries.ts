@@ -2,13 +2,14 @@ import {
   keepPreviousData,
   QueryClient,
   queryOptions,
+  skipToken,
   useQuery,
   type FetchQueryOptions,
   type QueryFilters,
   type QueryKey,
 } from '@tanstack/react-query';
 import { useEffect, useRef } from 'react';
-import type { Query } from '../lib/links';
+import type { QueryOf, Result, Route } from './routes';
 import { createStore, useStore } from '../lib/store';
 import { get, isForbidden } from './client';
 
@@ -60,8 +61,8 @@ export function useLastRead(prefix: string, ended: boolean, endedAtFirst = ended
   }, [prefix, ended]);
 }
 
-interface Options {
-  query?: Query;
+interface Options<R extends Route> {
+  query?: QueryOf<R>;
   /**
    * Which events renew the answer: those of one workflow, all (true) or none (false).
    * The default is the workflow in the route, else all.
@@ -75,21 +76,25 @@ interface Options {
   freshMs?: number;
 }
 
-export const apiQuery = <T>(route: string, { query, live }: Options = {}) =>
+export const apiQuery = <R extends Route>(route: R, { query, live }: NoInfer<Options<R>> = {}) =>
   queryOptions({
     queryKey: [route, query],
-    queryFn: ({ signal }) => get<T>(route, query, signal),
+    queryFn: ({ signal }) => get(route, query, signal),
     meta: { live: live ?? /^\/workflows\/(?!maestro_|steps\/)([^/]+)/.exec(route)?.[1] ?? true },
   });
 
 /** Reads a route and keeps the answer current. Without a route it reads nothing. */
-export function useApi<T>(route: string | false | undefined, options: Options = {}) {
+export function useApi<R extends Route>(
+  route: R | false | undefined,
+  options: NoInfer<Options<R>> = {},
+) {
   const isPaused = useStore(paused);
-  const query = apiQuery<T>(route || '', options);
-  if (route) void askEarly(query);
-  return useQuery({
-    ...query,
-    enabled: !!route,
+  const query = route ? apiQuery(route, options) : undefined;
+  if (query) void askEarly(query);
+  return useQuery<Result<R>>({
+    queryKey: query?.queryKey ?? [],
+    queryFn: route ? ({ signal }) => get(route, options.query, signal) : skipToken,
+    meta: query?.meta,
     staleTime: options.freshMs,
     refetchInterval: ({ state }) => !isPaused && !isForbidden(state.error) && options.everyMs,
     placeholderData: options.keep ? keepPreviousData : undefined,

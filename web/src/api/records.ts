@@ -1,20 +1,22 @@
 import { useQuery } from '@tanstack/react-query';
 import { get } from './client';
-import type { Paged } from './types';
+import type { Result } from './routes';
 
 // Secrets and connections: lists that are sorted by name and filtered by a prefix.
+
+type RecordRoute = '/secrets' | '/connections';
 
 const PAGES_MAX = 10;
 
 /** The first 2,000 records, for a form to choose from. */
-export const useRecords = <T>(route: string) =>
+export const useRecords = <R extends RecordRoute>(route: R) =>
   useQuery({
     queryKey: [route, 'all'],
     queryFn: async ({ signal }) => {
-      const records: T[] = [];
+      const records: Result<R>['elements'][number][] = [];
       let cursor: string | null | undefined;
       for (let i = 0; i < PAGES_MAX; i++) {
-        const page = await get<Paged<T>>(route, { first: 200, cursor }, signal);
+        const page = await get<RecordRoute>(route, { first: 200, cursor }, signal);
         records.push(...page.elements);
         if (!page.page_info.has_next_page) break;
         cursor = page.page_info.end_cursor;
@@ -23,7 +25,7 @@ export const useRecords = <T>(route: string) =>
     },
   });
 
-export async function recordExists(route: string, name: string) {
-  const page = await get<Paged<{ name: string }>>(route, { prefix: name, first: 1 });
+export async function recordExists(route: RecordRoute, name: string) {
+  const page = await get(route, { prefix: name, first: 1 });
   return page.elements[0]?.name === name;
 }

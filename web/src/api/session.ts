@@ -2,10 +2,9 @@ import { failure } from '../lib/feedback';
 import { userName } from '../lib/settings';
 import { account, request } from './client';
 import { useAllowed } from './permissions';
-import type { Caller } from './types';
 
 export async function learnCaller() {
-  const caller = await request<Caller>('GET', '/whoami');
+  const caller = await request('GET', '/whoami');
   if (caller.method !== 'none') {
     account.set(caller);
     userName.set(caller.user);

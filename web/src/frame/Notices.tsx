@@ -60,8 +60,7 @@ function MissingShards() {
 function RestoredCluster() {
   const route = useMayView('cluster') && '/backups/status';
   // Only a restore pauses a cluster, so a running one is not polled.
-  const isPaused = useApi<{ paused: boolean }>(route, { live: false, freshMs: 60_000 }).data
-    ?.paused;
+  const isPaused = useApi(route, { live: false, freshMs: 60_000 }).data?.paused;
   useApi(isPaused && route, { live: false, everyMs: RECHECK_MS });
   if (!isPaused) return null;
   return (

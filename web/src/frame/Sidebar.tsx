@@ -1,7 +1,6 @@
 import { useLocation } from '@tanstack/react-router';
 import { useApi } from '../api/queries';
 import { useMayView } from '../api/session';
-import type { Paged } from '../api/types';
 import { count } from '../lib/format';
 import { workflowHref } from '../lib/links';
 import { pins, userName } from '../lib/settings';
@@ -17,11 +16,11 @@ export function Sidebar() {
   const section = useLocation({ select: ({ pathname }) => pathname.split('/')[1] });
   const seesCluster = useMayView('cluster');
   const pinned = useStore(pins).split(' ').filter(Boolean);
-  const attention = useApi<{ counts: { attention: number } }>('/attention', {
+  const attention = useApi('/attention', {
     query: { first: 1 },
     ...SLOWLY,
   }).data?.counts.attention;
-  const workflows = useApi<Paged<unknown>>('/workflows', {
+  const workflows = useApi('/workflows', {
     query: { first: 1 },
     live: false,
     everyMs: 60_000,
@@ -102,7 +101,7 @@ export function Sidebar() {
 }
 
 function Pin({ id }: { id: string }) {
-  const { data } = useApi<Paged<{ status: string }>>('/runs', {
+  const { data } = useApi('/runs', {
     query: { workflow: id, first: 1 },
     ...SLOWLY,
   });
@@ -116,16 +115,8 @@ function Pin({ id }: { id: string }) {
 
 function Foot({ seesCluster }: { seesCluster: boolean }) {
   const user = useStore(userName);
-  const { data, isError } = useApi<{
-    version: string;
-    node: number;
-    in_cluster?: boolean;
-    trouble?: string;
-  }>(seesCluster && '/node', SLOWLY);
-  const shards = useApi<{ shards: { whole: number; total: number } }>(
-    data?.in_cluster && '/cluster',
-    SLOWLY,
-  ).data?.shards;
+  const { data, isError } = useApi(seesCluster && '/node', SLOWLY);
+  const shards = useApi(data?.in_cluster && '/cluster', SLOWLY).data?.shards;
   const troubled = isError || !!data?.trouble;
   const well = shards ? `${shards.whole} of ${shards.total} shards healthy` : 'Node healthy';
   return (

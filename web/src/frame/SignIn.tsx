@@ -20,7 +20,7 @@ export function LoginGate({ children }: { children: ReactNode }) {
 }
 
 function SignIn() {
-  const methods = useApi<{ methods: string[] }>('/auth/methods', { live: false }).data?.methods;
+  const methods = useApi('/auth/methods', { live: false }).data?.methods;
   const issuerError = new URLSearchParams(location.search).get('login_error');
   const [error, setError] = useState<unknown>(issuerError && `Signing in failed: ${issuerError}`);
   const next = issuerError ? '/' : location.pathname + location.search;

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
-import { get, path, stepPath } from '../api/client';
+import { get } from '../api/client';
 import { useApi } from '../api/queries';
-import type { Iteration, Paged, Progress, RunRef } from '../api/types';
+import { runPath, stepPath } from '../api/routes';
 import { currentCommands, type PageCommand } from '../lib/commands';
 import { useDebounced } from '../lib/hooks';
 import {
@@ -9,6 +9,7 @@ import {
   parsePlace,
   placeHref,
   placeName,
+  runAt,
   runHref,
   signalHref,
   workflowHref,
@@ -54,13 +55,11 @@ const everywhere = (): Item[] => [
 ];
 
 async function iterationsIn(place: Place, where: string) {
-  const run = await get<Progress>(
-    path`/workflows/${place.workflow}/instances/${place.instance}/runs/${place.run ?? 'latest'}/progress`,
-  );
+  const run = await get(`${runPath(runAt(place))}/progress`);
   const loops = run.steps.filter((step) => step.foreach ?? step.while).slice(0, FEW);
   return gather(
     loops.map(async ({ step_id }) => {
-      const found = await get<Paged<Iteration>>(`${stepPath(run, step_id)}/iterations`, {
+      const found = await get(`${stepPath(run, step_id)}/iterations`, {
         where,
         first: FEW,
       });
@@ -83,7 +82,7 @@ async function findIterations(where: string) {
   const [, root, ...segments] = location.pathname.split('/');
   const here = root === 'w' && parsePlace(segments.slice(0, 2));
   if (here) return iterationsIn(here, where);
-  const runs = await get<Paged<RunRef>>('/runs', {
+  const runs = await get('/runs', {
     workflow: root === 'w' ? segments[0] : '',
     first: 2 * FEW,
   });
@@ -102,16 +101,14 @@ function useFound(q: string): Item[] {
   const byParam = /^[\w.-]+=./.test(q);
   const byName = !!q && !byParam;
   const options = { query: { q, first: FEW }, live: false };
-  const workflows =
-    useApi<Paged<{ workflow_id: string }>>(byName && '/workflows', options).data?.elements ?? [];
+  const workflows = useApi(byName && '/workflows', options).data?.elements ?? [];
   const workflow = workflows[0]?.workflow_id;
   const runs =
-    useApi<Paged<RunRef & { status: string }>>(workflow && '/runs', {
+    useApi(!!workflow && '/runs', {
       query: { workflow, first: 3 },
       live: false,
     }).data?.elements ?? [];
-  const signals =
-    useApi<Paged<{ name: string }>>(byName && '/signal-names', options).data?.elements ?? [];
+  const signals = useApi(byName && '/signal-names', options).data?.elements ?? [];
   const iterations =
     useQuery({
       queryKey: ['palette', location.pathname, q],

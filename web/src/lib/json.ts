@@ -12,3 +12,9 @@ export const toJson = (value: unknown, indent?: number) => stringify(value, null
 /** A text as it is, any other value as JSON. */
 export const valueText = (value: unknown) =>
   typeof value === 'string' || Number.isFinite(value) ? String(value) : toJson(value);
+
+export const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** The objects in a value that should be a list of them. */
+export const recordsIn = (value: unknown) => (Array.isArray(value) ? value.filter(isRecord) : []);

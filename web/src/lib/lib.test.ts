@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
+import type { Params } from '../api/types';
 import { cli, operand } from './cli';
 import { longestWay } from './dag';
 import { duration, percent } from './format';
 import { parsePlace, placeHref, placeName } from './links';
 import { choicesOf, defaultText, parseValue, readParams, typeWords } from './params';
-import { describeTrigger, everyMorning, rhythmOf, triggerOf } from './schedule';
+import { describeTrigger, entryOf, everyMorning, rhythmOf } from './schedule';
 import { hasEnded, statusOf } from './status';
 
 test('durations carry over instead of showing 60 of a unit', () => {
@@ -74,7 +75,7 @@ test.each([[['a', 'b']], [['a, b', '']], [['[x]']]])(
 );
 
 test('a form sends only what was changed, and a text stays as typed', () => {
-  const params = {
+  const params: Params = {
     kept: { type: 'LONG', value: 1 },
     computed: { type: 'LONG', expression: '1 + 1' },
     zip: { type: 'STRING', value: '' },
@@ -92,9 +93,7 @@ test('a validator gives choices only if it allows nothing else', () => {
 });
 
 test('Monday is day 1 in Unix cron and day 2 in that of Quartz', () => {
-  expect(describeTrigger(triggerOf({ ...everyMorning(), rhythm: 'week' }))).toMatch(
-    /07:00.*Monday/,
-  );
+  expect(describeTrigger(entryOf({ ...everyMorning(), rhythm: 'week' }))).toMatch(/07:00.*Monday/);
   expect(describeTrigger({ cron: '0 0 7 ? * 2' })).toContain('Monday');
 });
 

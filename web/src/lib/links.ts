@@ -24,6 +24,13 @@ export interface Place {
   path: string[];
 }
 
+/** The top-level run of a place. */
+export const runAt = ({ workflow, instance, run }: Place) => ({
+  workflow_id: workflow,
+  workflow_instance_id: instance,
+  workflow_run_id: run ?? ('latest' as const),
+});
+
 export interface Crumb {
   label: string;
   href?: string;

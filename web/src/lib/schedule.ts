@@ -1,8 +1,10 @@
 import cronstrue from 'cronstrue';
 import type { TimeTrigger } from '../api/types';
 
+type Timing = Pick<TimeTrigger, 'cron' | 'expression' | 'interval'>;
+
 /** A time trigger in words, or as it is written if there are none for it. */
-export function describeTrigger({ cron, expression, interval }: TimeTrigger) {
+export function describeTrigger({ cron, expression, interval }: Timing) {
   if (interval) return `Every ${interval}`;
   const text = cron ?? expression ?? '';
   try {
@@ -16,7 +18,7 @@ export function describeTrigger({ cron, expression, interval }: TimeTrigger) {
 }
 
 /** How often it fires, without the time of day: that is in the zone of the trigger, not the reader's. */
-export const rhythmOf = (trigger: TimeTrigger) =>
+export const rhythmOf = (trigger: Timing) =>
   describeTrigger(trigger)
     .replace(/^Daily at .*/, 'Daily')
     .replace(/^At \d+:[\d:]+, (only )?/, '');
@@ -45,7 +47,10 @@ export const everyMorning = (): Schedule => ({
   timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
 });
 
-export function triggerOf({ rhythm, time, cron, timezone }: Schedule) {
+/** An entry of the key `schedule`. The server turns it into a time trigger. */
+export type ScheduleEntry = ReturnType<typeof entryOf>;
+
+export function entryOf({ rhythm, time, cron, timezone }: Schedule) {
   const [hour = 0, minute = 0] = time.split(':').map(Number);
   const at = `${minute} ${hour}`;
   const crons = {
@@ -56,5 +61,5 @@ export function triggerOf({ rhythm, time, cron, timezone }: Schedule) {
     hour: '0 * * * *',
     cron: cron.trim(),
   };
-  return { type: 'CRON', cron: crons[rhythm], timezone };
+  return { cron: crons[rhythm], timezone: timezone.trim() };
 }

@@ -1,15 +1,25 @@
-import type { WrappedStep } from '../api/types';
+import type { Step, StepProgress } from '../api/types';
 
 /** The steps of a definition, each with a type. */
-export const unwrapSteps = (steps: WrappedStep[]) =>
+export const unwrapSteps = (steps: Step[]) =>
   steps.flatMap((wrapped) =>
     Object.entries(wrapped).map(([kind, step]) => ({ ...step, type: step.type ?? kind })),
   );
 
-export const edgesOf = (steps: WrappedStep[]) =>
+export const edgesOf = (steps: Step[]) =>
   unwrapSteps(steps).flatMap((step) =>
     Object.keys(step.transition?.successors ?? {}).map((to) => ({ from: step.id, to })),
   );
+
+/** What the `fields` of a failed step say. Which ones it has depends on its `reason`. */
+export function failureOf(step?: StepProgress) {
+  const { cause, exit_code, signal } = step?.fields ?? {};
+  return {
+    cause: typeof cause === 'string' ? cause : undefined,
+    exit_code: Number(exit_code) || undefined,
+    signal: Number(signal) || undefined,
+  };
+}
 
 /** A width for a column of step ids in which the longest is whole, within bounds. */
 export const idColumnPx = (steps: { step_id: string }[], least: number) =>

@@ -15,6 +15,10 @@ export function navigate(href: string, { replace = false } = {}) {
 
 export type UrlQuery = Record<string, string | undefined>;
 
+/** A value of the URL's query, if it is one of the keys of `choices`. */
+export const keyIn = <Key extends string>(choices: Record<Key, unknown>, value?: string) =>
+  (Object.keys(choices) as Key[]).find((key) => key === value);
+
 /** The query as it is now. `useUrlQuery` has it only with the next render. */
 export const currentQuery = (): UrlQuery =>
   Object.fromEntries(new URLSearchParams(browserHistory().location.search));

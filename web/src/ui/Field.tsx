@@ -61,17 +61,24 @@ export function TextField({
   );
 }
 
-export function SelectField({
+export function SelectField<Value extends string>({
   label,
   help,
   options,
   onChange,
   ...select
-}: ValueProps & { options: [value: string, label: string][] }) {
+}: Omit<ValueProps, 'onChange'> & {
+  options: [value: Value, label: string][];
+  onChange: (value: NoInfer<Value>) => void;
+}) {
   return (
     <Field label={label} help={help}>
       {(control) => (
-        <select {...control} {...select} onChange={(event) => onChange(event.target.value)}>
+        <select
+          {...control}
+          {...select}
+          onChange={(event) => onChange(event.target.value as Value)}
+        >
           {options.map(([value, text]) => (
             <option key={value} value={value}>
               {text}

@@ -1,12 +1,11 @@
 import { account } from '../api/client';
 import { useOwnGrants } from '../api/permissions';
 import { useApi } from '../api/queries';
-import type { Paged } from '../api/types';
 
 /** Explains the empty lists of a user who has neither a role nor a workflow. */
 export function NoAccess() {
   const hasNoGrant = useOwnGrants(true)?.length === 0;
-  const workflows = useApi<Paged<unknown>>(hasNoGrant && '/workflows', {
+  const workflows = useApi(hasNoGrant && '/workflows', {
     query: { first: 1 },
     live: false,
   }).data;

@@ -1,34 +1,36 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { get } from '../api/client';
+import type { PagedRoute, QueryOf } from '../api/routes';
 import type { Paged } from '../api/types';
-import type { Query } from '../lib/links';
 import { hrefWith, useUrlQuery } from '../lib/url';
 
 const PAGE_SIZE = 50;
 const REQUESTS_MAX = 20;
 
 /** One page of a search. The server ends a page when it has read enough, so this asks on. */
-export function useSearchPage<T>(route: string, query: Query, enabled = true) {
+export function useSearchPage<R extends PagedRoute>(
+  route: R,
+  query: NoInfer<QueryOf<R>>,
+  enabled = true,
+) {
   return useQuery({
     enabled,
     queryKey: [route, 'search', query],
     queryFn: async ({ signal }) => {
-      const page = await get<Paged<T>>(route, { ...query, first: PAGE_SIZE }, signal);
+      const result = await get(route, { ...query, first: PAGE_SIZE }, signal);
+      const page: Paged<unknown> = result;
       for (let i = 1; i < REQUESTS_MAX; i++) {
         const first = PAGE_SIZE - page.elements.length;
         if (!first || !page.page_info.has_next_page) break;
-        const next = await get<Paged<T>>(
-          route,
-          { ...query, first, cursor: page.page_info.end_cursor },
-          signal,
-        );
+        const cursor = page.page_info.end_cursor;
+        const next: Paged<unknown> = await get(route, { ...query, first, cursor }, signal);
         page.elements.push(...next.elements);
         page.page_info = next.page_info;
       }
-      return page;
+      return result;
     },
     // A search by name has no index, and is too dear to repeat with each event.
-    meta: { live: !query.q },
+    meta: { live: !('q' in query && query.q) },
     placeholderData: keepPreviousData,
   });
 }

@@ -1,11 +1,9 @@
-import { request } from '../api/client';
+import { send } from '../api/client';
 import type { Permission } from '../api/permissions';
-import type { Remedy } from '../api/types';
+import type { Reason, Remedy } from '../api/types';
 import type { Question } from '../lib/feedback';
 import { ActionButton } from './actions';
 import { ResumeButton } from './Resume';
-
-type Action = NonNullable<Remedy['action']>;
 
 export const SKIP_EFFECT =
   'The step counts as complete although it did not do its work. Downstream steps run without its outputs, and the run can end as Succeeded.';
@@ -13,7 +11,7 @@ export const LIMIT_EFFECT =
   'The new limit applies to all workflows with this tag until it is changed again. The current limit may be protecting another system.';
 
 /** What to confirm. Only an action that continues a run as it was defined needs no confirmation. */
-function questionFor({ label, path }: Action, subject: string): Question | undefined {
+function questionFor({ label, path }: Remedy, subject: string): Question | undefined {
   const question = (text: string) => ({ title: `${label}?`, text, verb: label });
   if (/\/actions\/(restart|resume|retry)$/.test(path)) return undefined;
   if (path.endsWith('/actions/bypass'))
@@ -29,7 +27,7 @@ function questionFor({ label, path }: Action, subject: string): Question | undef
   return question(`This changes ${subject} and cannot be undone.`);
 }
 
-function permissionFor({ path }: Action): Permission | undefined {
+function permissionFor({ path }: Remedy): Permission | undefined {
   if (path.endsWith('/tag-permits')) return ['edit', 'cluster'];
   // The iterations of a loop have generated IDs, on which no role is granted.
   const workflow = /\/workflows\/(?:steps\/breakpoints\/)?(?!maestro_|steps\/)([^/]+)\//.exec(
@@ -39,7 +37,13 @@ function permissionFor({ path }: Action): Permission | undefined {
 }
 
 /** The button for the action that the server proposes. `subject` names what it applies to. */
-export function RemedyButton({ remedy, subject }: { remedy: Remedy; subject: string }) {
+export function RemedyButton({
+  remedy,
+  subject,
+}: {
+  remedy: Pick<Reason, 'action' | 'command'>;
+  subject: string;
+}) {
   const { action, command } = remedy;
   if (!action) return null;
   const { label, method, path, body } = action;
@@ -55,7 +59,7 @@ export function RemedyButton({ remedy, subject }: { remedy: Remedy; subject: str
       requires={permissionFor(action)}
       confirm={question}
       run={async () => {
-        await request(method, path, { body });
+        await send(method, path, { body });
         return `${label}: done for ${subject}`;
       }}
     />

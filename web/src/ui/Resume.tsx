@@ -1,14 +1,14 @@
-import { path, request } from '../api/client';
+import { request } from '../api/client';
+import { workflowPath } from '../api/routes';
 import { cli } from '../lib/cli';
 import { choose } from '../lib/feedback';
 import { plural } from '../lib/format';
-import type { Overview } from '../pages/workflow/types';
 import { ActionButton } from './actions';
 
 /** Resumes a paused workflow. If runs are queued, the user chooses to run or to discard them. */
 async function resume(id: string) {
-  const route = path`/workflows/${id}`;
-  const overview = await request<Overview>('GET', `${route}/overview`);
+  const route = workflowPath(id);
+  const overview = await request('GET', `${route}/overview`);
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
   let discard = false;
   if (queued) {

@@ -1,5 +1,5 @@
 import { useId } from 'react';
-import { describeTrigger, RHYTHMS, triggerOf, type Schedule } from '../lib/schedule';
+import { describeTrigger, entryOf, RHYTHMS, type Schedule } from '../lib/schedule';
 
 export function ScheduleFields({
   value,
@@ -49,7 +49,7 @@ export function ScheduleFields({
           )
         )}
       </div>
-      {value.rhythm === 'cron' && <p className="note">{describeTrigger(triggerOf(value))}</p>}
+      {value.rhythm === 'cron' && <p className="note">{describeTrigger(entryOf(value))}</p>}
       <div>
         {label('timezone', 'Time zone')}
         <input {...field('timezone')} list={id} />

@@ -1,6 +1,7 @@
 #include "runtime/engine/views/survey/deadlines.hpp"
 
 #include "runtime/cron/due.hpp"
+#include "runtime/cron/schedule.hpp"
 #include "runtime/engine/views/survey/forecast.hpp"
 
 #include <fmt/format.h>
@@ -35,7 +36,7 @@ public:
     for (const auto& queued : unfinished_runs('Q', state_.queue_floor))
       if (queued.summary.due_time > state_.deadlines.queued_due)
         check_run(queued, next_free);
-    check_missing_run();
+    check_workflow();
     if (state_.active_count + state_.queued_count > 0)
       check_within(run_check_pause_max_ms);
     return std::move(out_);
@@ -75,34 +76,102 @@ private:
     return forecast->end_time;
   }
 
-  /// A workflow without a schedule is expected to start once between two deadlines.
-  void check_missing_run() {
-    const auto due = cron::parse_due(state_.snapshot.properties.due.value_or(""));
-    auto stored = due && state_.active_version != 0 ? read_.definition(state_) : std::nullopt;
-    if (!stored || (stored->time_triggers && !stored->time_triggers->empty()))
+  /// Looks for deadlines that no unfinished run is going to meet.
+  void check_workflow() {
+    auto definition = state_.active_version != 0 ? read_.definition(state_) : std::nullopt;
+    if (!definition || !state_.snapshot.properties.due)
       return;
-    const auto definition = read_.take(compile(std::move(*stored)));
-    if (!definition)
+    const auto due = cron::parse_due(*state_.snapshot.properties.due,
+                                     first_timezone_of(*definition));
+    if (!due)
       return;
-    const auto last = read_.last_runs(id_, 1);
-    const auto is_open = [&](time_ms due_time) {
-      return due_time > std::max({state_.deadlines.missing_due, state_.activate_time,
-                                  state_.snapshot.create_time.value_or(0)})
-             && (last.empty() || last.front().summary.create_time < due->previous(due_time - 1));
-    };
-    const auto previous = due->previous(now_);
-    const auto due_time = is_open(previous) ? previous : due->next(now_);
     // After a deadline that needs nothing more, the next one has to be looked at.
     check_within(std::min(due->next(now_) - now_, idle_check_pause_max_ms));
+    check_failed_run(due->previous(now_));
+    if (!has_schedule(*definition)
+        || state_.snapshot.properties.time_trigger_disabled.value_or(false))
+      check_missing_run(*due, std::move(*definition));
+  }
+
+  static bool has_schedule(const model::workflow& definition) {
+    return definition.time_triggers && !definition.time_triggers->empty();
+  }
+
+  /// A restart may take less than the usual duration, so this waits for the deadline itself.
+  void check_failed_run(time_ms due_time) {
+    const auto run = due_time > state_.deadlines.missing_due ? deciding_run(due_time)
+                                                             : std::nullopt;
+    if (!run || run->summary.reported_late || !is_terminal(run->summary.status)
+        || run->summary.status == model::run_status::succeeded)
+      return;
+    report(run->name, due_time,
+           {.end_time = now_,
+            .cause = fmt::format("it is {} and has not been restarted",
+                                 to_string(run->summary.status))});
+    // A finished run starts no hook, so the hook runs as for a missing run.
+    out_.late.back().instance_id = 0;
+    out_.late.back().run_id = 0;
+  }
+
+  /// The newest run with this deadline. A run strategy stops a run in favor of another one, so a
+  /// stopped run decides only if there is no other.
+  std::optional<known_run> deciding_run(time_ms due_time) {
+    constexpr std::size_t page_size = 10;
+    std::optional<known_run> stopped;
+    auto before = state_.latest_instance_id + 1;
+    for (std::size_t count = 0; count < runs_forecast_max; count += page_size) {
+      const auto page = read_.last_runs(id_, page_size, before);
+      for (const auto& run : page) {
+        before = run.name.instance_id;
+        if (run.summary.backfill_id != 0 || run.summary.due_time != due_time)
+          continue;
+        if (run.summary.status != model::run_status::stopped)
+          return run;
+        if (!stopped || run.summary.reported_late)
+          stopped = run;
+      }
+      if (page.size() < page_size)
+        break;
+    }
+    return stopped;
+  }
+
+  /// A workflow without a schedule is expected to start once between two deadlines, and one with a
+  /// disabled schedule whenever that would have started it.
+  void check_missing_run(const cron::daily_deadline& due, model::workflow stored) {
+    const auto definition = read_.take(compile(std::move(stored)));
+    if (!definition)
+      return;
+    const auto& workflow = (*definition)->workflow;
+    const auto last = read_.last_runs(id_, 1);
+    const auto is_open = [&](time_ms due_time) {
+      const auto since = due.previous(due_time - 1);
+      return due_time > std::max({state_.deadlines.missing_due, state_.activate_time,
+                                  state_.snapshot.create_time.value_or(0)})
+             && (last.empty() || last.front().summary.create_time < since)
+             && (!has_schedule(workflow) || is_scheduled(workflow, since, due_time));
+    };
+    const auto previous = due.previous(now_);
+    const auto due_time = is_open(previous) ? previous : due.next(now_);
     if (!is_open(due_time))
       return;
     run_forecast forecast{.end_time = now_ + forecasts_.duration_ms(**definition)};
     if (!misses(forecast, due_time))
       return check_before_miss(due_time, forecast.end_time, idle_check_pause_max_ms);
-    forecast.cause = missing_cause((*definition)->workflow);
+    forecast.cause = has_schedule(workflow) ? "it has not started, because its schedule is disabled"
+                                            : missing_cause(workflow);
     report({id_, 0, 0}, due_time, forecast);
     // The deadline that has just been reported may not be the next one.
     check_within(run_check_pause_max_ms);
+  }
+
+  /// Whether a trigger of the active version has a time in [since, until).
+  bool is_scheduled(const model::workflow& definition, time_ms since, time_ms until) const {
+    return std::ranges::any_of(*definition.time_triggers, [&](const model::time_trigger& trigger) {
+      const auto times = cron::make_schedule(cron::trigger_of(trigger), id_, state_.activate_time);
+      return times
+             && times->next(std::max(since - 1, state_.activate_time)).value_or(until) < until;
+    });
   }
 
   std::string missing_cause(const model::workflow& definition) {

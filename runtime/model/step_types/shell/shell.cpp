@@ -47,8 +47,8 @@ descriptor describe() {
     .min_protocol = 1,
     .params
     = {{.name = "script",
-        .help = "The code to pass to the interpreter. `$name` is a parameter; write `$$name` for a "
-                "shell variable",
+        .help = "The code to pass to the interpreter. It can read parameters as environment "
+                "variables",
         .entries = {{.name = "file", .help = "A file beside this document"},
                     {.name = "references",
                      .type = param_type::boolean,

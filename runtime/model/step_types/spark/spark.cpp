@@ -99,20 +99,21 @@ std::vector<param_spec> entries() {
 } // namespace
 
 descriptor describe() {
-  return {.id = step_type{16},
-          .name = "Spark",
-          .summary = "Runs a Spark SQL query or a Spark application",
-          .map = "spark",
-          .params = {{.name = "spark",
-                      .type = param_type::map,
-                      .help = "The query or application to run",
-                      .required = true,
-                      .entries = entries()}},
-          .example
-          = R"(spark: {connection: cluster, app: score.py, args: ["${RUN_DATE}"], memory: 4g})",
-          .validate = validate,
-          .make_command = make_command,
-          .graceful_stop_ms = 30'000};
+  return {
+    .id = step_type{16},
+    .name = "Spark",
+    .summary = "Runs a Spark SQL query or a Spark application",
+    .map = "spark",
+    .params = {{.name = "spark",
+                .type = param_type::map,
+                .help = "The query or application to run",
+                .required = true,
+                .entries = entries()}},
+    .example
+    = R"(spark: {connection: cluster, app: /srv/score.py, args: ["${RUN_DATE}"], memory: 4g})",
+    .validate = validate,
+    .make_command = make_command,
+    .graceful_stop_ms = 30'000};
 }
 
 } // namespace tutti::model::step_types::spark

@@ -16,6 +16,10 @@ from tutti_jupyter.environments import LOCKED
 TAG = "jupyter"
 STEP_ID = "notebook"
 Form = dict[str, Any]
+# jupyter-scheduler neither retries a job nor starts one for each missed time. A notebook has no logical date, so those would be duplicates.
+_RETRY = {"errors": 0, "platform": 0, "timeouts": 0}
+_CATCHUP = "latest"
+_CONCURRENCY = 10
 _TYPES = {bool: "BOOLEAN", int: "LONG", float: "DOUBLE", str: "STRING"}
 
 
@@ -56,10 +60,11 @@ def pack(path: str, form: Form) -> Bundle:
 def definition(workflow_id: str, form: Form) -> dict[str, Any]:
     """`form` also has `bundle`, the SHA-256 of the bundle."""
     notebook = {"input_path": _typed(f"./{form['input_filename']}")}
-    step = {"id": STEP_ID, "type": "Notebook", "retry_policy": {"error_retry_limit": 0},
+    step = {"id": STEP_ID, "type": "Notebook", "retry": _RETRY,
             "params": {"notebook": {"type": "MAP", "value": notebook}, "bundle": _typed(f"blob:sha256:{form['bundle']}")}}
     workflow = {"id": workflow_id, "name": form["name"], "tags": [{"name": TAG}], "params": workflow_params(form.get("parameters")),
                 "steps": [{"step": step}]}
     if form.get("schedule") and form.get("active", True):
-        workflow["time_triggers"] = [{"type": "CRON", "cron": form["schedule"], "timezone": form.get("timezone") or "UTC", "every_minute": True}]
-    return {"properties": {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 10}}, "workflow": workflow, "jupyter": form}
+        workflow |= {"schedule": form["schedule"], "timezone": form.get("timezone") or "UTC", "catchup": _CATCHUP}
+    properties = {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": _CONCURRENCY}, "step_concurrency": _CONCURRENCY}
+    return {"tutti": 1, "properties": properties, "workflow": workflow, "jupyter": form}

@@ -2,12 +2,13 @@ import os
 import pathlib
 import time
 
+import lib
 from metaflow import FlowSpec, Parameter, exit_hook, step, trigger
 
 
 def record(run):
     with open(pathlib.Path(run["start"].task.data.directory, "hooks"), "a") as file:
-        print(run.successful, file=file)
+        print(run.id, run.successful, file=file)
 
 
 @exit_hook(on_success=[record], on_error=[record])
@@ -29,6 +30,11 @@ class Producer(FlowSpec):
         if os.path.exists(f"{self.directory}/broken-{self.input}"):
             raise ValueError(f"cannot process {self.input}")
         self.item = self.input
+        paths = [pathlib.Path("lib/new.txt"), pathlib.Path(__file__).with_name("beside.txt"), pathlib.Path(lib.__file__)]
+        for path in paths:
+            with path.open("a") as file:
+                file.write(f"#{self.input}")
+        self.read_back = [path.read_text().partition("#")[2] for path in paths]
         self.next(self.join)
 
     @step

@@ -1,10 +1,10 @@
+import type { AuditEntry } from '../../api/types';
 import { clockSeconds, date } from '../../lib/format';
-import { setQuery, useUrlQuery } from '../../lib/url';
+import { keyIn, setQuery, useUrlQuery } from '../../lib/url';
 import { useSearchPage } from '../../ui/Pager';
 import { SearchField } from '../../ui/SearchField';
 import { Time } from '../../ui/Time';
 import { Intro, RecordList, State } from './parts';
-import type { AuditEntry } from './types';
 
 const OUTCOMES = {
   done: ['ok', 'Done'],
@@ -16,8 +16,8 @@ const dateAndTime = (time: number) => `${date(time)}, ${clockSeconds(time)}`;
 
 export function Audit() {
   const { by, q, outcome = '', after } = useUrlQuery();
-  const filter = { by: by?.trim(), q: q?.trim(), outcome, cursor: after };
-  const query = useSearchPage<AuditEntry>('/audit', filter);
+  const filter = { by: by?.trim(), q: q?.trim(), outcome: keyIn(OUTCOMES, outcome), cursor: after };
+  const query = useSearchPage('/audit', filter);
   return (
     <>
       <Intro text="Changes and denied requests, newest first." />

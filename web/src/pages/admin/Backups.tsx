@@ -2,6 +2,7 @@ import { useState } from 'react';
 import { request } from '../../api/client';
 import { useAllowed } from '../../api/permissions';
 import { useApi } from '../../api/queries';
+import type { Backup, BackupStatus } from '../../api/types';
 import { bytes, duration, plural, relative, utc } from '../../lib/format';
 import { setQuery, useUrlQuery } from '../../lib/url';
 import { ActionButton, Button } from '../../ui/actions';
@@ -11,7 +12,6 @@ import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { Intro, RecordList, State } from './parts';
-import type { Backup, BackupStatus } from './types';
 
 const BACKUPS_SHOWN = 20;
 
@@ -77,7 +77,7 @@ function LastTask({ task }: { task: NonNullable<BackupStatus['task']> }) {
 }
 
 function BackupList({ from }: { from: string }) {
-  const query = useApi<{ elements: Backup[] }>('/backups', {
+  const query = useApi('/backups', {
     query: { from, first: BACKUPS_SHOWN },
     live: false,
   });
@@ -105,7 +105,7 @@ function BackupList({ from }: { from: string }) {
 
 export function Backups() {
   const isAdmin = useAllowed(['admin', 'cluster']);
-  const status = useApi<BackupStatus>('/backups/status', { live: false, everyMs: 2000 });
+  const status = useApi('/backups/status', { live: false, everyMs: 2000 });
   const { continuous, task } = status.data ?? {};
   const from = useUrlQuery().from ?? continuous?.to ?? task?.to;
   const [isCreating, setCreating] = useState(false);

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { request } from '../../api/client';
 import { useDenial } from '../../api/permissions';
+import type { Breakpoint } from '../../api/types';
 import { useDebounced } from '../../lib/hooks';
 import { workflowHref } from '../../lib/links';
 import { useUrlQuery } from '../../lib/url';
@@ -10,7 +11,6 @@ import { FormDialog } from '../../ui/FormDialog';
 import { useSearchPage } from '../../ui/Pager';
 import { Time } from '../../ui/Time';
 import { Intro, RecordList, RemoveButton } from './parts';
-import type { Breakpoint } from './types';
 
 const ROUTE = '/workflows/steps/breakpoints';
 
@@ -33,7 +33,7 @@ function BreakpointForm({ onClose }: { onClose: () => void }) {
 }
 
 export function Breakpoints() {
-  const query = useSearchPage<Breakpoint>('/breakpoints', { cursor: useUrlQuery().after });
+  const query = useSearchPage('/breakpoints', { cursor: useUrlQuery().after });
   const [isCreating, setCreating] = useState(false);
   return (
     <>

@@ -1,16 +1,16 @@
 import { useState } from 'react';
 import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
+import type { TagUse } from '../../api/types';
 import { count } from '../../lib/format';
 import { useUrlQuery } from '../../lib/url';
 import { Button } from '../../ui/actions';
 import { TextField } from '../../ui/Field';
 import { FormDialog } from '../../ui/FormDialog';
-import { isDefinedByWorkflow, type Tag } from '../cluster/model';
+import { isDefinedByWorkflow } from '../cluster/model';
 import { Intro, RecordList, RemoveButton } from './parts';
 
-function LimitForm({ existing, onClose }: { existing?: Tag; onClose: () => void }) {
+function LimitForm({ existing, onClose }: { existing?: TagUse; onClose: () => void }) {
   const [typedTag, setTag] = useState(existing?.tag ?? '');
   const [limit, setLimit] = useState(String(existing?.max_allowed ?? ''));
   const save = async () => {
@@ -39,13 +39,13 @@ function LimitForm({ existing, onClose }: { existing?: Tag; onClose: () => void 
 }
 
 export function Limits() {
-  const query = useApi<Paged<Tag>>('/tag-permits', {
+  const query = useApi('/tag-permits', {
     query: { first: 50, cursor: useUrlQuery().after },
     live: false,
     everyMs: 3000,
   });
-  const [form, setForm] = useState<{ existing?: Tag }>();
-  const actions = (row: Tag) => (
+  const [form, setForm] = useState<{ existing?: TagUse }>();
+  const actions = (row: TagUse) => (
     <>
       <Button
         className="small"
@@ -72,7 +72,7 @@ export function Limits() {
           New limit
         </Button>
       </Intro>
-      <RecordList<Tag>
+      <RecordList<TagUse>
         label="Concurrency limits"
         query={query}
         empty="No concurrency limits"

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { request } from '../../api/client';
-import { useDenial, type Grant } from '../../api/permissions';
+import { useDenial } from '../../api/permissions';
+import type { Role } from '../../api/types';
 import { useDebounced } from '../../lib/hooks';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Button } from '../../ui/actions';
@@ -10,7 +11,7 @@ import { useSearchPage } from '../../ui/Pager';
 import { Time } from '../../ui/Time';
 import { Intro, RecordList, RemoveButton } from './parts';
 
-const ROLES: [string, string][] = [
+const ROLES: [Role, string][] = [
   ['view', 'view: read'],
   ['run', 'run: also start and stop runs, use secrets'],
   ['edit', 'edit: also push and change'],
@@ -37,7 +38,7 @@ const SCOPES: [string, string][] = [
 function GrantForm({ onClose }: { onClose: () => void }) {
   const [subjectKind, setSubjectKind] = useState('user');
   const [subjectName, setSubjectName] = useState('');
-  const [role, setRole] = useState('view');
+  const [role, setRole] = useState<Role>('view');
   const [scopeKind, setScopeKind] = useState('namespace');
   const [scopeName, setScopeName] = useState('');
   const isNamed = !['metrics', 'cluster'].includes(scopeKind);
@@ -88,7 +89,7 @@ function GrantForm({ onClose }: { onClose: () => void }) {
 function TeamForm({ onClose }: { onClose: () => void }) {
   const [group, setGroup] = useState('');
   const [typedPrefix, setPrefix] = useState<string>();
-  const [role, setRole] = useState('edit');
+  const [role, setRole] = useState<Role>('edit');
   const shownPrefix = typedPrefix ?? (group.trim() && `${group.trim()}.`);
   const prefix = shownPrefix.trim();
   const save = async () => {
@@ -127,7 +128,7 @@ function TeamForm({ onClose }: { onClose: () => void }) {
 
 export function Roles() {
   const { subject, scope, after } = useUrlQuery();
-  const query = useSearchPage<Grant>('/grants', { subject, scope, cursor: after });
+  const query = useSearchPage('/grants', { subject, scope, cursor: after });
   const [form, setForm] = useState<'grant' | 'team'>();
   const close = () => setForm(undefined);
   const filterLink = (name: string, value: string) => (

@@ -1,11 +1,12 @@
 import { useState } from 'react';
 import { stringify } from 'yaml';
-import { path, request } from '../../api/client';
+import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
+import { segment } from '../../api/routes';
+import type { Sink } from '../../api/types';
 import { count } from '../../lib/format';
 import { ActionButton, Button } from '../../ui/actions';
 import { Health, Intro, RecordList, RemoveButton } from './parts';
-import type { Sink } from './types';
 import { YamlForm } from './YamlForm';
 
 const EXAMPLE = `sink:
@@ -28,18 +29,17 @@ const toYaml = ({ name, format, url, secret, headers, workflows, iterations }: S
   });
 
 async function save(body: string) {
-  return `Saved the sink ${(await request<Sink>('POST', '/sinks', { body })).name}`;
+  return `Saved the sink ${(await request('POST', '/sinks', { body })).name}`;
 }
 
 async function sendTestEvent(name: string) {
-  const route = path`/sinks/${name}/actions/test`;
-  const { ok, error } = await request<{ ok: boolean; error?: string }>('POST', route);
+  const { ok, error } = await request('POST', `/sinks/${segment(name)}/actions/test`);
   if (!ok) throw new Error(`The test of ${name} failed: ${error}`);
   return `The receiver of ${name} accepted the test event`;
 }
 
 export function Sinks() {
-  const query = useApi<{ elements: Sink[] }>('/sinks', { live: false, everyMs: 5000 });
+  const query = useApi('/sinks', { live: false, everyMs: 5000 });
   const [form, setForm] = useState<{ title: string; initial: string }>();
   const create = () => setForm({ title: 'New sink', initial: EXAMPLE });
   return (
@@ -74,7 +74,7 @@ export function Sinks() {
               verb="Delete"
               subject={`the sink ${sink.name}`}
               effect="Its waiting events are not delivered."
-              remove={() => request('DELETE', path`/sinks/${sink.name}`)}
+              remove={() => request('DELETE', `/sinks/${segment(sink.name)}`)}
             />
           </>
         )}

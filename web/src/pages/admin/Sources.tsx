@@ -1,9 +1,10 @@
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { stringify } from 'yaml';
-import { path, request } from '../../api/client';
+import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
+import { segment } from '../../api/routes';
+import type { Source, SourceTest } from '../../api/types';
 import { duration, plural, relative } from '../../lib/format';
 import { toJson } from '../../lib/json';
 import { signalHref } from '../../lib/links';
@@ -12,7 +13,6 @@ import { Button } from '../../ui/actions';
 import { ErrorNote } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { Health, Intro, RecordList, RemoveButton } from './parts';
-import type { Source, SourceTest } from './types';
 import { YamlForm } from './YamlForm';
 
 const EXAMPLE = `source:
@@ -71,7 +71,7 @@ function TestResult({ result: { ok, error, more, events, unreadable } }: { resul
 
 function TestDefinition({ text }: { text: string }) {
   const test = useMutation({
-    mutationFn: (body: string) => request<SourceTest>('POST', '/sources/actions/test', { body }),
+    mutationFn: (body: string) => request('POST', '/sources/actions/test', { body }),
     networkMode: 'always',
   });
   const isCurrent = test.variables === text;
@@ -90,7 +90,7 @@ function TestDefinition({ text }: { text: string }) {
 
 function UnreadableMessages({ source }: { source: Source }) {
   const [isOpen, setOpen] = useState(false);
-  const details = useApi<Source>(isOpen && path`/sources/${source.signal}`, { live: false });
+  const details = useApi(isOpen && `/sources/${segment(source.signal)}`, { live: false });
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>{plural(source.unreadable_count, 'unreadable message')}</summary>
@@ -105,12 +105,12 @@ function UnreadableMessages({ source }: { source: Source }) {
 }
 
 async function save(body: string) {
-  const { signal } = await request<{ signal: string }>('POST', '/sources', { body });
+  const { signal } = await request('POST', '/sources', { body });
   return `Saved the source ${signal}`;
 }
 
 export function Sources() {
-  const query = useApi<Paged<Source>>('/sources', {
+  const query = useApi('/sources', {
     query: { first: 50, cursor: useUrlQuery().after },
     live: false,
     everyMs: 5000,
@@ -163,7 +163,7 @@ export function Sources() {
               subject={`the source ${source.signal}`}
               effect="It sends no more events, and its cursor is lost."
               requires={['edit', `signal:${source.signal}`]}
-              remove={() => request('DELETE', path`/sources/${source.signal}`)}
+              remove={() => request('DELETE', `/sources/${segment(source.signal)}`)}
             />
           </>
         )}

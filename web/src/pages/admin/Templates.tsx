@@ -1,13 +1,14 @@
 import { useState } from 'react';
 import { stringify } from 'yaml';
-import { path, request } from '../../api/client';
+import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
+import { segment } from '../../api/routes';
+import type { JobTemplate } from '../../api/types';
 import { useUrlQuery } from '../../lib/url';
+import { nameOf } from '../../lib/users';
 import { Button } from '../../ui/actions';
 import { SearchField } from '../../ui/SearchField';
 import { Intro, RecordList, RemoveButton } from './parts';
-import type { JobTemplate } from './types';
 import { YamlForm } from './YamlForm';
 
 const EXAMPLE = `owner: data-platform
@@ -28,13 +29,13 @@ function toYaml({ metadata, definition }: JobTemplate) {
 }
 
 async function save(body: string) {
-  const { definition } = await request<JobTemplate>('POST', '/job-templates/yaml', { body });
+  const { definition } = await request('POST', '/job-templates/yaml', { body });
   return `Saved the template ${definition.job_type}`;
 }
 
 export function Templates() {
   const { version, after } = useUrlQuery();
-  const query = useApi<Paged<JobTemplate>>('/job-templates', {
+  const query = useApi('/job-templates', {
     query: { first: 50, cursor: after, version: version?.trim() },
     live: false,
   });
@@ -62,7 +63,7 @@ export function Templates() {
           ),
           Version: ({ definition }) => definition.version,
           'Step type': ({ definition }) => definition.step_type,
-          Owner: ({ metadata: { owner } }) => (typeof owner === 'object' ? owner.name : owner),
+          Owner: ({ metadata }) => nameOf(metadata.owner),
           Status: ({ metadata }) => metadata.status,
         }}
         actions={(template) => {
@@ -82,7 +83,7 @@ export function Templates() {
                 effect={`Steps that use its version "${version}" may fail. This cannot be undone.`}
                 requires={['admin', 'cluster']}
                 remove={() =>
-                  request('DELETE', path`/job-templates/${name}`, { query: { version } })
+                  request('DELETE', `/job-templates/${segment(name)}`, { query: { version } })
                 }
               />
             </>

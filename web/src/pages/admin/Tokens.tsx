@@ -1,8 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { get, path, request } from '../../api/client';
+import { get, request } from '../../api/client';
 import { useAllowed } from '../../api/permissions';
 import { useApi } from '../../api/queries';
+import { segment } from '../../api/routes';
+import type { LoginToken } from '../../api/types';
 import { userName } from '../../lib/settings';
 import { useUrlQuery } from '../../lib/url';
 import { Button } from '../../ui/actions';
@@ -12,7 +14,6 @@ import { SearchField } from '../../ui/SearchField';
 import { Time } from '../../ui/Time';
 import { TokenDialog } from '../../ui/TokenDialog';
 import { Intro, RecordList, RemoveButton } from './parts';
-import type { Client, Token } from './types';
 
 const DAY_SECONDS = 86_400;
 
@@ -37,7 +38,7 @@ function TokenForm({ isAdmin, onCreated, onClose }: FormProps) {
       groups: groupNames.length ? groupNames : undefined,
       admin: permissions === 'admin',
     };
-    onCreated((await request<{ token: string }>('POST', '/tokens', { body })).token);
+    onCreated((await request('POST', '/tokens', { body })).token ?? '');
     return `Created a token for ${body.user}`;
   };
   return (
@@ -81,7 +82,7 @@ function TokenForm({ isAdmin, onCreated, onClose }: FormProps) {
 
 /** Absent while no service or executor has a token. */
 function Clients() {
-  const query = useApi<{ elements: Client[] }>('/clients', { live: false });
+  const query = useApi('/clients', { live: false });
   if (!query.data?.elements.length) return null;
   return (
     <RecordList
@@ -103,14 +104,14 @@ function Clients() {
           verb="Revoke"
           subject={`the token ${name}`}
           effect="Everything that joined with this token loses its access."
-          remove={() => request('DELETE', path`/clients/${id}`)}
+          remove={() => request('DELETE', `/clients/${segment(id)}`)}
         />
       )}
     />
   );
 }
 
-const traits = ({ groups, admin, speaks_for_others }: Token) =>
+const traits = ({ groups, admin, speaks_for_others }: LoginToken) =>
   [
     admin && 'administrator',
     speaks_for_others && 'can impersonate users',
@@ -126,7 +127,7 @@ export function Tokens() {
   const query = useQuery({
     queryKey: ['/tokens', filter],
     queryFn: async ({ signal }) => {
-      const page = await get<{ tokens: Token[]; next_cursor?: string }>('/tokens', filter, signal);
+      const page = await get('/tokens', filter, signal);
       const page_info = { has_next_page: !!page.next_cursor, end_cursor: page.next_cursor };
       return { elements: page.tokens, page_info };
     },
@@ -141,7 +142,7 @@ export function Tokens() {
         </Button>
       </Intro>
       {isAdmin && <SearchField name="user" label="User (exact name)" />}
-      <RecordList<Token>
+      <RecordList<LoginToken>
         label="Tokens"
         query={query}
         empty="No tokens"
@@ -165,7 +166,7 @@ export function Tokens() {
             verb="Revoke"
             subject={token.session ? `a session of ${token.user}` : `the token ${token.purpose}`}
             effect={`${token.user} can no longer use it, or the sessions and tokens that derive from it. This cannot be undone.`}
-            remove={() => request('DELETE', path`/tokens/${token.id}`)}
+            remove={() => request('DELETE', `/tokens/${segment(token.id)}`)}
           />
         )}
       />

@@ -1,11 +1,12 @@
 import { useState } from 'react';
-import { account, instancePath, path, request } from '../../api/client';
+import { account, request } from '../../api/client';
+import { latestStepPath } from '../../api/routes';
+import type { Approval, ApprovalInput } from '../../api/types';
 import { valueText } from '../../lib/json';
 import type { Texts } from '../../lib/params';
 import { SelectField, TextField } from '../../ui/Field';
 import { FormDialog } from '../../ui/FormDialog';
 import { Time } from '../../ui/Time';
-import type { Approval, ApprovalInput } from './types';
 
 type Verb = 'Approve' | 'Reject';
 
@@ -45,7 +46,8 @@ function AnswerForm(props: { approval: Approval; verb: Verb; onClose: () => void
   const [comment, setComment] = useState('');
   const name = `${approval.root_workflow_id}/${approval.root_instance_id}/${step_id}`;
   const save = async () => {
-    const route = instancePath(approval) + path`/steps/${step_id}/actions/${verb.toLowerCase()}`;
+    const action = verb === 'Approve' ? 'approve' : 'reject';
+    const route = `${latestStepPath(approval, step_id)}/actions/${action}` as const;
     // The server converts each string to the type of its input.
     await request('POST', route, { body: { values: texts, comment, step_attempt_id } });
     return `${verb === 'Approve' ? 'Approved' : 'Rejected'} ${name}`;

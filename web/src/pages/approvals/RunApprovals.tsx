@@ -1,15 +1,15 @@
 import { useApi } from '../../api/queries';
-import type { Paged, RunRef } from '../../api/types';
+import type { RunRef } from '../../api/types';
 import { count } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { AnswerButtons } from './AnswerButtons';
-import { approvalKey, type Approval } from './types';
+import { approvalKey } from './approvalKey';
 
 const SHOWN_MAX = 4;
 
 /** The open approvals of a run and of its loops. `workflow` is the root workflow. */
 function useApprovals(workflow: string, run: RunRef) {
-  const page = useApi<Paged<Approval>>('/approvals', {
+  const page = useApi('/approvals', {
     query: { workflow, first: 200 },
     live: workflow,
     everyMs: 5000,

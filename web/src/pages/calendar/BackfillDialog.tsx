@@ -1,8 +1,9 @@
 import { useState } from 'react';
-import { newRequestId, path, request } from '../../api/client';
+import { newRequestId, request } from '../../api/client';
 import { useDenial } from '../../api/permissions';
 import { useApi } from '../../api/queries';
-import type { Workflow } from '../../api/types';
+import { workflowPath } from '../../api/routes';
+import type { Backfill, Workflow } from '../../api/types';
 import { count, plural } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { readParams, type Texts } from '../../lib/params';
@@ -11,7 +12,7 @@ import { FormDialog } from '../../ui/FormDialog';
 import { ParamFields } from '../../ui/ParamFields';
 import { Loaded } from '../../ui/states';
 import type { DateRange } from './dates';
-import type { BackfillPreview, Day } from './types';
+import type { Day } from './day';
 
 const LINKS_MAX = 5;
 
@@ -35,7 +36,7 @@ export function BackfillDialog({ workflow, initial, days, onClose }: Props) {
   const [rerunName] = useState(() => `rerun-${newRequestId().slice(0, 8)}`);
   const name = rerun || hasParams ? rerunName : undefined;
   const hasRange = !!range.from && !!range.to;
-  const preview = useApi<BackfillPreview>(hasRange && path`/workflows/${id}/backfill`, {
+  const preview = useApi(hasRange && `${workflowPath(id)}/backfill`, {
     query: { ...range, name },
   });
   const { missing = 0, failed = 0 } = preview.data?.counts ?? {};
@@ -43,7 +44,7 @@ export function BackfillDialog({ workflow, initial, days, onClose }: Props) {
   const inRange = days.filter(({ date }) => range.from <= date && date <= range.to);
   const stale = inRange.filter(({ state }) => state === 'stale').length;
   const save = async () => {
-    await request('POST', path`/workflows/${id}/actions/backfill`, {
+    await request('POST', `${workflowPath(id)}/actions/backfill`, {
       body: {
         ...range,
         name,
@@ -127,7 +128,7 @@ function RunLinks({ id, days }: { id: string; days: Day[] }) {
     });
 }
 
-function Preview({ preview }: { preview: BackfillPreview }) {
+function Preview({ preview }: { preview: Backfill }) {
   const states = Object.entries(preview.counts).flatMap(([state, n]) =>
     n ? `${count(n)} ${state}` : [],
   );

@@ -1,6 +1,7 @@
-import { path, request } from '../../api/client';
+import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
+import { segment, workflowPath } from '../../api/routes';
+import type { StoredBackfill } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { count, plural } from '../../lib/format';
 import { hasEnded } from '../../lib/status';
@@ -9,12 +10,11 @@ import { ActionButton } from '../../ui/actions';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { ProgressBar, Status } from '../../ui/status';
-import type { Backfill } from './types';
 
 /** The backfills of a workflow. With `activeOnly`, the panel appears only while one is running. */
 export function Backfills({ id, activeOnly }: { id: string; activeOnly?: boolean }) {
   const { backfills: cursor } = useUrlQuery();
-  const query = useApi<Paged<Backfill>>(path`/workflows/${id}/backfills`, {
+  const query = useApi(`${workflowPath(id)}/backfills`, {
     query: { first: 10, cursor },
     everyMs: 30_000,
   });
@@ -48,7 +48,7 @@ export function Backfills({ id, activeOnly }: { id: string; activeOnly?: boolean
   );
 }
 
-function BackfillRow({ id, backfill }: { id: string; backfill: Backfill }) {
+function BackfillRow({ id, backfill }: { id: string; backfill: StoredBackfill }) {
   const { backfill_id: number, status, from, to, name, total, message } = backfill;
   const { done = 0, running = 0, queued = 0, failed = 0, stopped = 0 } = backfill.counts;
   const progress = [
@@ -57,9 +57,15 @@ function BackfillRow({ id, backfill }: { id: string; backfill: Backfill }) {
       n ? `${count(n)} ${state}` : [],
     ),
   ].join(', ');
-  const act = async (action: string, result: string, body = {}) => {
-    await request('POST', path`/workflows/${id}/backfills/${number}/actions/${action}`, { body });
-    return `${result} backfill ${number}`;
+
+  const actions = `${workflowPath(id)}/backfills/${segment(number)}/actions` as const;
+  const stop = async () => {
+    await request('POST', `${actions}/stop`);
+    return `Stopping backfill ${number}`;
+  };
+  const resume = async () => {
+    await request('POST', `${actions}/resume`, { body: { restart_failed: status === 'FAILED' } });
+    return `Resumed backfill ${number}`;
   };
   return (
     <li className="entry backfill">
@@ -89,7 +95,7 @@ function BackfillRow({ id, backfill }: { id: string; backfill: Backfill }) {
               text: `This stops ${plural(running + queued, 'running or queued run')} of the backfill, and no other runs. You can resume it later.`,
               verb: 'Stop backfill',
             }}
-            run={() => act('stop', 'Stopping')}
+            run={stop}
           />
         )}
         {(status === 'STOPPED' || status === 'FAILED') && (
@@ -97,7 +103,7 @@ function BackfillRow({ id, backfill }: { id: string; backfill: Backfill }) {
             className="small"
             label={status === 'FAILED' ? 'Restart failed runs' : 'Resume backfill'}
             requires={['run', `workflow:${id}`]}
-            run={() => act('resume', 'Resumed', { restart_failed: status === 'FAILED' })}
+            run={resume}
           />
         )}
       </div>

@@ -1,7 +1,7 @@
 import './calendar.css';
 import { useState } from 'react';
-import { path } from '../../api/client';
 import { useApi } from '../../api/queries';
+import { workflowPath } from '../../api/routes';
 import type { Workflow } from '../../api/types';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
@@ -10,7 +10,7 @@ import { BackfillDialog } from './BackfillDialog';
 import { Backfills } from './Backfills';
 import { addDays, addMonths, today, type DateRange } from './dates';
 import { LOOKS, Months } from './Months';
-import type { Calendar, Day, StaleRuns } from './types';
+import type { Day } from './day';
 
 const MONTHS_SHOWN = 6;
 
@@ -21,8 +21,8 @@ export function CalendarTab({ id, workflow }: { id: string; workflow?: Workflow 
     from: `${addMonths(month, 1 - MONTHS_SHOWN)}-01`,
     to: addDays(`${addMonths(month, 1)}-01`, -1),
   };
-  const calendar = useApi<Calendar>(path`/workflows/${id}/calendar`, { query: shown, keep: true });
-  const stale = useApi<StaleRuns>('/stale-runs', {
+  const calendar = useApi(`${workflowPath(id)}/calendar`, { query: shown, keep: true });
+  const stale = useApi('/stale-runs', {
     query: { focus: `workflow:${id}`, downstream: false, ...shown },
     live: id,
     everyMs: 30_000,

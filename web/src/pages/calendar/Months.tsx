@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState, type KeyboardEvent } from 'react';
 import { addDays, monthName, rangeBetween, today, weekday, type DateRange } from './dates';
-import type { Day } from './types';
+import type { Day } from './day';
 
 /** The mark and the word that accompany the color of a state. */
 export const LOOKS: Record<Day['state'], [mark: string, word: string]> = {

@@ -1,9 +1,9 @@
 import { useState } from 'react';
 import { account, request } from '../../api/client';
+import type { Cluster } from '../../api/types';
 import { shellQuote } from '../../lib/cli';
 import { ActionButton, CommandLine } from '../../ui/actions';
 import { Dialog } from '../../ui/Dialog';
-import type { Cluster } from './model';
 
 export function AddNode({ cluster }: { cluster: Cluster }) {
   const [command, setCommand] = useState('');
@@ -15,7 +15,7 @@ export function AddNode({ cluster }: { cluster: Cluster }) {
       setCommand(`${join} --insecure`);
       return 'Unencrypted clusters need no token';
     }
-    const { token } = await request<{ token: string }>('POST', '/cluster/tokens');
+    const { token } = await request('POST', '/cluster/tokens');
     setCommand(`TUTTI_TOKEN=${shellQuote(token)} ${join}`);
     return 'The token is valid for one node and expires in one hour';
   };

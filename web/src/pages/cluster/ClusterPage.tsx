@@ -7,7 +7,7 @@ import { AddNode } from './AddNode';
 import './cluster.css';
 import { AddExecutors, Executors } from './Executors';
 import { Limits } from './Limits';
-import { clusterOfOne, headline, type Cluster, type NodeStatus } from './model';
+import { clusterOfOne, headline } from './model';
 import { Nodes } from './Nodes';
 import { Disk, Shards } from './Storage';
 import { Trends } from './Trends';
@@ -15,9 +15,9 @@ import { Workers } from './Workers';
 
 export default function ClusterPage() {
   const selected = Number(useUrlQuery().node) || undefined;
-  const node = useApi<NodeStatus>('/node', { live: false, everyMs: 5000 });
+  const node = useApi('/node', { live: false, everyMs: 5000 });
   const alone = node.data?.in_cluster === false;
-  const described = useApi<Cluster>(node.data && !alone && '/cluster', {
+  const described = useApi(node.data && !alone && '/cluster', {
     live: false,
     everyMs: 2000,
   });

@@ -1,6 +1,8 @@
 import { useState } from 'react';
-import { path, request } from '../../api/client';
+import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
+import { segment } from '../../api/routes';
+import type { Executor } from '../../api/types';
 import { cli, operand } from '../../lib/cli';
 import { bytes, count, duration, plural } from '../../lib/format';
 import { useUrlQuery } from '../../lib/url';
@@ -11,31 +13,13 @@ import { ShowMore, useLimit } from '../../ui/ShowMore';
 import { TokenDialog } from '../../ui/TokenDialog';
 import { Meter } from './Meter';
 
-interface Executor {
-  id: string;
-  name: string;
-  state: 'active' | 'draining';
-  node: number;
-  version: string;
-  labels: string[];
-  slots: number;
-  running: number;
-  memory_mb: number;
-  memory_used_mb: number;
-}
-
-export interface ExecutorList {
-  elements: Executor[];
-  queue?: { by_labels: { labels: string[]; waiting: number; oldest_wait_ms: number }[] };
-}
-
 const EXECUTORS_SHOWN = 10;
 const mebibytes = (n: number) => bytes(n * 2 ** 20);
 
 export function AddExecutors() {
   const [token, setToken] = useState('');
   const run = async () => {
-    setToken((await request<{ token: string }>('POST', '/executors/tokens')).token);
+    setToken((await request('POST', '/executors/tokens')).token ?? '');
     return 'The token is valid for any number of executors until you revoke it';
   };
   return (
@@ -65,7 +49,7 @@ function ExecutorRow({ executor }: { executor: Executor }) {
   const action = isActive ? 'drain' : 'uncordon';
   const kind = isActive ? 'ok' : running ? 'run' : 'pause';
   const run = async () => {
-    await request('POST', path`/executors/${id}/${action}`);
+    await request('POST', `/executors/${segment(id)}/${action}`);
     return `${name} ${isActive ? 'finishes its steps and gets no new ones' : 'accepts steps again'}`;
   };
   return (
@@ -107,7 +91,7 @@ function summary(executors: Executor[]) {
 
 /** Absent while no executor is connected and no step waits for one. */
 export function Executors() {
-  const { data } = useApi<ExecutorList>('/executors', { live: false, everyMs: 3000 });
+  const { data } = useApi('/executors', { live: false, everyMs: 3000 });
   const search = useUrlQuery().executor?.trim().toLowerCase() ?? '';
   const limit = useLimit(EXECUTORS_SHOWN);
   const { elements: all = [], queue } = data ?? {};

@@ -1,6 +1,6 @@
 import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
+import type { TagUse } from '../../api/types';
 import { cli, operand } from '../../lib/cli';
 import { count } from '../../lib/format';
 import { hrefWith, useUrlQuery } from '../../lib/url';
@@ -9,13 +9,13 @@ import { Panel } from '../../ui/Panel';
 import { LIMIT_EFFECT } from '../../ui/RemedyButton';
 import { Empty, Loaded } from '../../ui/states';
 import { Meter } from './Meter';
-import { isDefinedByWorkflow, type Tag } from './model';
+import { isDefinedByWorkflow } from './model';
 
-const busiestFirst = (a: Tag, b: Tag) => Math.sign(b.waiting) - Math.sign(a.waiting);
+const busiestFirst = (a: TagUse, b: TagUse) => Math.sign(b.waiting) - Math.sign(a.waiting);
 
 export function Limits() {
   const { cursor } = useUrlQuery();
-  const tags = useApi<Paged<Tag>>('/tag-permits', {
+  const tags = useApi('/tag-permits', {
     query: { first: 200, cursor },
     live: false,
     everyMs: 3000,
@@ -72,7 +72,7 @@ export function Limits() {
   );
 }
 
-function Raise(row: Tag) {
+function Raise(row: TagUse) {
   const { tag, max_allowed } = row;
   if (max_allowed === undefined || isDefinedByWorkflow(row)) return null;
   const raised = max_allowed + 1;

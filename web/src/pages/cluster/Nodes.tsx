@@ -1,19 +1,21 @@
 import { useState } from 'react';
-import { path, request } from '../../api/client';
+import { request } from '../../api/client';
 import type { Permission } from '../../api/permissions';
+import { segment } from '../../api/routes';
+import type { ClusterNode, ParameterAction } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { bytes, plural } from '../../lib/format';
 import { hrefWith } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
 import { Meter } from './Meter';
-import { stateOf, type Member } from './model';
+import { stateOf } from './model';
 
 export function Nodes({
   nodes,
   selected,
   alone,
 }: {
-  nodes: Member[];
+  nodes: ClusterNode[];
   selected?: number;
   alone: boolean;
 }) {
@@ -49,7 +51,7 @@ export function Nodes({
   );
 }
 
-function Row({ x, selected, alone }: { x: Member; selected: boolean; alone: boolean }) {
+function Row({ x, selected, alone }: { x: ClusterNode; selected: boolean; alone: boolean }) {
   const [kind, word] = stateOf(x);
   return (
     <tr aria-current={selected}>
@@ -120,15 +122,15 @@ function CPU({ uptime, used }: { uptime: number; used: number }) {
   );
 }
 
-function Changes({ x }: { x: Member }) {
-  const change = (action: string, result: string) => ({
+function Changes({ x }: { x: ClusterNode }) {
+  const change = (action: ParameterAction, result: string) => ({
     className: 'small',
     requires: ['admin', 'cluster'] satisfies Permission,
     cli: cli('node', action, x.node),
     run: async () => {
-      const { warning } = await request<{ warning?: string }>(
+      const { warning } = await request(
         'POST',
-        path`/cluster/nodes/${x.node}/actions/${action}`,
+        `/cluster/nodes/${segment(x.node)}/actions/${segment(action)}`,
       );
       return `n${x.node} ${result}${warning ? `: ${warning}` : ''}`;
     },

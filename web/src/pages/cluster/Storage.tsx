@@ -1,7 +1,7 @@
+import type { Cluster, Node as NodeStatus } from '../../api/types';
 import { bytes, plural } from '../../lib/format';
 import { workflowHref } from '../../lib/links';
 import { Panel } from '../../ui/Panel';
-import type { Cluster, NodeStatus } from './model';
 
 export function Shards({ shards, selected }: { shards: Cluster['shards']; selected?: number }) {
   const incomplete = new Set(shards.incomplete);

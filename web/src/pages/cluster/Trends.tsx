@@ -1,15 +1,6 @@
 import { useApi } from '../../api/queries';
+import type { MetricHistory, MetricPoint } from '../../api/types';
 import { count, duration } from '../../lib/format';
-
-type Point = { time: number } & Partial<Record<'p99_ms' | 'count' | 'max', number>>;
-
-interface History {
-  from: number;
-  until: number;
-  step_ms: number;
-  total?: Point;
-  points: Point[];
-}
 
 const TRENDS = [
   {
@@ -47,7 +38,7 @@ function Trend({
   format,
   node,
 }: (typeof TRENDS)[number] & { node?: number }) {
-  const { data, error } = useApi<History>('/metrics/history', {
+  const { data, error } = useApi('/metrics/history', {
     query: { name, from: '1h', step: '1m', node },
     live: false,
     everyMs: 30_000,
@@ -68,8 +59,8 @@ function Bars({
   history: { from, until, step_ms, points },
   member,
 }: {
-  history: History;
-  member: keyof Point;
+  history: MetricHistory;
+  member: keyof MetricPoint;
 }) {
   const top = Math.max(1, ...points.map((x) => x[member] ?? 0));
   return (

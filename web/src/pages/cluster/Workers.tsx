@@ -5,19 +5,9 @@ import { Meter } from './Meter';
 
 const NAMED_MAX = 20;
 
-export interface StepType {
-  type: string;
-  waiting: number;
-  oldest_wait_ms: number;
-  running: number;
-  capacity: number;
-  workers: { name: string; node: number; capacity: number; running: number; labels: string[] }[];
-}
-
 /** Absent while no worker is connected and no job waits for one. */
 export function Workers() {
-  const types = useApi<{ step_types: StepType[] }>('/workers', { live: false, everyMs: 3000 }).data
-    ?.step_types;
+  const types = useApi('/workers', { live: false, everyMs: 3000 }).data?.step_types;
   if (!types?.length) return null;
   return (
     <Panel title="Workers" className="workers">

@@ -1,77 +1,16 @@
+import type { Cluster, ClusterNode, Node as NodeStatus, TagUse } from '../../api/types';
 import { plural } from '../../lib/format';
 import type { Kind } from '../../lib/status';
 
-interface Gauges {
-  uptime_ms: number;
-  processor_ms: number;
-  resident_bytes: number;
-  memory_limit_bytes: number;
-  free_disk_bytes: number;
-}
-
-export interface NodeStatus extends Gauges {
-  node: number;
-  http: string;
-  version: string;
-  in_cluster: boolean;
-  shards: number;
-  shards_serving: number;
-  process_slots: number;
-  process_slots_taken: number;
-  trouble?: string;
-  disk: {
-    store_bytes: number;
-    step_logs_bytes: number;
-    largest_workflows: { workflow_id: string; bytes: number }[];
-  };
-}
-
-export interface Member extends Partial<Gauges> {
-  node: number;
-  mode: 'active' | 'cordoned' | 'draining' | 'leaving';
-  up: boolean;
-  read_only: boolean;
-  address?: string;
-  http: string;
-  version: string;
-  labels: string[];
-  zone?: string;
-  leads: number;
-  replicas: number;
-  jobs: number;
-  job_slots: number;
-  why?: string;
-}
-
-export interface Cluster {
-  node: number;
-  encrypted?: boolean;
-  replicas_wanted: number;
-  nodes: Member[];
-  warnings: string[];
-  shards: {
-    total: number;
-    serving: number;
-    copies_min: number;
-    moving: number;
-    incomplete: number[];
-    leaders: (number | null)[];
-  };
-}
-
-export interface Tag {
-  tag: string;
-  max_allowed?: number;
-  running: number;
-  waiting: number;
-}
-
 /** Such a tag stands for a limit in a definition, and changes with it. */
-export const isDefinedByWorkflow = ({ tag }: Tag) => tag.startsWith('maestro_');
+export const isDefinedByWorkflow = ({ tag }: TagUse) => tag.startsWith('maestro_');
 
 /** Describes a node that is alone in the terms of a cluster. */
 export function clusterOfOne(x: NodeStatus): Cluster {
   return {
+    name: '',
+    protocol: 0,
+    encrypted: false,
     node: x.node,
     replicas_wanted: 1,
     warnings: [],
@@ -91,6 +30,7 @@ export function clusterOfOne(x: NodeStatus): Cluster {
     shards: {
       total: x.shards,
       serving: x.shards_serving,
+      whole: x.shards,
       copies_min: 1,
       moving: 0,
       incomplete: [],
@@ -107,7 +47,7 @@ export function headline({ nodes, shards: { total, serving, incomplete } }: Clus
   return total === 1 ? 'The shard is healthy' : `All ${total} shards are healthy`;
 }
 
-export function stateOf(x: Member): [Kind, string] {
+export function stateOf(x: ClusterNode): [Kind, string] {
   if (!x.up) return ['fail', 'Unreachable'];
   if (x.read_only) return ['fail', 'Read-only'];
   if (x.mode === 'leaving') return ['run', 'Leaving'];

@@ -1,17 +1,17 @@
 import { useId, useState } from 'react';
-import { request } from '../../api/client';
+import { ApiError, request } from '../../api/client';
 import { useDenial, type Permission } from '../../api/permissions';
 import { recordExists, useRecords } from '../../api/records';
+import type { Connection } from '../../api/types';
 import { confirm } from '../../lib/feedback';
 import { useDebounced } from '../../lib/hooks';
+import { recordsIn } from '../../lib/json';
 import { TextField } from '../../ui/Field';
 import { FormDialog } from '../../ui/FormDialog';
-import type { Secret } from '../secrets/types';
 import { fromRows, toRows, type Option } from './options';
-import type { Connection } from './types';
 
 function OptionRows({ rows, onChange }: { rows: Option[]; onChange: (rows: Option[]) => void }) {
-  const secrets = useRecords<Secret>('/secrets').data;
+  const secrets = useRecords('/secrets').data;
   const listId = useId();
   const add = (row: Option) => onChange([...rows, row]);
   return (
@@ -91,6 +91,16 @@ interface Props {
   onClose: () => void;
 }
 
+/** The form has fields, where the server counts lines. */
+function throwWithoutLines(error: unknown): never {
+  const locations = error instanceof ApiError ? recordsIn(error.body.fields?.locations) : [];
+  if (!locations.length) throw error;
+  const findings = locations.map(({ path, message }) =>
+    [String(path).split('.').slice(1).join('.'), message].filter(Boolean).join(': '),
+  );
+  throw new Error(findings.join('. '));
+}
+
 export function ConnectionForm({ existing, onClose }: Props) {
   const [typedName, setName] = useState(existing?.name ?? '');
   const [url, setUrl] = useState(existing?.url ?? '');
@@ -100,7 +110,7 @@ export function ConnectionForm({ existing, onClose }: Props) {
   const name = typedName.trim();
   const settledName = useDebounced(name);
   // Only names from the list are checked: anything else may be a password typed by mistake.
-  const usedSecrets = (useRecords<Secret>('/secrets').data ?? []).filter((secret) =>
+  const usedSecrets = (useRecords('/secrets').data ?? []).filter((secret) =>
     rows.some(({ type, value }) => type === 'secret' && value.trim() === secret.name),
   );
   const denial = useDenial(
@@ -123,7 +133,7 @@ export function ConnectionForm({ existing, onClose }: Props) {
     };
     if (!existing && (await recordExists('/connections', name)) && !(await confirm(question)))
       return undefined;
-    await request('POST', '/connections', { body: { connection } });
+    await request('POST', '/connections', { body: { connection } }).catch(throwWithoutLines);
     return `Saved ${name}`;
   }
 

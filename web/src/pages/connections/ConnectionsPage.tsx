@@ -1,5 +1,6 @@
 import './connections.css';
 import { useState } from 'react';
+import type { Connection } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli, operand } from '../../lib/cli';
 import { plural } from '../../lib/format';
@@ -12,7 +13,6 @@ import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { ConnectionForm } from './ConnectionForm';
 import { toRows } from './options';
-import type { Connection } from './types';
 
 function Row({ connection, onEdit }: { connection: Connection; onEdit: () => void }) {
   const { name, url, description, max_steps, options, modify_time, modified_by } = connection;
@@ -48,7 +48,7 @@ function Row({ connection, onEdit }: { connection: Connection; onEdit: () => voi
 
 export default function ConnectionsPage() {
   const { prefix = '', after } = useUrlQuery();
-  const query = useSearchPage<Connection>('/connections', { prefix: prefix.trim(), cursor: after });
+  const query = useSearchPage('/connections', { prefix: prefix.trim(), cursor: after });
   const [form, setForm] = useState<{ existing?: Connection }>();
   return (
     <Page

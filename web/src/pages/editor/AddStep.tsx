@@ -6,24 +6,27 @@ import { ParamFields } from '../../ui/ParamFields';
 import { Loaded } from '../../ui/states';
 import { jobOf, toYaml, withJob } from './documents';
 import { TemplatePicker } from './TemplatePicker';
-import { useTemplateParams } from './templates';
+import { fieldsOf, useJobType } from './templates';
 
 interface Props {
   text: string;
+  strict: boolean;
   stepIds: string[];
   onChange: (text: string) => void;
 }
 
-export function AddStep({ text, stepIds, onChange }: Props) {
+export function AddStep({ text, strict, stepIds, onChange }: Props) {
   const [template, setTemplate] = useState('Shell');
   const [texts, setTexts] = useState<Texts>({});
   const [id, setId] = useState('');
   const [chosen, setChosen] = useState<string>();
   const [shown, setShown] = useState<{ fields?: Texts; whole?: string }>({});
-  const params = useTemplateParams(template);
-  const { values, errors } = readParams(params.data ?? {}, texts);
+  const query = useJobType(template);
+  const jobType = query.data ?? { name: template, params: {}, settings: [] };
+  const fields = fieldsOf(jobType, strict);
+  const { values, errors } = readParams(fields, texts);
   const after = ['', ...stepIds].find((each) => each === chosen) ?? stepIds.at(-1) ?? '';
-  const item = jobOf(id.trim() || template.toLowerCase(), template, values);
+  const item = jobOf(id.trim() || template.toLowerCase(), jobType, values, strict);
 
   function add() {
     setShown({ fields: errors });
@@ -55,9 +58,9 @@ export function AddStep({ text, stepIds, onChange }: Props) {
             setShown({});
           }}
         />
-        <Loaded query={params}>
-          {(data) => (
-            <ParamFields params={data} texts={texts} errors={shown.fields} onChange={setTexts} />
+        <Loaded query={query}>
+          {() => (
+            <ParamFields params={fields} texts={texts} errors={shown.fields} onChange={setTexts} />
           )}
         </Loaded>
         <div className="two">
@@ -91,7 +94,7 @@ export function AddStep({ text, stepIds, onChange }: Props) {
           </div>
         </div>
         <div className="row">
-          <button className="btn" disabled={!params.data}>
+          <button className="btn" disabled={!query.data}>
             Add step
           </button>
           <span className="note">adds these lines</span>

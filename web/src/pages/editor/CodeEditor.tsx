@@ -7,20 +7,21 @@ import { searchKeymap } from '@codemirror/search';
 import { EditorView, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 import { useEffect, useImperativeHandle, useRef, type Ref } from 'react';
+import type { Finding } from '../../api/types';
 import { completionsAfter, type Vocabulary } from './completion';
-import { findingsOf, plainMessage, rangeOf, type Sentence, type Validation } from './validation';
+import { findingsOf, plainMessage, rangeOf, type CheckedText } from './validation';
 
 export interface EditorHandle {
   /** Can be undone like typing. */
   replace: (text: string) => void;
-  show: (place: Sentence) => void;
+  show: (place: Finding) => void;
 }
 
 interface Props {
   ref: Ref<EditorHandle>;
   /** Read once; later changes go through the handle. */
   text: string;
-  validation?: Validation;
+  validation?: CheckedText;
   vocabulary: Vocabulary;
   onChange: (text: string) => void;
 }

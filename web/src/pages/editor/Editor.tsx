@@ -1,10 +1,11 @@
-import { useRef, useState } from 'react';
+import { useMemo, useRef, useState } from 'react';
 import type { Permission } from '../../api/permissions';
 import { useApi } from '../../api/queries';
 import type { Workflow } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { confirm, download } from '../../lib/feedback';
 import { plural } from '../../lib/format';
+import { useDebounced } from '../../lib/hooks';
 import { editorHref, runHref } from '../../lib/links';
 import { unwrapSteps } from '../../lib/steps';
 import { navigate, setQuery, useUrlQuery } from '../../lib/url';
@@ -14,11 +15,12 @@ import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { AddStep } from './AddStep';
 import { CodeEditor, type EditorHandle } from './CodeEditor';
-import type { Schema } from './completion';
+import { isStrict } from './documents';
 import { loadDraft, saveDraft, type Draft } from './draft';
 import { Changes, Findings, Preview } from './Review';
+import { SCHEMA_ROUTE } from './stepTypes';
 import { useTemplates } from './templates';
-import { push, start, useValidation, validate, type Validation } from './validation';
+import { push, start, useValidation, validate, type CheckedText } from './validation';
 
 /** Asks first if a push drops a trigger, or replaces a version that the author has not seen. */
 async function mayPush({ text, base }: Draft, id?: string) {
@@ -32,7 +34,7 @@ async function mayPush({ text, base }: Draft, id?: string) {
   return !losses.length || confirm({ title: 'Push anyway?', text: losses.join(' '), verb: 'Push' });
 }
 
-function Verdict({ validation }: { validation: Validation }) {
+function Verdict({ validation }: { validation: CheckedText }) {
   const { errors, hints, unchanged, base_version_id } = validation;
   const state = unchanged ? `same as version ${base_version_id}` : 'ready to push';
   return (
@@ -54,10 +56,18 @@ export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string
   const [workflow, setWorkflow] = useState<Workflow>();
   if (validation?.definition && validation.definition.workflow !== workflow)
     setWorkflow(validation.definition.workflow);
+  const settled = useDebounced(draft.text, 300);
+  const strict = useMemo(() => isStrict(settled), [settled]);
+  const stepIds = unwrapSteps(workflow?.steps ?? []).flatMap((step) =>
+    step.runs_on ? [] : step.id,
+  );
   const vocabulary = {
-    schema: useApi<Schema>('/schemas/workflow', { live: false }).data ?? {},
+    schema:
+      useApi(SCHEMA_ROUTE, { query: strict ? { strict } : undefined, live: false }).data ?? {},
+    strict,
     templates: useTemplates().stored.map(({ job_type }) => job_type),
     params: Object.keys(workflow?.params ?? {}),
+    jobs: stepIds,
   };
 
   function edit(text: string) {
@@ -79,9 +89,6 @@ export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string
   const file = `${workflow?.id ?? 'workflow'}.yaml`;
   const permission: Permission | undefined = workflow && ['edit', `workflow:${workflow.id}`];
   const refused = current && !validation.valid;
-  const stepIds = unwrapSteps(workflow?.steps ?? []).flatMap((step) =>
-    step.runs_on ? [] : step.id,
-  );
   return (
     <>
       <div className="title">
@@ -159,7 +166,7 @@ export function Editor({ id, draftKey, stored }: { id?: string; draftKey: string
           )}
           <Preview workflow={workflow} stale={!!workflow && !validation?.definition} />
           {validation && <Changes validation={validation} />}
-          <AddStep text={draft.text} stepIds={stepIds} onChange={replace} />
+          <AddStep text={draft.text} strict={strict} stepIds={stepIds} onChange={replace} />
         </div>
       </div>
     </>

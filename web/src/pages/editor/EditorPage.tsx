@@ -1,5 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
-import { ApiError, get, path } from '../../api/client';
+import { ApiError, get } from '../../api/client';
+import { versionPath } from '../../api/routes';
+import type { VersionSource } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { workflowHref } from '../../lib/links';
@@ -7,30 +9,27 @@ import { userName } from '../../lib/settings';
 import { useSegments, useUrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
 import { Source } from '../workflow/Source';
-import type { VersionSource } from '../workflow/types';
-import { toYaml } from './documents';
+import { newWorkflowYaml } from './documents';
 import type { Draft } from './draft';
 import { Editor } from './Editor';
 
 function firstDraft(id = 'my_workflow'): Draft {
-  const jobs = [{ job: { id: 'greet', type: 'shell', script: 'echo hello ${who}' } }];
+  const jobs = [{ job: { id: 'greet', type: 'shell', script: 'echo "hello $who"' } }];
+  const owner = userName.get() || 'me';
   return {
-    text: toYaml({
-      workflow: { id, owner: userName.get() || 'me', who: 'world', dag: 'sequential', jobs },
-    }),
+    text: newWorkflowYaml({ id, owner, params: { who: 'world' }, dag: 'sequential', jobs }),
   };
 }
 
-async function open(id?: string, version?: string): Promise<Draft & { python?: VersionSource }> {
+async function open(id?: string, version?: string): Promise<Draft & { readOnly?: VersionSource }> {
   if (!id) return firstDraft();
-  const read = (which: string) =>
-    get<VersionSource>(path`/workflows/${id}/versions/${which}/source`);
+  const read = (which: string) => get(`${versionPath(id, which)}/source`);
   try {
     const inForce = await read('default');
     const source = version ? await read(version) : inForce;
     return {
       text: source.text,
-      python: source.language === 'python' ? source : undefined,
+      readOnly: source.language === 'python' || source.needs_files ? source : undefined,
       base: inForce.workflow_version_id,
     };
   } catch (error) {
@@ -57,16 +56,19 @@ export default function EditorPage() {
       cli={cli('push', `${id ?? 'my_workflow'}.yaml`)}
       live={false}
     >
-      {(!stored.data || stored.data.python) && <h1>{id ?? 'New workflow'}</h1>}
+      {(!stored.data || stored.data.readOnly) && <h1>{id ?? 'New workflow'}</h1>}
       <Loaded query={stored}>
         {(data) =>
-          data.python ? (
+          data.readOnly ? (
             <>
               <p className="soft">
-                This workflow is written in Python, so it is read-only here. To change it, edit the
-                file and run <code>tutti push</code>.
+                {data.readOnly.needs_files
+                  ? 'This workflow uses files that only its author has'
+                  : 'This workflow is written in Python'}
+                , so it is read-only here. To change it, edit the file and run{' '}
+                <code>tutti push</code>.
               </p>
-              <Source source={data.python} />
+              <Source source={data.readOnly} />
             </>
           ) : (
             <Editor key={key} id={id} draftKey={key} stored={data} />

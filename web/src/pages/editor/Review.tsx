@@ -1,4 +1,4 @@
-import type { Workflow } from '../../api/types';
+import type { Finding, Workflow } from '../../api/types';
 import { plural } from '../../lib/format';
 import { describeTrigger } from '../../lib/schedule';
 import { edgesOf, typeWord, unwrapSteps } from '../../lib/steps';
@@ -6,13 +6,13 @@ import { Diff } from '../../ui/Diff';
 import { Graph } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
-import { findingsOf, fixOf, plainMessage, type Sentence, type Validation } from './validation';
+import { findingsOf, fixOf, plainMessage, type CheckedText } from './validation';
 
 interface FindingsProps {
-  validation: Validation;
+  validation: CheckedText;
   /** Whether the text is still the one that was checked. */
   current: boolean;
-  onShow: (place: Sentence) => void;
+  onShow: (place: Finding) => void;
   onFix: (text: string) => void;
 }
 
@@ -85,7 +85,7 @@ export function Preview({ workflow, stale }: { workflow?: Workflow; stale: boole
   );
 }
 
-export function Changes({ validation }: { validation: Validation }) {
+export function Changes({ validation }: { validation: CheckedText }) {
   const { definition, base_version_id, changes, warnings, unchanged } = validation;
   const summary = () => {
     if (!definition) return 'Changes appear here when the YAML is valid.';

@@ -1,4 +1,5 @@
 import type { Completion } from '@codemirror/autocomplete';
+import { SCRIPT_KEYS } from './stepTypes';
 
 export interface Schema {
   $ref?: string;
@@ -7,6 +8,7 @@ export interface Schema {
   additionalProperties?: Schema | boolean;
   items?: Schema;
   anyOf?: Schema[];
+  then?: Schema;
   enum?: string[];
   examples?: unknown[];
   description?: string;
@@ -14,8 +16,10 @@ export interface Schema {
 
 export interface Vocabulary {
   schema: Schema;
+  strict: boolean;
   templates: string[];
   params: string[];
+  jobs: string[];
 }
 
 const BUILT_IN = [
@@ -32,27 +36,29 @@ const BUILT_IN = [
 const indentOf = (line: string) => /^[ -]*/.exec(line)?.[0].length ?? 0;
 
 /**
- * The keys that lead to the end of a text, and whether a value is due there; nothing within a
- * block text. It goes by indentation and braces, since a text that is being typed seldom parses.
+ * The keys that lead to the end of a text, and whether a key, a value or free text is due there.
+ * It goes by indentation and braces, since a text that is being typed seldom parses.
  */
 function positionAt(before: string) {
   const [last = '', ...above] = before.split('\n').reverse();
   const keys: string[] = [];
   let indent = indentOf(last);
+  let isFreeText = false;
   for (const line of above) {
     if (/^\s*(#|$)/.test(line) || indentOf(line) >= indent) continue;
-    if (/:\s+[|>]/.test(line)) return undefined;
+    if (/:\s+[|>]/.test(line)) [isFreeText, keys.length] = [true, 0];
     indent = indentOf(line);
     keys.unshift(line.slice(indent).split(':')[0] ?? '');
   }
+  if (isFreeText) return { keys, due: 'text' };
   const open = [''];
   for (const [token, key] of last.matchAll(/"[^"]*"|'[^']*'|([\w/.-]+): |[{}[\],#]/g)) {
-    if (token === '#') return undefined;
+    if (token === '#') return { keys, due: 'text' };
     if ('{['.includes(token)) open.push('');
     else if ('}]'.includes(token)) open.pop();
     else if (key || (token === ',' && open.length > 1)) open.splice(-1, 1, key ?? '');
   }
-  return { keys: [...keys, ...open.filter(Boolean)], value: !!open.at(-1) };
+  return { keys: [...keys, ...open.filter(Boolean)], due: open.at(-1) ? 'value' : 'key' };
 }
 
 /** A schema with all that it may stand for. A list counts as its items. */
@@ -61,19 +67,24 @@ function alternatives(root: Schema, schema: Schema | boolean | undefined): Schem
   const named = root.definitions?.[schema.$ref?.split('/').pop() ?? ''];
   return [
     schema,
-    ...[named, schema.items, ...(schema.anyOf ?? [])].flatMap((each) => alternatives(root, each)),
+    ...[named, schema.items, schema.then, ...(schema.anyOf ?? [])].flatMap((each) =>
+      alternatives(root, each),
+    ),
   ];
 }
 
 /** What may follow a text, in place of its last word. */
 export function completionsAfter(
   before: string,
-  { schema, templates, params }: Vocabulary,
+  { schema, strict, templates, params, jobs }: Vocabulary,
 ): Completion[] {
-  if (/(?<!\$)\$\{?\w*$/.test(before.slice(-200)))
-    return [...params, ...BUILT_IN].map((label) => ({ label }));
   const position = positionAt(before);
-  if (!position) return [];
+  if (/(?<!\$)\$\{?\w*$/.test(before.slice(-200))) {
+    const isScript = strict && position.keys.some((key) => SCRIPT_KEYS.includes(key));
+    const outputs = isScript ? jobs.map((id) => `${id.replace(/[.-]/g, '_')}__`) : [];
+    return [...params, ...outputs, ...BUILT_IN].map((label) => ({ label }));
+  }
+  if (position.due === 'text') return [];
   const found = position.keys.reduce(
     (level, key) => [
       ...new Set(
@@ -84,7 +95,7 @@ export function completionsAfter(
     ],
     [schema],
   );
-  if (!position.value)
+  if (position.due === 'key')
     return Object.entries(
       Object.assign({}, ...found.map((each) => each.properties)) as Record<string, Schema>,
     ).map(([label, { description }]) => ({ label, apply: `${label}: `, info: description }));

@@ -1,4 +1,5 @@
-import type { Param, Params } from '../../api/types';
+import type { Param, Params, ParamType } from '../../api/types';
+import { runsProcess } from '../../lib/steps';
 
 export const SCHEMA_ROUTE = '/schemas/workflow';
 
@@ -7,7 +8,7 @@ interface ParamSpec {
   help: string;
   required: boolean;
   in_form: boolean;
-  type?: string;
+  type?: ParamType;
   default?: unknown;
   choices: string[];
   entries: ParamSpec[];
@@ -22,8 +23,10 @@ interface StepType {
 
 /** The part of the workflow schema that describes the server's step types. */
 export interface TypeCatalog {
-  definitions?: { stepTypes?: { const: { types: StepType[] } } };
+  definitions?: { stepTypes?: { const: { types: StepType[]; process_params: ParamSpec[] } } };
 }
+
+const typesIn = (schema?: TypeCatalog) => schema?.definitions?.stepTypes?.const.types ?? [];
 
 const POD: Params = {
   kubernetes: {
@@ -52,9 +55,25 @@ const paramsOf = (specs: ParamSpec[]): Params =>
     specs.filter((spec) => spec.in_form).map((spec) => [spec.name, paramOf(spec)]),
   );
 
+const COMMON_SETTINGS = ['priority', 'run_as'];
+
+/** The settings that the strict format passes to the program as written. */
+export const SCRIPT_KEYS = ['script', 'command', 'args', 'entrypoint', 'init_command'];
+
+/** The names that the strict format has beside `params` in a job of a step type. */
+export function settingsOf(schema: TypeCatalog, stepType = '') {
+  const type = typesIn(schema).find(({ name }) => name.toLowerCase() === stepType.toLowerCase());
+  const shared = runsProcess(stepType) && schema.definitions?.stepTypes?.const.process_params;
+  return [
+    ...COMMON_SETTINGS,
+    ...(type?.accepts_pod ? Object.keys(POD) : []),
+    ...[...(type?.params ?? []), ...(shared || [])].map(({ name }) => name),
+  ];
+}
+
 /** The step types that have something to set, in the shape of job templates. */
 export const builtInTemplates = (schema?: TypeCatalog) =>
-  (schema?.definitions?.stepTypes?.const.types ?? [])
+  typesIn(schema)
     .filter(({ params }) => params.length)
     .map(({ name, summary, accepts_pod, params }) => {
       const own = paramsOf(params);

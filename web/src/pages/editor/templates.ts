@@ -1,26 +1,22 @@
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
-import { get, path } from '../../api/client';
+import { get } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Paged, Params } from '../../api/types';
-import { isFixed } from '../../lib/params';
-import { builtInTemplates, SCHEMA_ROUTE, type TypeCatalog } from './stepTypes';
+import { segment } from '../../api/routes';
+import type { JobTemplateDefinition, Param, Params } from '../../api/types';
+import { entriesOf, isFixed } from '../../lib/params';
+import { builtInTemplates, SCHEMA_ROUTE, SCRIPT_KEYS, settingsOf } from './stepTypes';
 
-export interface Template {
-  job_type: string;
-  description?: string;
-  params?: Params;
-  inherit_from?: Record<string, string>;
-}
+export type Template = Pick<JobTemplateDefinition, 'job_type' | 'description' | 'params'>;
 
 const named = (templates: Template[], name: string) =>
   templates.find(({ job_type }) => job_type === name);
 
 export function useTemplates() {
-  const builtIn = builtInTemplates(useApi<TypeCatalog>(SCHEMA_ROUTE, { live: false }).data);
+  const builtIn = builtInTemplates(useApi(SCHEMA_ROUTE, { live: false }).data);
   const query = useInfiniteQuery({
     queryKey: ['templates'],
     queryFn: ({ pageParam }) =>
-      get<Paged<{ definition: Template }>>('/job-templates', {
+      get('/job-templates', {
         version: 'default',
         first: 100,
         cursor: pageParam,
@@ -38,32 +34,72 @@ export function useTemplates() {
   };
 }
 
-async function inheritedParams(name: string, version: string, known: Map<string, Params>) {
+/** A template with the params of its ancestors. */
+async function readTemplate(
+  name: string,
+  version: string,
+  known: Map<string, JobTemplateDefinition>,
+) {
   const key = `${name}@${version}`;
-  if (known.has(key)) return known.get(key) ?? {};
+  const cached = known.get(key);
+  if (cached) return cached;
+  const { definition } = await get(`/job-templates/${segment(name)}`, { version });
   const params: Params = {};
-  known.set(key, params);
-  const { definition } = await get<{ definition: Template }>(path`/job-templates/${name}`, {
-    version,
-  });
+  const merged = { ...definition, params };
+  known.set(key, merged);
   for (const parent of Object.entries(definition.inherit_from ?? {}))
-    Object.assign(params, await inheritedParams(...parent, known));
-  return Object.assign(params, definition.params);
+    Object.assign(params, (await readTemplate(...parent, known)).params);
+  Object.assign(params, definition.params);
+  return merged;
 }
 
-/** The params of a template and its ancestors that a step may set. */
-export const useTemplateParams = (name: string) =>
+/** A built-in step type or a job template. */
+export interface JobType {
+  name: string;
+  /** What a step may set. */
+  params: Params;
+  /** The names that are settings of the step type. */
+  settings: string[];
+}
+
+export const useJobType = (name: string) =>
   useQuery({
     queryKey: ['template', name],
-    queryFn: async (): Promise<Params> => {
-      const builtIn = builtInTemplates(await get<TypeCatalog>(SCHEMA_ROUTE));
-      const all =
-        named(builtIn, name)?.params ?? (await inheritedParams(name, 'default', new Map()));
-      return Object.fromEntries(
-        Object.entries(all).filter(
-          ([, param]) => !isFixed(param) && param.internal_mode !== 'RESERVED',
-        ),
+    queryFn: async (): Promise<JobType> => {
+      const catalog = await get(SCHEMA_ROUTE);
+      const builtIn = named(builtInTemplates(catalog), name);
+      const { params = {}, step_type } = builtIn
+        ? { ...builtIn, step_type: name }
+        : await readTemplate(name, 'default', new Map());
+      const open = Object.entries(params).filter(
+        ([, param]) => !isFixed(param) && param.internal_mode !== 'RESERVED',
       );
+      return { name, params: Object.fromEntries(open), settings: settingsOf(catalog, step_type) };
     },
     meta: { live: false },
   });
+
+/** A stored script has `$$` where the strict format has `$`. */
+function asWritten(name: string, param: Param): Param {
+  const entries = ['kubernetes', 'notebook'].includes(name) && entriesOf(param);
+  if (entries) {
+    const written = Object.entries(entries).map(([key, entry]) => [key, asWritten(key, entry)]);
+    return { ...param, value: Object.fromEntries(written) };
+  }
+  if (!SCRIPT_KEYS.includes(name)) return param;
+  const unescape = (value: unknown) =>
+    typeof value === 'string' ? value.replaceAll('$$', '$') : value;
+  return {
+    ...param,
+    value: Array.isArray(param.value) ? param.value.map(unescape) : unescape(param.value),
+  };
+}
+
+/** The fields of a form, with their defaults as an author writes them in the format. */
+export const fieldsOf = ({ params, settings }: JobType, strict: boolean): Params =>
+  Object.fromEntries(
+    Object.entries(params).map(([name, param]) => [
+      name,
+      strict && settings.includes(name) ? asWritten(name, param) : param,
+    ]),
+  );

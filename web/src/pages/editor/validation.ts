@@ -1,39 +1,20 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { newRequestId, path, request } from '../../api/client';
-import type { RunRef, Workflow } from '../../api/types';
+import { newRequestId, request } from '../../api/client';
+import { versionPath } from '../../api/routes';
+import type { Finding, Metadata } from '../../api/types';
 import { useDebounced } from '../../lib/hooks';
-import { plain } from '../../lib/plain';
-
-export interface Sentence {
-  line: number | null;
-  column: number | null;
-  message: string;
-  path?: string;
-  suggestion?: string;
-}
-export interface Finding extends Sentence {
+export interface RatedFinding extends Finding {
   severity: 'error' | 'warning';
 }
 
-export interface Validation {
-  /** The text that was checked. */
-  text: string;
-  valid: boolean;
-  errors: Sentence[];
-  hints: Sentence[];
-  definition: { workflow: Workflow } | null;
-  base_version_id: number | null;
-  unchanged: boolean;
-  changes: { kind: string; path: string; before: string; after: string }[];
-  warnings: string[];
-}
+/** The server's findings, with the text that they are about. */
+export type CheckedText = Awaited<ReturnType<typeof validate>>;
 
-export async function validate(text: string, signal?: AbortSignal): Promise<Validation> {
+export async function validate(text: string, signal?: AbortSignal) {
   const options = { query: { details: true }, body: text || '\n', signal };
-  return {
-    ...(await request<Validation>('PUT', '/workflows/actions/validate/yaml', options)),
-    text,
-  };
+  const result = await request('PUT', '/workflows/actions/validate/yaml', options);
+  const { errors = [], hints = [], changes = [], warnings = [] } = result;
+  return { ...result, errors, hints, changes, warnings, text };
 }
 
 /** Asks the server about a text whenever typing pauses. */
@@ -49,16 +30,16 @@ export function useValidation(text: string) {
 }
 
 /** With only the last key of its path, since its line is shown. */
-export const plainMessage = ({ message, path: keys }: Sentence) =>
-  keys ? `${keys.split('.').at(-1)}: ${message}` : plain(message);
+export const plainMessage = ({ message, path: keys }: Finding) =>
+  keys ? `${keys.split('.').at(-1)}: ${message}` : message;
 
-export const findingsOf = ({ errors, hints }: Validation): Finding[] => [
+export const findingsOf = ({ errors, hints }: CheckedText): RatedFinding[] => [
   ...errors.map((each) => ({ ...each, severity: 'error' as const })),
   ...hints.map((each) => ({ ...each, severity: 'warning' as const })),
 ];
 
 /** The word that a finding points at. The server counts columns in characters. */
-export function rangeOf(text: string, { line, column }: Sentence) {
+export function rangeOf(text: string, { line, column }: Finding) {
   const lines = text.split('\n').slice(0, line ?? 1);
   const last = [...(lines.pop() ?? '')].slice(0, (column ?? 1) - 1).join('');
   const from = [...lines, last].join('\n').length;
@@ -69,31 +50,23 @@ export function rangeOf(text: string, { line, column }: Sentence) {
 }
 
 /** The edit that a message proposes for the word it points at. */
-export function fixOf(text: string, finding: Sentence) {
+export function fixOf(text: string, finding: Finding) {
   const { from, to } = rangeOf(text, finding);
   const insert = finding.suggestion;
   if (!insert || !finding.line || from === to) return undefined;
   return { label: `Use ${insert}`, text: text.slice(0, from) + insert + text.slice(to) };
 }
 
-export interface Version {
-  workflow_id: string;
-  workflow_version_id: number;
-}
-
 /** With `always`, a version is stored even if only comments or formatting differ. */
 export async function push(text: string, always = false) {
-  const answer = await request<{ workflow_definition: { metadata: Version } }>(
-    'POST',
-    '/workflows/yaml',
-    { query: { if_changed: !always }, body: text },
-  );
+  const answer = await request('POST', '/workflows/yaml', {
+    query: { if_changed: !always },
+    body: text,
+  });
   return answer.workflow_definition.metadata;
 }
 
-export const start = ({ workflow_id, workflow_version_id }: Version) =>
-  request<RunRef>(
-    'POST',
-    path`/workflows/${workflow_id}/versions/${workflow_version_id}/actions/start`,
-    { body: { initiator: { type: 'manual' }, request_id: newRequestId() } },
-  );
+export const start = ({ workflow_id, workflow_version_id }: Metadata) =>
+  request('POST', `${versionPath(workflow_id, workflow_version_id)}/actions/start`, {
+    body: { initiator: { type: 'manual' }, request_id: newRequestId() },
+  });

@@ -1,7 +1,7 @@
+import type { Approval } from '../../api/types';
 import { runHref } from '../../lib/links';
 import { Time } from '../../ui/Time';
 import { AnswerButtons } from '../approvals/AnswerButtons';
-import type { Approval } from '../approvals/types';
 import { AttentionRow } from './AttentionRow';
 
 export function ApprovalRow({ approval, gone }: { approval: Approval; gone: boolean }) {

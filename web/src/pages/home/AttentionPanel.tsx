@@ -1,19 +1,18 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import { Fragment, useState, type ReactNode } from 'react';
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
+import type { Attention, AttentionEntry } from '../../api/types';
 import { queryString } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { useSteadyRows } from '../../ui/steadyRows';
-import { approvalKey, type Approval } from '../approvals/types';
+import { approvalKey } from '../approvals/approvalKey';
 import { useAtState } from '../run/queries';
 import { BulkErrors } from '../runs/RunSelection';
 import { ApprovalRow } from './ApprovalRow';
 import { CauseRow } from './CauseRow';
 import { ConcernRow } from './ConcernRow';
-import type { Attention, Causes, Concern } from './types';
 
 /** The number of causes, of approvals and of other entries, until the user asks for all. */
 const ROWS_SHOWN = 8;
@@ -23,7 +22,7 @@ interface Row {
   render: (gone: boolean) => ReactNode;
 }
 
-const concernKey = ({ kind, workflow_id, workflow_instance_id, source, sink }: Concern) =>
+const concernKey = ({ kind, workflow_id, workflow_instance_id, source, sink }: AttentionEntry) =>
   `${kind} ${source ?? sink ?? workflow_id} ${workflow_instance_id}`;
 
 export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) {
@@ -33,7 +32,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
   const first = all ? 200 : ROWS_SHOWN;
   const failures = elements.filter(({ kind }) => kind === 'failed');
   // Grouping reads the steps of many runs, so it is repeated only when the failures change.
-  const causes = useAtState<Causes>(
+  const causes = useAtState(
     failures.length > 0 && '/failures',
     [
       counts?.attention,
@@ -41,7 +40,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
     ].join(),
     { owner, first },
   );
-  const approvals = useApi<Paged<Approval>>('/approvals', {
+  const approvals = useApi('/approvals', {
     query: { owner, first },
     everyMs: 30_000,
   }).data;

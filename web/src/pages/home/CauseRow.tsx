@@ -1,8 +1,8 @@
 import { useState } from 'react';
 import { useDenial, type Permission } from '../../api/permissions';
+import type { AttentionEntry, FailedRun, RunFailureCause } from '../../api/types';
 import { plural, relative } from '../../lib/format';
 import { runHref } from '../../lib/links';
-import { plain } from '../../lib/plain';
 import { statusOf } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
 import { ActionButton } from '../../ui/actions';
@@ -10,12 +10,11 @@ import { Time } from '../../ui/Time';
 import { applyBulk, confirmBulk, runName, type BulkVerb } from '../runs/bulk';
 import { NoteText } from '../runs/RunNote';
 import { AttentionRow } from './AttentionRow';
-import type { Cause, Concern, FailedRun } from './types';
 
 interface Props {
-  cause: Cause;
+  cause: RunFailureCause;
   /** The newest failure of each workflow, which names the top-level step. */
-  failures: Concern[];
+  failures: AttentionEntry[];
   gone: boolean;
   onErrors: (errors: string[]) => void;
 }
@@ -94,7 +93,7 @@ export function CauseRow({ cause, failures, gone, onErrors }: Props) {
             <code>{step.step_id}</code>:{' '}
           </>
         )}
-        {plain(cause.message)}
+        {cause.message}
       </p>
       {only ? <NoteText run={only} /> : <RunList runs={runs} />}
       {only?.restarts_with_parent && <p className="note">Restarts with its parent run.</p>}

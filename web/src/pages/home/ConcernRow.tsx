@@ -1,3 +1,4 @@
+import type { AttentionEntry } from '../../api/types';
 import { duration, plural, relative } from '../../lib/format';
 import { queryString, runHref, workflowHref } from '../../lib/links';
 import type { Kind } from '../../lib/status';
@@ -6,9 +7,8 @@ import { CommandLine } from '../../ui/actions';
 import { RemedyButton } from '../../ui/RemedyButton';
 import { Time } from '../../ui/Time';
 import { AttentionRow } from './AttentionRow';
-import type { Concern } from './types';
 
-function verdict(concern: Concern): [Kind, string] {
+function verdict(concern: AttentionEntry): [Kind, string] {
   switch (concern.kind) {
     case 'failed':
       return ['fail', 'Failed'];
@@ -38,13 +38,15 @@ function verdict(concern: Concern): [Kind, string] {
     case 'cluster_paused':
     case 'paused':
       return ['pause', 'Paused'];
+    default:
+      return ['wait', 'Needs attention'];
   }
 }
 
 function When({
   concern: { kind, since, by, due_time, usual_ms, forecast_time },
 }: {
-  concern: Concern;
+  concern: AttentionEntry;
 }) {
   if (kind === 'failing') return 'still running';
   if (forecast_time)
@@ -64,7 +66,7 @@ function When({
   );
 }
 
-export function ConcernRow({ concern, gone }: { concern: Concern; gone: boolean }) {
+export function ConcernRow({ concern, gone }: { concern: AttentionEntry; gone: boolean }) {
   const {
     workflow_id,
     workflow_instance_id,

@@ -1,9 +1,9 @@
 import { useApi } from '../../api/queries';
+import type { MetricHistory } from '../../api/types';
 import { clock, count, duration, plural } from '../../lib/format';
 import { useSize } from '../../lib/hooks';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
-import type { DelayHistory } from './types';
 
 const LEFT = 34;
 const BOTTOM = 114;
@@ -12,10 +12,10 @@ const PROMISE_MS = 60_000;
 /** A logarithmic scale from 10 ms to 100 s. */
 const y = (ms: number) => BOTTOM - 27 * Math.min(4, Math.log10(Math.max(10, ms)) - 1);
 
-function DelayChart({ history: { from, until, step_ms, points } }: { history: DelayHistory }) {
+function DelayChart({ history: { from, until, step_ms, points } }: { history: MetricHistory }) {
   const [ref, { width }] = useSize();
   const x = (time: number) => LEFT + ((time - from) / (until - from)) * (width - LEFT - 2);
-  const line = points.map(({ time, p99_ms }) => `${x(time)},${y(p99_ms)}`).join(' ');
+  const line = points.map(({ time, p99_ms = 0 }) => `${x(time)},${y(p99_ms)}`).join(' ');
   const ticks = Array.from(
     { length: (until - from) / step_ms - 4 },
     (_, i) => from + i * step_ms,
@@ -41,7 +41,9 @@ function DelayChart({ history: { from, until, step_ms, points } }: { history: De
       </text>
       <polyline points={line} />
       {points.length < 30 &&
-        points.map(({ time, p99_ms }) => <circle key={time} cx={x(time)} cy={y(p99_ms)} r="2" />)}
+        points.map(({ time, p99_ms = 0 }) => (
+          <circle key={time} cx={x(time)} cy={y(p99_ms)} r="2" />
+        ))}
       {ticks.map((time) => (
         <text key={time} x={x(time)} y={BOTTOM + 16} textAnchor="middle">
           {clock(time)}
@@ -52,7 +54,7 @@ function DelayChart({ history: { from, until, step_ms, points } }: { history: De
 }
 
 export function DelayPanel() {
-  const query = useApi<DelayHistory>('/metrics/history', {
+  const query = useApi('/metrics/history', {
     query: { name: 'start_delay', from: '24h', step: '15m' },
     live: false,
     everyMs: 15_000,
@@ -72,13 +74,13 @@ export function DelayPanel() {
           return (
             <div className="pad">
               <p className="soft">
-                <span className="big">{duration(total.p99_ms)}</span> at p99
+                <span className="big">{duration(total.p99_ms ?? 0)}</span> at p99
               </p>
               <DelayChart history={history} />
               <p className="soft">
-                {plural(total.count, 'start')},{' '}
+                {plural(total.count ?? 0, 'start')},{' '}
                 {total.late ? `${count(total.late)} later than` : 'all within'} the one-minute
-                target. Maximum: {duration(total.max_ms)} at about {clock(worst.time)}.
+                target. Maximum: {duration(total.max_ms ?? 0)} at about {clock(worst.time)}.
               </p>
             </div>
           );

@@ -1,5 +1,6 @@
 import { useApi } from '../../api/queries';
 import { useMayView } from '../../api/session';
+import type { Attention, PlannedStarts } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { clock, count, day, plural } from '../../lib/format';
@@ -13,9 +14,8 @@ import { DelayPanel } from './DelayPanel';
 import './home.css';
 import { RunningPanel } from './RunningPanel';
 import { StartsPanel } from './StartsPanel';
-import type { Attention, Starts } from './types';
 
-function headline({ counts }: Attention, soon?: Starts) {
+function headline({ counts }: Attention, soon?: PlannedStarts) {
   return [
     counts.attention
       ? plural(counts.attention, 'needs attention', 'need attention')
@@ -33,18 +33,18 @@ export default function HomePage() {
   const me = useStore(userName);
   const seesMetrics = useMayView('metrics');
   const now = useNow(10_000);
-  const attention = useApi<Attention>('/attention', {
+  const attention = useApi('/attention', {
     // Failures come first, and many of them can share one row.
     query: { owner, first: all ? 200 : 50 },
     everyMs: 30_000,
     keep: true,
   });
   const slowly = { live: false, everyMs: 15_000 };
-  const soon = useApi<Starts>('/starts', {
+  const soon = useApi('/starts', {
     query: { owner, until: '1h', first: 1 },
     ...slowly,
   }).data;
-  const starts = useApi<Starts>('/starts', {
+  const starts = useApi('/starts', {
     query: { owner, until: '7d', first: 12, next_only: true },
     ...slowly,
   });

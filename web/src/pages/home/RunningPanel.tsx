@@ -1,5 +1,5 @@
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
+import type { Attention, RunSummary } from '../../api/types';
 import { count, duration, percent, plural } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
 import { queryString, runHref } from '../../lib/links';
@@ -8,7 +8,6 @@ import { Empty, Loaded } from '../../ui/states';
 import { ProgressBar } from '../../ui/status';
 import { useSteadyRows } from '../../ui/steadyRows';
 import { Time } from '../../ui/Time';
-import type { Attention, ListedRun } from './types';
 
 const WAITS: Record<string, string> = {
   signal: 'waiting for signal',
@@ -20,9 +19,9 @@ const WAITS: Record<string, string> = {
   worker: 'waiting for a worker',
 };
 
-const nameOf = (run: ListedRun) => `${run.workflow_id}/${run.workflow_instance_id}`;
+const nameOf = (run: RunSummary) => `${run.workflow_id}/${run.workflow_instance_id}`;
 
-function RunRow({ run, gone, now }: { run: ListedRun; gone: boolean; now: number }) {
+function RunRow({ run, gone, now }: { run: RunSummary; gone: boolean; now: number }) {
   const { total = 0, done = 0, running = 0, failed = 0 } = run.progress ?? {};
   const label = total < 100 ? `${done + failed} of ${total}` : percent(done + failed, total);
   const wait = run.waits_since || run.waiting ? WAITS[run.waits_for ?? ''] : undefined;
@@ -66,7 +65,7 @@ function RunRow({ run, gone, now }: { run: ListedRun; gone: boolean; now: number
 }
 
 export function RunningPanel({ owner, counts }: { owner?: string; counts?: Attention['counts'] }) {
-  const query = useApi<Paged<ListedRun>>('/runs', {
+  const query = useApi('/runs', {
     query: { owner, status: 'running', first: 9 },
   });
   const { shown, area, notice } = useSteadyRows(query.data?.elements ?? [], nameOf);

@@ -1,12 +1,18 @@
 import type { UseQueryResult } from '@tanstack/react-query';
+import type { PlannedStarts } from '../../api/types';
 import { workflowHref } from '../../lib/links';
 import { describeTrigger, rhythmOf } from '../../lib/schedule';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
-import type { Starts } from './types';
 
-export function StartsPanel({ query, aside }: { query: UseQueryResult<Starts>; aside?: string }) {
+export function StartsPanel({
+  query,
+  aside,
+}: {
+  query: UseQueryResult<PlannedStarts>;
+  aside?: string;
+}) {
   return (
     <Panel title="Upcoming runs" className="grow" aside={aside}>
       <Loaded query={query}>

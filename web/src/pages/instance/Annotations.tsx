@@ -1,12 +1,13 @@
-import { request, runPath } from '../../api/client';
+import { request } from '../../api/client';
+import { runPath } from '../../api/routes';
+import type { RunSummary } from '../../api/types';
 import { ActionButton } from '../../ui/actions';
 import { Time } from '../../ui/Time';
-import type { ListedRun } from '../home/types';
 import { isOpenFailure } from '../runs/bulk';
 import { NoteButton, NoteText } from '../runs/RunNote';
 
 /** The note of a run, and who has acknowledged its failure. */
-export function Annotations({ run }: { run: ListedRun }) {
+export function Annotations({ run }: { run: RunSummary }) {
   const { acknowledged } = run;
   const action = acknowledged ? 'unacknowledge' : 'acknowledge';
   return (

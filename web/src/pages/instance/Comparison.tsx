@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
-import { get, instancePath, runPath } from '../../api/client';
+import { get } from '../../api/client';
+import { runPath, type RunPath } from '../../api/routes';
 import type { Progress } from '../../api/types';
 import { count, duration } from '../../lib/format';
 import { valueText } from '../../lib/json';
@@ -7,17 +8,16 @@ import { statusOf } from '../../lib/status';
 import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { isBuiltIn } from '../run/ParamList';
-import type { RunDetails } from '../run/types';
 import { VersionDiff } from '../workflow/history';
 
 const ROWS_MAX = 200;
 
 /** Params, steps and outputs of a run, each as a text under a name. */
-async function describe(route: string) {
+async function describe(route: RunPath) {
   const [details, { steps }, { outputs }] = await Promise.all([
-    get<RunDetails>(route),
-    get<Progress>(`${route}/progress`),
-    get<{ outputs: Record<string, object> }>(`${route}/outputs`),
+    get(route),
+    get(`${route}/progress`),
+    get(`${route}/outputs`),
   ]);
   const facts = new Map<string, string>();
   for (const [name, param] of Object.entries(details.params ?? {}))
@@ -35,7 +35,7 @@ async function describe(route: string) {
 }
 
 export function Comparison({ run, other }: { run: Progress; other: number }) {
-  const theirs = `${instancePath({ ...run, workflow_instance_id: other })}/runs/latest`;
+  const theirs = runPath({ ...run, workflow_instance_id: other, workflow_run_id: 'latest' });
   const both = useQuery({
     queryKey: ['comparison', theirs, runPath(run), run.status],
     queryFn: () => Promise.all([describe(theirs), describe(runPath(run))]),

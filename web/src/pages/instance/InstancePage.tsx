@@ -1,6 +1,6 @@
 import './instance.css';
-import { path, runPath } from '../../api/client';
 import { useApi, useLastRead } from '../../api/queries';
+import { runPath, workflowPath } from '../../api/routes';
 import type { Reason } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
@@ -15,13 +15,12 @@ import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { Status } from '../../ui/status';
 import { RunApprovals } from '../approvals/RunApprovals';
-import type { ListedRun } from '../home/types';
 import { RunResults } from '../results/RunResults';
 import { ParamList, paramsOf } from '../run/ParamList';
 import { useDetails } from '../run/queries';
 import type { RunView } from '../run/resolve';
 import { Why } from '../run/Why';
-import { mediansOf, type Grid } from '../workflow/types';
+import { mediansOf } from '../workflow/medians';
 import { Annotations } from './Annotations';
 import { Comparison } from './Comparison';
 import { estimate, hasFailures } from './estimate';
@@ -36,17 +35,17 @@ export default function InstancePage(view: RunView) {
   const { compare } = useUrlQuery();
   const ended = hasEnded(run.status);
   const details = useDetails(view);
-  const grid = useApi<Grid>(!loop && path`/workflows/${place.workflow}/grid`, {
+  const grid = useApi(!loop && `${workflowPath(place.workflow)}/grid`, {
     query: { runs: 40 },
     live: false,
   }).data;
   const reasons =
-    useApi<{ reasons: Reason[] }>(`${runPath(run)}/why`, {
+    useApi(`${runPath(run)}/why`, {
       live: place.workflow,
       everyMs: !ended && 5000,
     }).data?.reasons ?? [];
   useLastRead(`${runPath(run)}/why`, ended);
-  const summary = useApi<ListedRun>(!loop && `${runPath(run)}/summary`, {
+  const summary = useApi(!loop && `${runPath(run)}/summary`, {
     everyMs: !ended && 5000,
   }).data;
   useLastRead(`${runPath(run)}/summary`, ended);

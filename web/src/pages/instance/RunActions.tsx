@@ -1,4 +1,5 @@
-import { instancePath, request, runPath } from '../../api/client';
+import { request } from '../../api/client';
+import { instancePath, runPath } from '../../api/routes';
 import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
 import { editorHref, placeName, placeWords } from '../../lib/links';

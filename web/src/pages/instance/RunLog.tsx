@@ -1,6 +1,7 @@
 import { useState } from 'react';
-import { runPath } from '../../api/client';
 import { useApi, useLastRead } from '../../api/queries';
+import { runPath } from '../../api/routes';
+import type { RunLog as MergedLog } from '../../api/types';
 import { count, plural } from '../../lib/format';
 import { below, placeHref } from '../../lib/links';
 import { hasEnded } from '../../lib/status';
@@ -15,13 +16,6 @@ import { LineText } from '../step/LineText';
 import { plain } from '../step/logWindow';
 
 const LINES_MAX = 5000;
-
-export interface MergedLog {
-  lines: { step_id: string; attempt: number; stream: string; time: number | null; text: string }[];
-  match_count: number;
-  truncated_steps: string[];
-  unavailable_steps: string[];
-}
 
 /** The output of all steps of a run in the order of time. It is read only while it is open. */
 export function RunLog(view: RunView) {
@@ -51,8 +45,8 @@ function Lines({ place, run, errors }: RunView & { errors: boolean }) {
   const { log_find: find = '', log_step: step = '' } = useUrlQuery();
   const [atEnd, setAtEnd] = useState(true);
   const ended = hasEnded(run.status);
-  const route = `${runPath(run)}/logs`;
-  const query = useApi<MergedLog>(route, {
+  const route = `${runPath(run)}/logs` as const;
+  const query = useApi(route, {
     query: { step, find, errors: errors && !find ? true : undefined, limit: LINES_MAX },
     live: false,
     everyMs: !ended && 3000,

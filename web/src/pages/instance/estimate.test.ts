@@ -18,7 +18,10 @@ test('a run ends after the medians of its steps', () => {
 
 test('the pace of a loop counts more than its median', () => {
   expect(
-    endOf({ foreach: { total: 8, launched: 2, counts: { SUCCEEDED: 2 } } }, { a: 150, b: 30 }),
+    endOf(
+      { foreach: { inline_workflow_id: '', total: 8, launched: 2, counts: { SUCCEEDED: 2 } } },
+      { a: 150, b: 30 },
+    ),
   ).toBe(530);
 });
 

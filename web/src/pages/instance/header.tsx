@@ -1,16 +1,15 @@
 import type { ReactNode } from 'react';
-import type { Progress } from '../../api/types';
+import type { Grid, Initiator, Progress, WorkflowInstance } from '../../api/types';
 import { count, duration, percent, plural, relative } from '../../lib/format';
 import { placeHref, signalHref, workflowHref } from '../../lib/links';
 import { hasEnded } from '../../lib/status';
+import { nameOf } from '../../lib/users';
 import { ProgressBar } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import type { RunView } from '../run/resolve';
-import type { RunDetails } from '../run/types';
-import { nameOf, type Grid } from '../workflow/types';
 import { endedOf, loopShares, runShares } from './estimate';
 
-function Initiator({ type, user, signal_id_map = {}, ancestors }: RunDetails['initiator']) {
+function StartedBy({ type, user, signal_id_map = {}, ancestors }: Initiator) {
   const [signal] = Object.entries(signal_id_map);
   if (signal)
     return (
@@ -22,7 +21,7 @@ function Initiator({ type, user, signal_id_map = {}, ancestors }: RunDetails['in
       </>
     );
   const parent = ancestors?.at(-1);
-  if (parent?.step_id)
+  if (parent?.workflow_id && parent.instance_id && parent.step_id)
     return (
       <>
         step{' '}
@@ -41,12 +40,18 @@ function Initiator({ type, user, signal_id_map = {}, ancestors }: RunDetails['in
   return nameOf(user) ?? (type === 'TIME' ? 'its schedule' : type.toLowerCase());
 }
 
-export function Origin({ place, run, loop, details }: RunView & { details: RunDetails }) {
+export function Origin({ place, run, loop, details }: RunView & { details: WorkflowInstance }) {
   const { workflow_version_id: version, workflow_run_id: number } = details;
   return (
     <span className="soft cut">
-      {number > 1 ? 'restarted' : 'started'} <Time at={run.create_time} /> by{' '}
-      <Initiator {...details.initiator} /> ·{' '}
+      {number > 1 ? 'restarted' : 'started'} <Time at={run.create_time} />
+      {details.initiator && (
+        <>
+          {' '}
+          by <StartedBy {...details.initiator} />
+        </>
+      )}{' '}
+      ·{' '}
       <a className="link" href={workflowHref(place.workflow, { tab: 'definition', version })}>
         version {version}
       </a>

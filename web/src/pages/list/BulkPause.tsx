@@ -1,22 +1,19 @@
 import { request } from '../../api/client';
-import type { Paged } from '../../api/types';
+import type { QueryOf } from '../../api/routes';
+import type { BulkChange } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { confirm } from '../../lib/feedback';
 import { plural } from '../../lib/format';
-import type { Query } from '../../lib/links';
 import { ActionButton } from '../../ui/actions';
 
-interface Answer extends Pick<Paged<never>, 'page_info'> {
-  changed: string[];
-  failed: { workflow_id: string; message: string }[];
-}
+type Filter = QueryOf<'/workflows/actions/pause', 'PUT'>;
 
 /** Goes through all pages, and returns how many workflows have changed. */
-async function changeAll(action: string, query: Query) {
+async function changeAll(action: 'pause' | 'resume', query: Filter) {
   let changed = 0;
-  let page: Answer | undefined;
+  let page: BulkChange | undefined;
   do {
-    page = await request<Answer>('PUT', `/workflows/actions/${action}`, {
+    page = await request('PUT', `/workflows/actions/${action}`, {
       query: { ...query, cursor: page?.page_info.end_cursor },
     });
     changed += page.changed.length;
@@ -35,10 +32,10 @@ export function BulkPause({
   flags,
 }: {
   verb: 'Pause' | 'Resume';
-  filter: Query;
+  filter: Filter;
   flags: string[];
 }) {
-  const action = verb.toLowerCase();
+  const action = verb === 'Pause' ? 'pause' : 'resume';
   const run = async () => {
     const touched = await changeAll(action, { ...filter, dry_run: true });
     if (!touched) return `There is nothing to ${action}`;

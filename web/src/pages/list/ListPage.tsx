@@ -1,7 +1,6 @@
 import { useState } from 'react';
 import { account } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
@@ -14,7 +13,7 @@ import { Empty, Loaded } from '../../ui/states';
 import { BulkPause } from './BulkPause';
 import './list.css';
 import { ownerOf, SORT_ORDERS, useSortedWorkflows } from './sorting';
-import { WorkflowTable, type ListedWorkflow } from './WorkflowTable';
+import { WorkflowTable } from './WorkflowTable';
 
 const STATUSES: Record<string, string> = {
   '': 'Any status',
@@ -31,7 +30,7 @@ const STATUSES: Record<string, string> = {
 function OwnerAndTagFields() {
   const [isUsed, setUsed] = useState(false);
   const workflows =
-    useApi<Paged<ListedWorkflow>>(isUsed && '/workflows', {
+    useApi(isUsed && '/workflows', {
       query: { first: 200, runs: 0 },
       live: false,
     }).data?.elements ?? [];
@@ -63,7 +62,7 @@ export default function ListPage() {
   );
   const sortKey = SORT_ORDERS.get(sort)?.[1];
   const sorted = useSortedWorkflows(filter, sortKey);
-  const byId = useSearchPage<ListedWorkflow>('/workflows', { ...filter, cursor: after }, !sortKey);
+  const byId = useSearchPage('/workflows', { ...filter, cursor: after }, !sortKey);
   const query = sortKey ? sorted : byId;
   const limit = useLimit(50);
   const total = query.data?.total_count;

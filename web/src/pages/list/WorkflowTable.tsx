@@ -1,3 +1,4 @@
+import type { RecentRun, WorkflowListEntry } from '../../api/types';
 import { duration, moment } from '../../lib/format';
 import { runHref, workflowHref } from '../../lib/links';
 import { shownStatus, statusOf } from '../../lib/status';
@@ -7,36 +8,13 @@ import { useSteadyRows } from '../../ui/steadyRows';
 import { Time } from '../../ui/Time';
 import { ownerOf } from './sorting';
 
-interface PastRun {
-  workflow_instance_id: number;
-  status: string;
-  waiting?: boolean;
-  run_date?: string;
-  create_time: number;
-  start_time?: number;
-  end_time?: number;
-}
-
-export interface ListedWorkflow {
-  workflow_id: string;
-  name?: string;
-  owner?: string | { name: string };
-  tags?: string[];
-  paused?: boolean;
-  active_version_id?: number;
-  latest_instance_id?: number;
-  next_execution_time?: number;
-  /** Newest first. */
-  runs?: PastRun[];
-}
-
 const TAGS_SHOWN = 3;
 
-const took = ({ start_time, end_time }: PastRun) =>
+const took = ({ start_time, end_time }: RecentRun) =>
   start_time && end_time ? duration(end_time - start_time) : '';
 
 /** A bar for each run. Failures are taller, so that colour is not their only mark. */
-function RunStrip({ runs }: { runs: PastRun[] }) {
+function RunStrip({ runs }: { runs: RecentRun[] }) {
   const words = runs.map((run) => statusOf(shownStatus(run)).word);
   const label = [...new Set(words)]
     .map((word) => `${words.filter((each) => each === word).length} ${word}`)
@@ -54,13 +32,13 @@ function RunStrip({ runs }: { runs: PastRun[] }) {
   );
 }
 
-function NextStart({ workflow }: { workflow: ListedWorkflow }) {
+function NextStart({ workflow }: { workflow: WorkflowListEntry }) {
   if (workflow.paused) return <Status status="PAUSED" />;
   if (!workflow.active_version_id) return <Status status="DISABLED" />;
   return workflow.next_execution_time && <Time at={workflow.next_execution_time} />;
 }
 
-function WorkflowRow({ workflow }: { workflow: ListedWorkflow }) {
+function WorkflowRow({ workflow }: { workflow: WorkflowListEntry }) {
   const { workflow_id, name, tags = [], runs = [] } = workflow;
   const owner = ownerOf(workflow);
   const [last] = runs;
@@ -83,7 +61,7 @@ function WorkflowRow({ workflow }: { workflow: ListedWorkflow }) {
       </td>
       <td className="cut">
         {last ? (
-          <a href={runHref({ workflow_id, ...last })}>
+          <a href={runHref({ ...last, workflow_id })}>
             <Status status={shownStatus(last)} />{' '}
             <span className="note">
               <Time at={last.end_time ?? last.create_time} />
@@ -103,7 +81,7 @@ function WorkflowRow({ workflow }: { workflow: ListedWorkflow }) {
   );
 }
 
-export function WorkflowTable({ workflows }: { workflows: ListedWorkflow[] }) {
+export function WorkflowTable({ workflows }: { workflows: WorkflowListEntry[] }) {
   const { shown, area, notice } = useSteadyRows(workflows, (each) => each.workflow_id);
   return (
     <table {...area}>

@@ -1,4 +1,6 @@
 import { request } from '../../api/client';
+import type { StepPath } from '../../api/routes';
+import type { FailureGroup, LoopFailures } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { count, moment, plural } from '../../lib/format';
 import { placeHref, placeWords, type Place } from '../../lib/links';
@@ -8,10 +10,9 @@ import { Empty } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { CauseLink } from './CauseLink';
 import { paramsText } from './iteration';
-import type { Cause, Failures } from './types';
 
 export interface RetryTarget {
-  route: string;
+  route: StepPath;
   place: Place;
   /** The version to go on with; absent for that of the run. */
   version?: number;
@@ -26,7 +27,7 @@ export function RetryButton({
   superseded,
   cause,
   failed,
-}: RetryTarget & { cause?: Cause; failed: number }) {
+}: RetryTarget & { cause?: FailureGroup; failed: number }) {
   return (
     <ActionButton
       label={`Retry ${cause ? '' : 'all '}${count(failed)}`}
@@ -41,11 +42,9 @@ export function RetryButton({
         version,
       )}
       run={async () => {
-        const { restarted } = await request<{ restarted: number }>(
-          'POST',
-          `${route}/actions/restart`,
-          { body: { cause: cause?.id, version } },
-        );
+        const { restarted } = await request('POST', `${route}/actions/restart`, {
+          body: { cause: cause?.id, version },
+        });
         navigate(place.run ? placeHref({ ...place, run: undefined }) : hrefWith({ cause: '' }), {
           replace: true,
         });
@@ -56,7 +55,7 @@ export function RetryButton({
 }
 
 interface Props extends RetryTarget {
-  failures: Failures;
+  failures: LoopFailures;
   onHover: (id?: string) => void;
 }
 
@@ -102,7 +101,7 @@ export function Causes({ failures: { failed, groups }, onHover, ...target }: Pro
   );
 }
 
-function Facts({ cause, place }: { cause: Cause; place: Place }) {
+function Facts({ cause, place }: { cause: FailureGroup; place: Place }) {
   const common = paramsText(cause.common_params);
   const several = cause.count > 1;
   const spread = moment(cause.first_time) !== moment(cause.last_time);

@@ -1,11 +1,11 @@
+import type { IterationDurations } from '../../api/types';
 import { duration } from '../../lib/format';
 import { durationCode, durationOfCode } from './cells';
-import type { Durations } from './types';
 
 const BARS_MIN = 32;
 
 /** One bar for each step of the server's logarithmic scale. */
-export function Histogram({ histogram, p50_ms, p99_ms, complete }: Durations) {
+export function Histogram({ histogram, p50_ms, p99_ms, complete }: IterationDurations) {
   if (p50_ms === null || p99_ms === null) return null;
   const codes = histogram.map(({ ms }) => durationCode(ms));
   const spread = Math.max(...codes) - Math.min(...codes) + 1;

@@ -2,11 +2,12 @@ import { useQueries } from '@tanstack/react-query';
 import { useLayoutEffect, useRef, useState } from 'react';
 import { get } from '../../api/client';
 import { FRESH_MS, paused } from '../../api/queries';
-import type { Iteration, Paged } from '../../api/types';
+import type { QueryOf, StepPath } from '../../api/routes';
+import type { Iteration } from '../../api/types';
 import { useCommands } from '../../lib/commands';
 import { count, duration } from '../../lib/format';
 import { useDebounced, useSize } from '../../lib/hooks';
-import type { Place, Query } from '../../lib/links';
+import type { Place } from '../../lib/links';
 import { useStore } from '../../lib/store';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Empty, ErrorNote } from '../../ui/states';
@@ -19,19 +20,20 @@ const PAGE_ROWS = 50;
 /** Browsers limit the height of an element. Beyond this, the scroll position is scaled to rows. */
 const HEIGHT_MAX_PX = 6_000_000;
 
+type IterationFilter = QueryOf<`${StepPath}/iterations`>;
+
 interface Props {
-  route: string;
+  route: StepPath;
   place: Place;
-  filter: Query;
+  filter: IterationFilter;
   everyMs: number | false;
 }
 
-export function pageQuery(route: string, filter: Query, page: number) {
+export function pageQuery(route: StepPath, filter: IterationFilter, page: number) {
   const query = { ...filter, first: PAGE_ROWS, offset: page * PAGE_ROWS };
   return {
     queryKey: [`${route}/iterations`, query],
-    queryFn: ({ signal }: { signal: AbortSignal }) =>
-      get<Paged<Iteration>>(`${route}/iterations`, query, signal),
+    queryFn: ({ signal }: { signal: AbortSignal }) => get(`${route}/iterations`, query, signal),
     staleTime: FRESH_MS,
     gcTime: 0,
   };

@@ -1,11 +1,13 @@
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { useState } from 'react';
-import { instancePath, path, request, stepPath } from '../../api/client';
+import { request } from '../../api/client';
 import { apiQuery, askEarly, FRESH_MS, useApi, useLastRead } from '../../api/queries';
+import { instancePath, latestStepPath, stepPath, versionPath } from '../../api/routes';
+import type { LoopFailures } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { count, plural } from '../../lib/format';
-import { placeCrumbs, placeHref, placeWords, queryString } from '../../lib/links';
+import { placeCrumbs, placeHref, placeWords, queryString, runAt } from '../../lib/links';
 import { hasEnded, sharesOf } from '../../lib/status';
 import { hrefWith, useUrlQuery, type UrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
@@ -21,7 +23,7 @@ import './loop.css';
 import { Mosaic } from './Mosaic';
 import { Progress } from './Progress';
 import type { Guess } from './statuses';
-import type { Durations, Failures, Loop } from './types';
+import type { Loop } from './loop';
 import { loopQuery, useLoop } from './useLoop';
 
 const RENEW_MS = 2000;
@@ -54,14 +56,10 @@ export function readLoopAhead({ run, step }: StepView, url: UrlQuery, guess?: Gu
 
 /** The version that starts use, if it is newer than that of the ended instance. */
 function useNewerVersion({ place }: StepView, wanted: boolean) {
-  const workflow = wanted && path`/workflows/${place.workflow}`;
   const inForce =
-    useApi<{ metadata: { workflow_version_id: number } }>(
-      workflow && `${workflow}/versions/default`,
-    ).data?.metadata.workflow_version_id ?? 0;
-  const instance = useApi<{ status: string; workflow_version_id: number }>(
-    inForce > 1 && `${workflow}/instances/${place.instance}`,
-  ).data;
+    useApi(wanted && versionPath(place.workflow, 'default')).data?.metadata.workflow_version_id ??
+    0;
+  const instance = useApi(inForce > 1 && instancePath(runAt(place))).data;
   return instance && hasEnded(instance.status) && inForce > instance.workflow_version_id
     ? inForce
     : undefined;
@@ -74,7 +72,7 @@ export default function LoopPage(view: StepView) {
   const url = useUrlQuery();
   const everyMs = !!query.data && !hasEnded(query.data.status) && scanEveryMs(query.data.total);
   // Causes and the first rows are asked for together with the statuses, not after them.
-  const failures = useApi<Failures>(`${route}/failures`, {
+  const failures = useApi(`${route}/failures`, {
     live: false,
     freshMs: FRESH_MS,
     everyMs: everyMs && Math.max(RENEW_MS, everyMs / 4),
@@ -171,7 +169,7 @@ function Title({
               verb: 'Stop',
             }}
             run={async () => {
-              await request('PUT', instancePath(run) + path`/steps/${step.step_id}/actions/stop`, {
+              await request('PUT', `${latestStepPath(run, step.step_id)}/actions/stop`, {
                 query: { blocking: false },
               });
               return `${step.step_id} is being stopped`;
@@ -198,16 +196,16 @@ function Iterations({
   loop: Loop;
   settled: boolean;
   everyMs: number | false;
-  failures: UseQueryResult<Failures>;
+  failures: UseQueryResult<LoopFailures>;
   target: RetryTarget;
 }) {
   const { route, place } = target;
   const { cause } = useUrlQuery();
   const [hovered, setHovered] = useState<string>();
-  const took = useApi<Durations>(
-    (settled || loop.total < QUICK_TO_DRAW) && `${route}/iterations/durations`,
-    { live: false, everyMs },
-  ).data;
+  const took = useApi((settled || loop.total < QUICK_TO_DRAW) && `${route}/iterations/durations`, {
+    live: false,
+    everyMs,
+  }).data;
   const { failed = 0, cause_count = 0, groups = [] } = failures.data ?? {};
   const highlight = groups.find(({ id }) => id === (hovered ?? cause));
   return (

@@ -1,6 +1,7 @@
 import { useMemo, useRef } from 'react';
 import { get } from '../../api/client';
-import type { Iteration, Paged } from '../../api/types';
+import type { StepPath } from '../../api/routes';
+import type { FailureGroup, Iteration, IterationDurations } from '../../api/types';
 import { useCommands } from '../../lib/commands';
 import { toast } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
@@ -14,17 +15,17 @@ import { CELL_MAX_PX, frameOf, gridOf } from './geometry';
 import { hrefOf, labelOf } from './iteration';
 import { tonesOf } from './paint';
 import { Plot, type PlotControls } from './Plot';
-import type { Cause, Durations, Loop } from './types';
+import type { Loop } from './loop';
 
 const HEIGHTS_PX = [190, 380];
 
 interface Props {
-  route: string;
+  route: StepPath;
   place: Place;
   loop: Loop;
-  took?: Durations;
-  causes: Cause[];
-  highlight?: Cause;
+  took?: IterationDurations;
+  causes: FailureGroup[];
+  highlight?: FailureGroup;
 }
 
 function useTones({ loop: { cells }, took, highlight }: Props) {
@@ -32,7 +33,10 @@ function useTones({ loop: { cells }, took, highlight }: Props) {
   const durations = useMemo(() => took && fromBase64(took.durations), [took]);
   return useMemo(() => {
     // The server lists only so many ranges. Of a cause with more, all failures are shown.
-    const listed = highlight?.ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
+    const listed = highlight?.ranges.reduce(
+      (sum, [first = 0, last = 0]) => sum + last - first + 1,
+      0,
+    );
     return tonesOf(cells, {
       durations,
       byDuration: by === 'duration',
@@ -55,13 +59,13 @@ export function Mosaic(props: Props) {
   const tones = useTones(props);
   const plot = useRef<PlotControls>(null);
 
-  const find = (where: string | number, then: (first: Iteration) => void) =>
-    void get<Paged<Iteration>>(`${route}/iterations`, { where, first: 1 }).then(
+  const find = (where: string, then: (first: Iteration) => void) =>
+    void get(`${route}/iterations`, { where, first: 1 }).then(
       ({ elements: [first] }) => (first ? then(first) : toast(`No iteration has ${where}`)),
       (error: Error) => toast(error.message),
     );
   const open = (index: number) =>
-    find(index + 1, (it) => {
+    find(String(index + 1), (it) => {
       const href = hrefOf(place, it);
       return href ? navigate(href) : toast(`${labelOf(it)} has not started`);
     });

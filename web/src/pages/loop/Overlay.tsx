@@ -1,8 +1,8 @@
 import { useMemo, useState } from 'react';
+import type { FailureGroup, LoopParam } from '../../api/types';
 import { Canvas } from './Canvas';
 import { cellSize, pointOf, WHOLE, type Frame, type View } from './geometry';
 import { Labels, type Label } from './Labels';
-import type { Axis, Cause } from './types';
 
 const LETTER_PX = 6.5;
 const LABEL_LETTERS_MAX = 14;
@@ -14,7 +14,7 @@ const short = (text = '', length = 9) =>
   text.length > length ? `${text.slice(0, length - 1)}…` : text;
 
 /** The labels of an axis whose values are `size` pixels apart, at least `room` from each other. */
-function ticks(axis: Axis, start: number, size: number, pixels: number, room: number) {
+function ticks(axis: LoopParam, start: number, size: number, pixels: number, room: number) {
   const least = Math.max(1, room / size / axis.values_step);
   const decade = 10 ** Math.floor(Math.log10(least));
   const step = axis.values_step * decade * ([1, 2, 5].find((n) => n * decade >= least) ?? 10);
@@ -32,7 +32,7 @@ interface Props {
   view: View;
 }
 
-export function Axes({ axes, total, frame, view }: Props & { axes: Axis[]; total: number }) {
+export function Axes({ axes, total, frame, view }: Props & { axes: LoopParam[]; total: number }) {
   const [w, h] = cellSize(frame, view.zoom);
   const [first, last] = [axes[0], axes.at(-1)];
   const letters = useMemo(
@@ -89,7 +89,12 @@ export function Axes({ axes, total, frame, view }: Props & { axes: Axis[]; total
 }
 
 /** The numbers of the causes where they begin, and a box around the marked cell. */
-export function Marks({ causes, mark, frame, view }: Props & { causes: Cause[]; mark: number }) {
+export function Marks({
+  causes,
+  mark,
+  frame,
+  view,
+}: Props & { causes: FailureGroup[]; mark: number }) {
   const [w = 0, h = 0] = cellSize(frame, view.zoom).map((size) => Math.max(size, 5));
   const marked = mark >= 0 && pointOf(frame, view, mark);
   return (

@@ -1,6 +1,7 @@
 import { useImperativeHandle, type Ref } from 'react';
 import { useApi } from '../../api/queries';
-import type { Iteration, Paged } from '../../api/types';
+import type { StepPath } from '../../api/routes';
+import type { FailureGroup, LoopParam } from '../../api/types';
 import { duration } from '../../lib/format';
 import { useDebounced } from '../../lib/hooks';
 import { Status } from '../../ui/status';
@@ -9,7 +10,6 @@ import { STATUSES } from './cells';
 import { pointOf, type Frame } from './geometry';
 import { labelOf } from './iteration';
 import { Axes, Marks, Minimap } from './Overlay';
-import type { Axis, Cause } from './types';
 import { useGestures } from './useGestures';
 import { closeUp, useViewport } from './useViewport';
 
@@ -23,11 +23,11 @@ export interface PlotControls {
 
 interface Props {
   ref: Ref<PlotControls>;
-  route: string;
+  route: StepPath;
   cells: Uint8Array;
   tones: Uint8Array;
-  axes: Axis[];
-  causes: Cause[];
+  axes: LoopParam[];
+  causes: FailureGroup[];
   frame: Frame;
   /** The width that the tip must stay within. */
   room: number;
@@ -79,10 +79,10 @@ export function Plot({ ref, route, cells, tones, axes, causes, frame, room, labe
   );
 }
 
-function Tip({ route, index, status }: { route: string; index: number; status: string }) {
+function Tip({ route, index, status }: { route: StepPath; index: number; status: string }) {
   const rests = useDebounced(index, 80) === index;
-  const it = useApi<Paged<Iteration>>(rests && `${route}/iterations`, {
-    query: { where: index + 1 },
+  const it = useApi(rests && `${route}/iterations`, {
+    query: { where: String(index + 1) },
   }).data?.elements[0];
   return (
     <>

@@ -4,7 +4,7 @@ import { setQuery, useUrlQuery } from '../../lib/url';
 import { ProgressBar } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { FILTERS } from './cells';
-import type { Loop } from './types';
+import type { Loop } from './loop';
 import type { Pace } from './useLoop';
 
 function rateText(perSecond: number) {

@@ -1,4 +1,4 @@
-import type { Axis } from './types';
+import type { LoopParam } from '../../api/types';
 
 export const CELL_MAX_PX = 28;
 const COLUMNS_PER_ROW = 4;
@@ -28,7 +28,7 @@ export const clamp = (value: number, least: number, most: number) =>
   Math.max(least, Math.min(most, value));
 
 /** With several params the first one, which varies fastest, gives the rows. */
-export function gridOf(total: number, [first, second]: Axis[]): Grid {
+export function gridOf(total: number, [first, second]: LoopParam[]): Grid {
   const rows = Math.max(
     1,
     first && second ? first.size : Math.round(Math.sqrt(total / COLUMNS_PER_ROW)),

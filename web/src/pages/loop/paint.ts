@@ -29,7 +29,7 @@ export interface Colouring {
   scale?: [number, number];
   /** Iterations with another status code, or outside these ranges, are dimmed. */
   only?: readonly number[];
-  ranges?: [number, number][];
+  ranges?: number[][];
 }
 
 function toneOf(
@@ -100,7 +100,7 @@ export function tonesOf(cells: Uint8Array, how: Colouring) {
   }
   if (!how.ranges) return tones;
   const chosen = tones.map((tone) => Math.min(tone, TONE.dimmed));
-  for (const [first, last] of how.ranges)
+  for (const [first = 1, last = 0] of how.ranges)
     if (last <= tones.length) chosen.set(tones.subarray(first - 1, last), first - 1);
   return chosen;
 }

@@ -1,25 +1,24 @@
-import { get, path } from '../../api/client';
-import type { Place } from '../../lib/links';
-import type { Loop } from './types';
-
-type Statuses = Omit<Loop, 'cells'> & { statuses: string; workflow_run_id: number };
+import { get } from '../../api/client';
+import { stepPath, type StepPath } from '../../api/routes';
+import type { IterationStatuses } from '../../api/types';
+import { runAt, type Place } from '../../lib/links';
 
 /** Statuses with the route of their step; nothing if that was no loop. */
-export type Guess = Promise<{ route: string; answer: Statuses } | undefined>;
+export type Guess = Promise<{ route: StepPath; answer: IterationStatuses } | undefined>;
 
 /** Asks for the slowest answer of a loop's page before it is known that the step is a loop. */
-export function guessLoop({ workflow, instance, run, path: [step = ''] }: Place): Guess {
-  const routeIn = (run: string | number) =>
-    path`/workflows/${workflow}/instances/${instance}/runs/${run}/steps/${step}`;
-  return get<Statuses>(`${routeIn(run ?? 'latest')}/iterations/status`).then(
-    (answer) => ({ route: routeIn(answer.workflow_run_id), answer }),
+export function guessLoop(place: Place): Guess {
+  const [run, step = ''] = [runAt(place), place.path[0]];
+  return get(`${stepPath(run, step)}/iterations/status`).then(
+    (answer) => ({
+      route: stepPath({ ...run, workflow_run_id: answer.workflow_run_id }, step),
+      answer,
+    }),
     () => undefined,
   );
 }
 
-export async function readStatuses(route: string, signal: AbortSignal, guess?: Guess) {
+export async function readStatuses(route: StepPath, signal: AbortSignal, guess?: Guess) {
   const early = await guess;
-  return early?.route === route
-    ? early.answer
-    : get<Statuses>(`${route}/iterations/status`, {}, signal);
+  return early?.route === route ? early.answer : get(`${route}/iterations/status`, {}, signal);
 }

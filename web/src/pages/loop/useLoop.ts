@@ -2,11 +2,12 @@ import { queryOptions, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { useStream } from '../../api/live';
 import { FRESH_MS, queryClient, renewAll } from '../../api/queries';
+import type { StepPath } from '../../api/routes';
 import { useDebounced } from '../../lib/hooks';
 import { hasEnded } from '../../lib/status';
 import { unpack, withRanges, type Ranges } from './cells';
 import { readStatuses, type Guess } from './statuses';
-import type { Counts, Loop } from './types';
+import type { Loop } from './loop';
 
 const RATES_KEPT = 120;
 const SETTLE_MS = 400;
@@ -23,7 +24,7 @@ interface Sources {
 }
 
 export const loopQuery = (
-  route: string,
+  route: StepPath,
   attempt: number | undefined,
   { guess, meanwhile = [] }: Sources,
 ) =>
@@ -41,7 +42,7 @@ export const loopQuery = (
   });
 
 /** Fetches all statuses once, and then keeps them current by the stream of the loop. */
-export function useLoop(route: string, attempt?: number) {
+export function useLoop(route: StepPath, attempt?: number) {
   const [meanwhile] = useState<Ranges[]>([]);
   const options = loopQuery(route, attempt, { meanwhile });
   const { queryKey } = options;
@@ -59,7 +60,8 @@ export function useLoop(route: string, attempt?: number) {
     },
     reset: () => void query.refetch(),
     // The status comes with the fetch after `end`; taking it here would close the stream early.
-    counts: ({ total, counts }: Counts) => update(() => ({ total, counts })),
+    counts: ({ total, counts }: Pick<Loop, 'total' | 'counts'>) =>
+      update(() => ({ total, counts })),
     rate: ({ per_second }: { per_second: number }) =>
       setPace((old) => ({ ...old, rates: [...old.rates, per_second].slice(-RATES_KEPT) })),
     estimate: ({ end_time }: { end_time: number | null }) =>

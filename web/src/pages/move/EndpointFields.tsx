@@ -1,7 +1,6 @@
 import { useRecords } from '../../api/records';
 import { Field, SelectField, TextField } from '../../ui/Field';
 import { ErrorNote } from '../../ui/states';
-import type { Connection } from '../connections/types';
 import { KINDS, optionsOf, suitsConnection, type Endpoint, type Side } from './settings';
 
 interface Props {
@@ -18,7 +17,7 @@ function pathHelp(side: Side, isInBucket: boolean) {
 }
 
 export function EndpointFields({ side, endpoint: { kind, values }, onChange }: Props) {
-  const connections = useRecords<Connection>('/connections');
+  const connections = useRecords('/connections');
   const suitable = connections.data?.filter((each) => suitsConnection(kind, each.kind));
   const options = optionsOf(kind, side);
   const bind = (name: string) => ({

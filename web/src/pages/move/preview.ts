@@ -1,23 +1,19 @@
-import { get, newRequestId, path, request, runPath } from '../../api/client';
-import type { Progress, Reason, RunRef } from '../../api/types';
+import { get, newRequestId, request } from '../../api/client';
+import { runPath, workflowPath } from '../../api/routes';
+import type { RunRef } from '../../api/types';
 import { toast } from '../../lib/feedback';
-import { plain } from '../../lib/plain';
 import { userName } from '../../lib/settings';
 import { hasEnded, statusOf } from '../../lib/status';
-import { toYaml } from '../editor/documents';
+import { failureOf } from '../../lib/steps';
+import { newWorkflowYaml } from '../editor/documents';
 import { plainMessage, push, start, validate } from '../editor/validation';
 import { readDataReport } from '../results/dataReport';
 import { lastAttemptPath } from '../run/queries';
-import type { Attempt } from '../run/types';
 
 const POLL_MS = 2000;
 
 async function isFinished(run: RunRef, waitMs: number, signal?: AbortSignal) {
-  const { status } = await get<{ status: string }>(
-    `${runPath(run)}/status`,
-    { wait_ms: waitMs },
-    signal,
-  );
+  const { status } = await get(`${runPath(run)}/status`, { wait_ms: waitMs }, signal);
   return hasEnded(status);
 }
 
@@ -29,24 +25,24 @@ interface Options {
 
 async function readResult(run: RunRef, { signal, onWait }: Options) {
   while (!(await isFinished(run, POLL_MS, signal))) {
-    const { reasons } = await get<{ reasons: Reason[] }>(`${runPath(run)}/why`, {}, signal);
+    const { reasons } = await get(`${runPath(run)}/why`, {}, signal);
     onWait(reasons[0]?.summary ?? reasons[0]?.message);
   }
-  const { status, steps } = await get<Progress>(`${runPath(run)}/progress`, {}, signal);
+  const { status, steps } = await get(`${runPath(run)}/progress`, {}, signal);
   const [step] = steps;
   if (step?.status !== 'SUCCEEDED')
-    throw new Error(step?.fields?.cause ?? plain(step?.message ?? statusOf(status).word));
-  const attempt = await get<Attempt>(lastAttemptPath(run, step), {}, signal);
+    throw new Error(failureOf(step).cause ?? step?.message ?? statusOf(status).word);
+  const attempt = await get(lastAttemptPath(run, step), {}, signal);
   return readDataReport(attempt.artifacts?.tutti_data);
 }
 
 async function deleteWorkflow(id: string, run?: RunRef) {
   try {
     if (run && !(await isFinished(run, 1))) {
-      await request('PUT', path`/workflows/${id}/actions/stop`);
+      await request('PUT', `${workflowPath(id)}/actions/stop`);
       await isFinished(run, 60_000);
     }
-    await request('DELETE', path`/workflows/${id}`);
+    await request('DELETE', workflowPath(id));
   } catch {
     toast(`Could not delete the temporary workflow ${id}`);
   }
@@ -62,10 +58,10 @@ export async function previewSource(workflow: string, from: object, options: Opt
   const job = {
     id: 'preview',
     timeout: '10min',
-    retry_policy: { error_retry_limit: 0, platform_retry_limit: 0 },
+    retry: { errors: 0, platform: 0 },
     copy: { from, preview: true },
   };
-  const text = toYaml({ workflow: { id, owner: userName.get(), jobs: [{ job }] } });
+  const text = newWorkflowYaml({ id, owner: userName.get(), jobs: [{ job }] });
   const { errors } = await validate(text, options.signal);
   if (errors.length) throw new Error(errors.map(plainMessage).join('. '));
   const version = await push(text);

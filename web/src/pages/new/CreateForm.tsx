@@ -5,13 +5,13 @@ import { useDenial, type Permission } from '../../api/permissions';
 import { confirm } from '../../lib/feedback';
 import { useDebounced } from '../../lib/hooks';
 import { runHref, workflowHref } from '../../lib/links';
-import { describeTrigger, everyMorning, triggerOf } from '../../lib/schedule';
+import { describeTrigger, entryOf, everyMorning } from '../../lib/schedule';
 import { userName } from '../../lib/settings';
 import { navigate, setQuery, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { ScheduleFields } from '../../ui/ScheduleFields';
 import { ErrorNote } from '../../ui/states';
-import { toYaml } from '../editor/documents';
+import { newWorkflowYaml } from '../editor/documents';
 import { saveDraft } from '../editor/draft';
 import { plainMessage, push, start, validate } from '../editor/validation';
 
@@ -72,24 +72,22 @@ export function CreateForm({
   const [state, setState] = useState<{ tried?: boolean; busy?: boolean; error?: unknown }>({});
   const id = idFrom(name) || defaultId;
   const denial = useDenial(['edit', `workflow:${useDebounced(id)}`], ...permissions);
-  const trigger = when === 'schedule' ? triggerOf(schedule) : undefined;
+  const entry = when === 'schedule' ? entryOf(schedule) : undefined;
   // A function, since the name of the user may be asked for on the way.
   const yaml = () =>
-    toYaml({
-      workflow: {
-        id,
-        name: name && name !== id ? name : undefined,
-        owner: userName.get() || 'me',
-        schedule: trigger && [{ cron: trigger.cron, timezone: trigger.timezone }],
-        ...definition,
-      },
+    newWorkflowYaml({
+      id,
+      name: name && name !== id ? name : undefined,
+      owner: userName.get() || 'me',
+      schedule: entry,
+      ...definition,
     });
 
   async function run() {
     const made = await create(yaml(), () => upload?.(id));
     if (!made) return 'Nothing was created';
-    navigate(trigger ? workflowHref(id) : runHref(await start(made)));
-    return trigger ? `${id} is scheduled: ${describeTrigger(trigger)}` : `Started ${id}`;
+    navigate(entry ? workflowHref(id) : runHref(await start(made)));
+    return entry ? `${id} is scheduled: ${describeTrigger(entry)}` : `Started ${id}`;
   }
 
   async function continueInEditor() {
@@ -133,7 +131,7 @@ export function CreateForm({
                 </label>
               ))}
             </div>
-            {trigger && <ScheduleFields value={schedule} onChange={setSchedule} />}
+            {entry && <ScheduleFields value={schedule} onChange={setSchedule} />}
             <div>
               <label className="l" htmlFor="new-name">
                 Workflow name
@@ -154,7 +152,7 @@ export function CreateForm({
             )}
             <div className="row wrap">
               <button className="btn primary" disabled={!!denial} aria-busy={state.busy}>
-                {trigger ? 'Schedule' : 'Start now'}
+                {entry ? 'Schedule' : 'Start now'}
               </button>
               <button type="button" className="btn quiet" onClick={() => void continueInEditor()}>
                 Continue in the editor

@@ -4,12 +4,15 @@ import { readParams, type Texts } from '../../lib/params';
 import { Panel } from '../../ui/Panel';
 import { ParamFields } from '../../ui/ParamFields';
 import { jobOf, paramKeys } from '../editor/documents';
+import { fieldsOf, type JobType } from '../editor/templates';
 import { CreateForm, idFrom } from './CreateForm';
 import { uploadBundle, type Bundle } from './notebookBundle';
 import { NotebookField } from './NotebookField';
 import { readOwnParams } from './ownParams';
 
-export function NewForm({ template, params }: { template: string; params: Params }) {
+export function NewForm({ jobType }: { jobType: JobType }) {
+  const template = jobType.name;
+  const params = fieldsOf(jobType, true);
   const isNotebook = template === 'Notebook';
   const [texts, setTexts] = useState<Texts>({});
   const [lines, setLines] = useState('');
@@ -32,8 +35,8 @@ export function NewForm({ template, params }: { template: string; params: Params
       }
       defaultWhen={isNotebook ? 'schedule' : 'now'}
       definition={{
-        workflow_params: lines.trim() ? paramKeys(own.params) : undefined,
-        jobs: [jobOf('run', template, { ...values, ...files })],
+        params: lines.trim() ? paramKeys(own.params) : undefined,
+        jobs: [jobOf('run', jobType, { ...values, ...files }, true)],
       }}
       upload={bundle && ((id) => uploadBundle(id, bundle))}
       complete={!Object.keys(errors).length && !own.error}

@@ -3,13 +3,13 @@ import { navigate, useSegments } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { TemplatePicker } from '../editor/TemplatePicker';
-import { useTemplateParams } from '../editor/templates';
+import { useJobType } from '../editor/templates';
 import { NewForm } from './NewForm';
 
 export default function NewPage() {
   const [name = 'notebook'] = useSegments();
   const template = name === 'notebook' ? 'Notebook' : name;
-  const params = useTemplateParams(template);
+  const jobType = useJobType(template);
   return (
     <Page
       className="p-new tight"
@@ -39,9 +39,7 @@ export default function NewPage() {
           />
         </div>
       </Panel>
-      <Loaded query={params}>
-        {(data) => <NewForm key={template} template={template} params={data} />}
-      </Loaded>
+      <Loaded query={jobType}>{(data) => <NewForm key={template} jobType={data} />}</Loaded>
     </Page>
   );
 }

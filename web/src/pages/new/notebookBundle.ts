@@ -1,7 +1,9 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex } from '@noble/hashes/utils.js';
 import { zipSync } from 'fflate';
-import { newRequestId, path, request } from '../../api/client';
+import { newRequestId, request } from '../../api/client';
+import { segment, workflowPath } from '../../api/routes';
+import { isExcluded } from './exclusions';
 
 const BUNDLE_BYTES_MAX = 16 << 20;
 const NOTEBOOK_BYTES_MAX = 64 << 20;
@@ -27,6 +29,10 @@ function isNotebook(text: string) {
 
 /** Packs a notebook under the given name. The same notebook always gives the same digest. */
 export async function packNotebook(file: File, name: string): Promise<Bundle> {
+  if (isExcluded(file.name))
+    throw new Error(
+      `Bundles leave out files named like ${file.name}, which usually hold credentials. Rename the notebook.`,
+    );
   const tooLarge = new Error(`${file.name} is too large. Clear its outputs and save it again.`);
   if (file.size > NOTEBOOK_BYTES_MAX) throw tooLarge;
   // Decoding drops a byte order mark, which papermill would reject.
@@ -44,7 +50,7 @@ export async function uploadBundle(workflow: string, { bytes, digest }: Bundle) 
   for (let offset = 0, restarts = 0; restarts <= RESTARTS_MAX;) {
     const next: { complete: boolean; offset?: number } = await request(
       'PUT',
-      path`/workflows/${workflow}/blobs/${digest}`,
+      `${workflowPath(workflow)}/blobs/${segment(digest)}`,
       {
         query: { size: bytes.length, offset, upload },
         body: new Blob([bytes.subarray(offset, offset + PIECE_BYTES)]),

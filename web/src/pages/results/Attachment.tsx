@@ -1,9 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
-import { request } from '../../api/client';
+import { send } from '../../api/client';
+import type { StepFile } from '../../api/types';
 import { bytes } from '../../lib/format';
 import { Loaded } from '../../ui/states';
 import { Card } from './Card';
-import type { StepFile } from './types';
 
 /** Larger files can only be downloaded, because rendering them would freeze the page. */
 const maxBytes = ({ kind }: StepFile) => (kind === 'markdown' ? 1e6 : 20e6);
@@ -24,9 +24,9 @@ function TextAttachment({ file, files }: Props) {
     queryFn: async ({ signal }) => {
       const [{ default: Document }, text] = await Promise.all([
         import('./Document'),
-        request<string | null>('GET', file.url ?? '', { signal }),
+        send('GET', file.url ?? '', { signal }),
       ]);
-      return { Document, text: text ?? '' };
+      return { Document, text: typeof text === 'string' ? text : '' };
     },
     // The URL contains a digest of the content.
     staleTime: 'static',

@@ -1,8 +1,8 @@
 import { useLayoutEffect, useMemo, useRef, useState, type ReactNode } from 'react';
+import type { StepFile } from '../../api/types';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
 import { readNotebook, svgUrl, type Cell, type Output } from './notebook';
 import { markdownToHtml, sanitize, type ResolveUrl } from './sanitize';
-import type { StepFile } from './types';
 
 interface HtmlProps {
   html: string;

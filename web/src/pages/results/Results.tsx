@@ -1,12 +1,12 @@
 import './results.css';
 import type { UseQueryResult } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
+import type { StepFile, StepFiles } from '../../api/types';
 import { bytes } from '../../lib/format';
 import { Panel } from '../../ui/Panel';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
 import { ErrorNote } from '../../ui/states';
 import { Attachment, isViewable } from './Attachment';
-import type { FileList, StepFile } from './types';
 
 /** A result that is shown in place. Its content is rendered, and loads, only while it is open. */
 export interface View {
@@ -87,7 +87,7 @@ function Files({ files, stepHref }: { files: StepFile[]; stepHref?: StepHref }) 
 }
 
 interface Props {
-  query: UseQueryResult<FileList>;
+  query: UseQueryResult<StepFiles>;
   tables: View[];
   /** Given if the results are of several steps. */
   stepHref?: StepHref;

@@ -1,4 +1,4 @@
-import { runPath } from '../../api/client';
+import { runPath } from '../../api/routes';
 import type { Progress, StepProgress } from '../../api/types';
 import { below, placeHref } from '../../lib/links';
 import { hasEnded } from '../../lib/status';
@@ -6,11 +6,9 @@ import { runsProcess } from '../../lib/steps';
 import { Loaded } from '../../ui/states';
 import { lastAttemptPath, useAtState } from '../run/queries';
 import type { RunView } from '../run/resolve';
-import type { Attempt } from '../run/types';
 import { readDataReport } from './dataReport';
 import { DataTables } from './DataTables';
 import { Results } from './Results';
-import type { FileList } from './types';
 
 const isDbt = (step: StepProgress) => /^dbt$/i.test(step.type);
 
@@ -20,7 +18,7 @@ const hasTable = (step: StepProgress) =>
     : /^(sql|spark|copy)$/i.test(step.type) && step.status === 'SUCCEEDED';
 
 function StepTables({ run, step }: { run: Progress; step: StepProgress }) {
-  const attempt = useAtState<Attempt>(lastAttemptPath(run, step), step.status);
+  const attempt = useAtState(lastAttemptPath(run, step), step.status);
   return (
     <Loaded query={attempt}>
       {({ artifacts }) => <DataTables report={readDataReport(artifacts?.tutti_data)} />}
@@ -30,7 +28,7 @@ function StepTables({ run, step }: { run: Progress; step: StepProgress }) {
 
 export function RunResults({ place, run }: RunView) {
   const finished = run.steps.filter((step) => runsProcess(step.type) && hasEnded(step.status));
-  const files = useAtState<FileList>(
+  const files = useAtState(
     finished.length > 0 && `${runPath(run)}/files`,
     `${run.status} ${finished.length}`,
   );

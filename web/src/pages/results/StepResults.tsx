@@ -1,18 +1,15 @@
-import { stepPath } from '../../api/client';
+import { stepPath } from '../../api/routes';
+import type { StepInstance } from '../../api/types';
 import { useAtState } from '../run/queries';
-import type { Attempt } from '../run/types';
 import { readDataReport } from './dataReport';
 import { DataTables } from './DataTables';
 import { Results } from './Results';
-import type { FileList } from './types';
 
-export function StepResults({ attempt }: { attempt: Attempt }) {
+export function StepResults({ attempt }: { attempt: StepInstance }) {
   const { step_id: step, step_attempt_id: number, runtime_state: state } = attempt;
-  const files = useAtState<FileList>(
-    !!state.end_time && `${stepPath(attempt, step)}/files`,
-    state.status,
-    { attempt: number },
-  );
+  const files = useAtState(!!state.end_time && `${stepPath(attempt, step)}/files`, state.status, {
+    attempt: String(number),
+  });
   const report = readDataReport(attempt.artifacts?.tutti_data);
   const table = {
     step,

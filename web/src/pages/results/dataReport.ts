@@ -1,11 +1,5 @@
-import { valueText } from '../../lib/json';
+import { isRecord, recordsIn, valueText } from '../../lib/json';
 import type { DataReport, DbtModel, Preview } from './types';
-
-export const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
-
-/** The objects in a value that should be a list of them. */
-export const recordsIn = (value: unknown) => (Array.isArray(value) ? value.filter(isRecord) : []);
 
 const text = (value: unknown) => (value == null ? '' : valueText(value));
 const number = (value: unknown) => (typeof value === 'number' ? value : undefined);

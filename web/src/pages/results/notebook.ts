@@ -1,4 +1,4 @@
-import { isRecord, recordsIn } from './dataReport';
+import { isRecord, recordsIn } from '../../lib/json';
 
 export type Output =
   | { kind: 'text' | 'stderr' | 'error' | 'markdown'; text: string }

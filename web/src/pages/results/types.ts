@@ -1,17 +1,3 @@
-export interface StepFile {
-  step_id: string;
-  name: string;
-  kind: 'output' | 'markdown' | 'image' | 'link' | 'notebook' | 'file';
-  size?: number;
-  url?: string;
-  image_url?: string;
-  link?: string;
-}
-
-export interface FileList {
-  files: StepFile[];
-}
-
 export interface Preview {
   columns: { name: string; type?: string }[];
   rows: (string | null)[][];

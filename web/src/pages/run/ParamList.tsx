@@ -1,8 +1,7 @@
-import type { Param, Params } from '../../api/types';
+import type { Param, Params, WorkflowInstance } from '../../api/types';
 import { bytes } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { Linked } from '../../ui/Linked';
-import type { RunDetails } from './types';
 
 /** A value without a note stands in the definition as it is. */
 const SOURCES: Record<string, string> = {
@@ -20,7 +19,7 @@ const SOURCES: Record<string, string> = {
 const SHORT = 120;
 
 /** The params of a run. A loop marks all that it hands down as its own; this restores the source. */
-export function paramsOf(run?: RunDetails): Params {
+export function paramsOf(run?: WorkflowInstance): Params {
   return Object.fromEntries(
     Object.entries(run?.params ?? {}).map(([name, param]) => [
       name,
@@ -58,7 +57,10 @@ function Rows({ params }: { params: [string, Param][] }) {
         ([name, { value, expression, evaluated_result: result, source = '', omitted_bytes }]) => {
           const written =
             expression ??
-            (typeof value === 'string' && value !== result && value.length < SHORT && value);
+            (typeof value === 'string' &&
+              value.replaceAll('$$', '$') !== result &&
+              value.length < SHORT &&
+              value);
           return (
             <div key={name}>
               <dt>{name}</dt>

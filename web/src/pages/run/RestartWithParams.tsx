@@ -1,5 +1,6 @@
 import { useState } from 'react';
-import type { Params } from '../../api/types';
+import type { InstancePath, LatestStepPath } from '../../api/routes';
+import type { Params, RunPolicy } from '../../api/types';
 import { placeName, type Place } from '../../lib/links';
 import { readParams, type Texts } from '../../lib/params';
 import { Button } from '../../ui/actions';
@@ -11,7 +12,7 @@ import { restart } from './restart';
 
 interface Props {
   /** The instance or step to restart. */
-  route: string;
+  route: InstancePath | LatestStepPath;
   place: Place;
   params: Params;
   target: 'step' | 'unfinished run' | 'successful run';
@@ -43,7 +44,7 @@ function RestartForm({ route, place, params, target, onClose }: Props & { onClos
   const [texts, setTexts] = useState<Texts>({});
   const [repeatAll, setRepeatAll] = useState(target === 'successful run');
   const { values, errors } = readParams(params, texts);
-  const policy = repeatAll ? 'RESTART_FROM_BEGINNING' : 'RESTART_FROM_INCOMPLETE';
+  const policy: RunPolicy = repeatAll ? 'RESTART_FROM_BEGINNING' : 'RESTART_FROM_INCOMPLETE';
   const options =
     target === 'step'
       ? { step_run_params: values }

@@ -1,7 +1,7 @@
-import { get, instancePath, path, stepPath } from '../../api/client';
-import type { Iteration, Paged, Progress, StepProgress } from '../../api/types';
-import type { Place } from '../../lib/links';
-import type { Ancestor } from './types';
+import { get } from '../../api/client';
+import { instancePath, runPath, stepPath, type RunPath } from '../../api/routes';
+import type { Iteration, Progress, StepProgress } from '../../api/types';
+import { runAt, type Place } from '../../lib/links';
 
 /** What a place stands for. */
 export interface RunView {
@@ -23,35 +23,29 @@ export const isInline = ({ workflow }: Place) => /^maestro_(foreach|while)_/.tes
 /** The server names an iteration by an inline id; people know it by the way down to it. */
 async function fromTop(place: Place): Promise<Place> {
   if (!isInline(place)) return place;
-  const way = await get<[Ancestor, ...Ancestor[]]>(
-    path`/workflows/${place.workflow}/instances/${place.instance}/inline-path`,
-  );
+  const way = await get(`${instancePath(runAt(place))}/inline-path`);
+  const { workflow_id: workflow, instance_id: instance } = way[0] ?? {};
+  if (!workflow || !instance) return place;
   const down = way
     .flatMap(({ instance_id, step_id = '' }) => [String(instance_id), step_id])
     .slice(1, -1);
-  return {
-    workflow: way[0].workflow_id,
-    instance: way[0].instance_id,
-    path: [...down, ...place.path],
-  };
+  return { workflow, instance, path: [...down, ...place.path] };
 }
 
 /** Follows the path of a place down through its loops. */
 export async function resolve(named: Place, signal: AbortSignal): Promise<RunView | StepView> {
   const place = await fromTop(named);
-  const progress = (instance: string, run?: number) =>
-    get<Progress>(`${instance}/runs/${run ?? 'latest'}/progress`, {}, signal);
-  const top = instancePath({ workflow_id: place.workflow, workflow_instance_id: place.instance });
-  let run = await progress(top);
+  const progress = (route: RunPath) => get(`${route}/progress`, {}, signal);
+  let run = await progress(runPath(runAt({ ...place, run: undefined })));
   const superseded = !!place.run && place.run !== run.workflow_run_id;
-  if (superseded) run = await progress(top, place.run);
+  if (superseded) run = await progress(runPath(runAt(place)));
   let loop: RunView['loop'];
   for (let i = 0; i < place.path.length; i += 2) {
     const [id, where] = place.path.slice(i);
     const step = run.steps.find(({ step_id }) => step_id === id);
     if (!step) throw new Error(`This run has no step ${id}.`);
     if (where === undefined) return { place, run, loop, step, superseded };
-    const found = await get<Paged<Iteration>>(
+    const found = await get(
       `${stepPath(run, step.step_id)}/iterations`,
       { where, first: 1 },
       signal,
@@ -60,7 +54,7 @@ export async function resolve(named: Place, signal: AbortSignal): Promise<RunVie
     if (!iteration) throw new Error(`The loop ${id} has no iteration ${where}.`);
     if (!iteration.workflow_run_id) throw new Error(`The iteration ${where} has not started.`);
     loop = { run, step, iteration };
-    run = await progress(instancePath(iteration), iteration.workflow_run_id);
+    run = await progress(runPath({ ...iteration, workflow_run_id: iteration.workflow_run_id }));
   }
   return { place, run, loop, superseded };
 }

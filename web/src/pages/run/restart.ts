@@ -1,15 +1,16 @@
 import { newRequestId, request } from '../../api/client';
-import type { Params } from '../../api/types';
+import type { InstancePath, LatestStepPath } from '../../api/routes';
+import type { Params, RunPolicy } from '../../api/types';
 import { placeHref, placeName, type Place } from '../../lib/links';
 import { navigate } from '../../lib/url';
 
 /** Restarts the instance or step at `route`, and goes to the latest run of `place`. */
 export async function restart(
-  route: string,
+  route: InstancePath | LatestStepPath,
   place: Place,
   options: {
     version?: number;
-    restart_policy?: string;
+    restart_policy?: RunPolicy;
     run_params?: Params;
     step_run_params?: Params;
   } = {},

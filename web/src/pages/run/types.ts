@@ -27,9 +27,8 @@ export interface Attempt extends RunRef {
   timeline?: {
     timestamp: number;
     level?: string;
-    message?: string;
+    text?: string;
     status?: string;
-    errors?: string[];
   }[];
   artifacts?: { maestro_kubernetes?: { execution_output?: string }; tutti_data?: unknown };
   worker?: { name?: string; progress?: number; message?: string; external_id?: string };

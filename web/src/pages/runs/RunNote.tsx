@@ -1,12 +1,13 @@
 import { useState } from 'react';
-import { request, runPath } from '../../api/client';
+import { request } from '../../api/client';
+import { runPath } from '../../api/routes';
+import type { RunSummary } from '../../api/types';
 import { Button } from '../../ui/actions';
 import { Field } from '../../ui/Field';
 import { FormDialog } from '../../ui/FormDialog';
-import type { ListedRun } from '../home/types';
 import { runName } from './bulk';
 
-export function NoteText({ run: { note } }: { run: ListedRun }) {
+export function NoteText({ run: { note } }: { run: RunSummary }) {
   if (!note) return null;
   return (
     <p className="run-note">
@@ -15,11 +16,11 @@ export function NoteText({ run: { note } }: { run: ListedRun }) {
   );
 }
 
-export function NoteButton({ run }: { run: ListedRun }) {
+export function NoteButton({ run }: { run: RunSummary }) {
   const [text, setText] = useState<string>();
   const label = run.note ? 'Edit note' : 'Add note';
   const save = async () => {
-    const body = { text: text?.trim() };
+    const body = { text: text?.trim() ?? '' };
     await request('PUT', `${runPath(run)}/note`, { body });
     return body.text ? 'Saved the note' : 'Removed the note';
   };

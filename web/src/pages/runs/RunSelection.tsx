@@ -1,11 +1,11 @@
 import { useState } from 'react';
 import { useDenial, type Permission } from '../../api/permissions';
+import type { QueryOf } from '../../api/routes';
+import type { RunSummary } from '../../api/types';
 import { failure, toast } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
-import type { Query } from '../../lib/links';
 import { ActionButton } from '../../ui/actions';
 import { Empty } from '../../ui/states';
-import type { ListedRun } from '../home/types';
 import {
   applyBulk,
   BULK_ACTIONS,
@@ -16,11 +16,11 @@ import {
 } from './bulk';
 import { runKey, RunTable } from './RunTable';
 
-const byKey = (runs: ListedRun[]) => new Map(runs.map((run) => [runKey(run), run]));
+const byKey = (runs: RunSummary[]) => new Map(runs.map((run) => [runKey(run), run]));
 
 interface Props {
-  runs: ListedRun[];
-  filter: Query;
+  runs: RunSummary[];
+  filter: QueryOf<'/runs'>;
   hasOtherPages: boolean;
 }
 
@@ -36,7 +36,7 @@ export function RunSelection({ runs, filter, hasOtherPages }: Props) {
   const workflows = [...new Set(selected.map((run) => run.workflow_id))];
   const denial = useDenial(...workflows.map((id): Permission => ['run', `workflow:${id}`]));
 
-  const select = (changed: ListedRun[], isSelected: boolean) =>
+  const select = (changed: RunSummary[], isSelected: boolean) =>
     setSelection((before) => {
       const after = new Map(before);
       for (const run of changed)

@@ -1,19 +1,18 @@
+import type { RunSummary } from '../../api/types';
 import { duration } from '../../lib/format';
 import { placeHref } from '../../lib/links';
-import { plain } from '../../lib/plain';
 import { shownStatus } from '../../lib/status';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
-import type { ListedRun } from '../home/types';
 import { isSelectable, runName } from './bulk';
 import { NoteButton, NoteText } from './RunNote';
 
-export const runKey = (run: ListedRun) => `${runName(run)}.${run.workflow_run_id}`;
+export const runKey = (run: RunSummary) => `${runName(run)}.${run.workflow_run_id}`;
 
 interface Props {
-  runs: ListedRun[];
-  selected: Map<string, ListedRun>;
-  onSelect: (runs: ListedRun[], selected: boolean) => void;
+  runs: RunSummary[];
+  selected: Map<string, RunSummary>;
+  onSelect: (runs: RunSummary[], selected: boolean) => void;
 }
 
 export function RunTable({ runs, selected, onSelect }: Props) {
@@ -70,7 +69,7 @@ export function RunTable({ runs, selected, onSelect }: Props) {
               <td className="short soft">{start && end && duration(end - start)}</td>
               <td className="soft">
                 {run.step_id && <code>{run.step_id} </code>}
-                {run.summary ?? (run.message && plain(run.message))}
+                {run.summary ?? run.message}
                 <NoteText run={run} />
               </td>
               <td className="note-action">

@@ -6,7 +6,6 @@ import { setQuery, useUrlQuery } from '../../lib/url';
 import { Pager, useSearchPage } from '../../ui/Pager';
 import { SearchField } from '../../ui/SearchField';
 import { Loaded } from '../../ui/states';
-import type { ListedRun } from '../home/types';
 import { RunSelection } from './RunSelection';
 
 const STATUSES = {
@@ -51,7 +50,7 @@ export default function RunsPage() {
   const flags = Object.entries({ ...filter, after }).flatMap(([name, value]) =>
     value ? [name === 'q' ? '--match' : `--${name}`, value] : [],
   );
-  const query = useSearchPage<ListedRun>('/runs', { ...filter, cursor: after });
+  const query = useSearchPage('/runs', { ...filter, cursor: after });
   return (
     <Page className="p-runs" crumbs={[{ label: 'Runs' }]} cli={cli('runs', ...flags)}>
       <div className="title">

@@ -1,4 +1,5 @@
 import { useState } from 'react';
+import type { Secret } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli, operand } from '../../lib/cli';
 import { useUrlQuery } from '../../lib/url';
@@ -8,7 +9,6 @@ import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { SecretForm } from './SecretForm';
-import type { Secret } from './types';
 
 function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (name: string) => void }) {
   return (
@@ -45,7 +45,7 @@ function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (name: st
 
 export default function SecretsPage() {
   const { prefix = '', after } = useUrlQuery();
-  const query = useSearchPage<Secret>('/secrets', { prefix: prefix.trim(), cursor: after });
+  const query = useSearchPage('/secrets', { prefix: prefix.trim(), cursor: after });
   const [form, setForm] = useState<{ existing?: string }>();
   return (
     <Page crumbs={[{ label: 'Secrets' }]} cli={cli('secret', 'list', ...operand(prefix.trim()))}>

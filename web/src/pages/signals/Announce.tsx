@@ -39,7 +39,7 @@ function AnnounceForm({ name, like, close }: Props & { close: () => void }) {
   const [error, setError] = useState<unknown>();
   const run = async () => {
     const body = { name, params: readSignalParams(text), announced_by: userName.get() };
-    const { seq_id } = await request<{ seq_id: number }>('POST', '/signals', { body });
+    const { seq_id } = await request('POST', '/signals', { body });
     close();
     return `Sent ${name} as event ${seq_id}`;
   };

@@ -1,9 +1,10 @@
+import type { Lineage, LineageNode } from '../../api/types';
 import { plural } from '../../lib/format';
 import { workflowHref } from '../../lib/links';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
 import { Status } from '../../ui/status';
-import { standing, type Lineage, type LineageNode } from './lineage';
+import { standing } from './lineage';
 
 /** The workflows downstream at any distance, by owner. The nearest come first. */
 export function Dependants({ lineage: { affected = [], edges } }: { lineage: Lineage }) {

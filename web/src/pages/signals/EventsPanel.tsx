@@ -1,4 +1,4 @@
-import type { RunRef } from '../../api/types';
+import type { RunRef, SignalEvent, SignalName } from '../../api/types';
 import { count } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { hrefWith } from '../../lib/url';
@@ -7,9 +7,10 @@ import { Empty } from '../../ui/states';
 import { Glyph } from '../../ui/status';
 import { useSteadyRows } from '../../ui/steadyRows';
 import { Time } from '../../ui/Time';
-import { paramsText, type SignalEvent, type SignalSummary } from './lineage';
+import { paramsText } from './lineage';
 
-const nameOf = (run: RunRef) => `${run.workflow_id}/${run.workflow_instance_id}`;
+const nameOf = (run: Omit<RunRef, 'workflow_run_id'>) =>
+  `${run.workflow_id}/${run.workflow_instance_id}`;
 
 function Started({ runs = [] }: { runs: SignalEvent['started'] }) {
   const links = runs.map((run) => (
@@ -34,7 +35,7 @@ function Started({ runs = [] }: { runs: SignalEvent['started'] }) {
   );
 }
 
-export function EventsPanel({ signal, events }: { signal: SignalSummary; events: SignalEvent[] }) {
+export function EventsPanel({ signal, events }: { signal: SignalName; events: SignalEvent[] }) {
   const { shown, area, notice } = useSteadyRows(events, ({ seq_id }) => String(seq_id));
   const { kept = 0, last_event } = signal;
   const latest = last_event?.seq_id ?? 0;

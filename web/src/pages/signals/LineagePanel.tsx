@@ -1,3 +1,4 @@
+import type { Lineage, LineageNode } from '../../api/types';
 import { Icon } from '../../frame/Icon';
 import { valueText } from '../../lib/json';
 import { queryString, signalHref, workflowHref } from '../../lib/links';
@@ -6,7 +7,7 @@ import { Graph, type GraphNode } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
 import { Glyph } from '../../ui/status';
-import { shortTime, standing, type Lineage, type LineageNode } from './lineage';
+import { shortTime, standing } from './lineage';
 
 function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   const { id, name, last_event } = node;
@@ -25,7 +26,9 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
       href: signalHref(name),
       icon: <Icon name="signal" />,
       detail: last_event
-        ? Object.values(last_event.params).map(valueText).join(', ')
+        ? Object.values(last_event.params ?? {})
+            .map(valueText)
+            .join(', ')
         : 'no events yet',
     };
   if (node.kind !== 'workflow')

@@ -7,11 +7,11 @@ import { Pager, useSearchPage } from '../../ui/Pager';
 import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
-import { paramsText, type SignalSummary } from './lineage';
+import { paramsText } from './lineage';
 
 export function SignalList() {
   const { q, after } = useUrlQuery();
-  const query = useSearchPage<SignalSummary>('/signal-names', { q, cursor: after });
+  const query = useSearchPage('/signal-names', { q, cursor: after });
   return (
     <Page
       className="p-signals"

@@ -8,7 +8,6 @@ import { Time } from '../../ui/Time';
 import { Announce } from './Announce';
 import { Dependants } from './Dependants';
 import { EventsPanel } from './EventsPanel';
-import type { Lineage } from './lineage';
 import { LineagePanel } from './LineagePanel';
 import { SignalList } from './SignalList';
 import './signals.css';
@@ -23,7 +22,7 @@ export default function SignalsPage() {
 /** `focus` is the id of a node, or its name. */
 function LineagePage({ focus }: { focus: string }) {
   const { hops = '2', event } = useUrlQuery();
-  const query = useApi<Lineage>('/lineage', {
+  const query = useApi('/lineage', {
     query: { focus, hops, event, datasets: true, affected: true },
     keep: true,
   });

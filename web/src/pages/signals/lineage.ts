@@ -1,55 +1,7 @@
-import type { RunRef } from '../../api/types';
+import type { LineageEdge, LineageNode, SignalEvent } from '../../api/types';
 import { clock, date } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { statusOf } from '../../lib/status';
-
-export interface SignalEvent {
-  seq_id: number;
-  time: number;
-  params: Record<string, unknown>;
-  source?: RunRef & { step_id: string };
-  started?: (RunRef & { status: string })[];
-}
-
-export interface SignalSummary {
-  name: string;
-  kept?: number;
-  last_event?: SignalEvent;
-}
-
-export interface LineageNode extends SignalSummary {
-  id: string;
-  kind: 'signal' | 'workflow' | 'dataset' | 'source';
-  /** Of a dataset. */
-  namespace?: string;
-  /** Of a source. */
-  type?: string;
-  due?: string;
-  /** Negative upstream of the focus. */
-  depth: number;
-  owner?: string;
-  paused?: boolean;
-  last_run?: RunRef & { status: string; end_time?: number; due_time?: number };
-}
-
-export interface LineageEdge {
-  from: string;
-  to: string;
-  kind: 'announces' | 'triggers' | 'awaited' | 'reads' | 'writes' | 'watches';
-  step_id?: string;
-  last_time?: number;
-  disabled?: boolean;
-  missing?: { message: string };
-}
-
-export interface Lineage {
-  focus: string;
-  incomplete: boolean;
-  nodes: LineageNode[];
-  edges: LineageEdge[];
-  affected?: LineageNode[];
-  events?: SignalEvent[];
-}
 
 export const paramsText = (event?: SignalEvent) =>
   Object.entries(event?.params ?? {})

@@ -6,7 +6,7 @@ const readValue = (text: string) =>
 
 /** Reads one `name=value` on each line, and throws if a line is something else. */
 export function readSignalParams(text: string) {
-  const params = new Map<string, unknown>();
+  const params = new Map<string, string | number | bigint>();
   text.split('\n').forEach((line, i) => {
     if (!line.trim()) return;
     const [, name, value = ''] = /^([^=]+?)\s*=\s*(.*)$/.exec(line.trim()) ?? [];

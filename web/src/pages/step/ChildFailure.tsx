@@ -1,8 +1,8 @@
-import { runPath } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Progress, StepProgress } from '../../api/types';
+import { runPath } from '../../api/routes';
+import type { StepProgress } from '../../api/types';
 import { placeHref } from '../../lib/links';
-import { plain } from '../../lib/plain';
+import { failureOf } from '../../lib/steps';
 import { hasFailures } from '../instance/estimate';
 
 /** The step that failed in a subworkflow, or in a subworkflow of that one. */
@@ -13,7 +13,7 @@ export function ChildFailure({ child }: { child: NonNullable<StepProgress['subwo
     workflow_instance_id: instance_id,
     workflow_run_id: run_id,
   });
-  const step = useApi<Progress>(`${route}/progress`).data?.steps.find(hasFailures);
+  const step = useApi(`${route}/progress`).data?.steps.find(hasFailures);
   if (!step) return null;
   if (step.subworkflow) return <ChildFailure child={step.subworkflow} />;
   const place = { workflow: workflow_id, instance: instance_id, run: run_id, path: [step.step_id] };
@@ -22,7 +22,7 @@ export function ChildFailure({ child }: { child: NonNullable<StepProgress['subwo
       <a className="link" href={placeHref(place)}>
         {workflow_id}/{instance_id}/{step.step_id}
       </a>
-      : {step.fields?.cause ?? plain(step.message ?? 'Failed')}
+      : {failureOf(step).cause ?? step.message ?? 'Failed'}
     </p>
   );
 }

@@ -1,14 +1,14 @@
-import { useQuery } from '@tanstack/react-query';
-import { get, request, stepPath } from '../../api/client';
-import type { Iteration, Paged } from '../../api/types';
+import { skipToken, useQuery } from '@tanstack/react-query';
+import { get, request } from '../../api/client';
+import { stepPath, type StepPath } from '../../api/routes';
 import { cli } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
 import { toast } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { placeHref, placeWords } from '../../lib/links';
-import { plain } from '../../lib/plain';
 import { statusOf } from '../../lib/status';
+import { failureOf } from '../../lib/steps';
 import { navigate } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
 import { hasFailures } from '../instance/estimate';
@@ -16,22 +16,13 @@ import { useNewerVersion } from '../run/queries';
 import type { StepView } from '../run/resolve';
 import { ChildFailure } from './ChildFailure';
 
-interface Cause {
-  id: string;
-  place: string;
-  count: number;
-  first: number;
-  last: number;
-  common_params: Record<string, unknown>;
-}
-
 /** The cause that an iteration is counted under, among the most frequent ones of its loop. */
-async function causeOf(loop: string, iteration: number) {
-  const { groups } = await get<{ groups: Cause[] }>(`${loop}/failures`);
+async function causeOf(loop: StepPath, iteration: number) {
+  const { groups } = await get(`${loop}/failures`);
   for (const group of groups.filter(({ first, last }) => first <= iteration && iteration <= last)) {
-    const found = await get<Paged<Iteration>>(`${loop}/iterations`, {
+    const found = await get(`${loop}/iterations`, {
       cause: group.id,
-      where: iteration,
+      where: String(iteration),
       first: 1,
     });
     if (found.elements.length) return group;
@@ -47,10 +38,10 @@ async function nextFailure({ place: { path }, run, step, loop }: StepView) {
   if (!loop) return undefined;
   const {
     elements: [next],
-  } = await get<Paged<Iteration>>(`${stepPath(loop.run, loop.step.step_id)}/iterations`, {
+  } = await get(`${stepPath(loop.run, loop.step.step_id)}/iterations`, {
     status: 'failed',
     first: 1,
-    cursor: loop.iteration.iteration,
+    cursor: String(loop.iteration.iteration),
   });
   return next && [...path.slice(0, -2), next.name, next.step_id ?? step.step_id];
 }
@@ -59,11 +50,10 @@ async function nextFailure({ place: { path }, run, step, loop }: StepView) {
 export function Failure(view: StepView) {
   const { place, run, step, loop } = view;
   const version = useNewerVersion(view);
-  const route = loop ? stepPath(loop.run, loop.step.step_id) : '';
+  const route = loop && stepPath(loop.run, loop.step.step_id);
   const cause = useQuery({
     queryKey: ['cause', route, run.workflow_instance_id],
-    queryFn: () => causeOf(route, run.workflow_instance_id),
-    enabled: !!loop,
+    queryFn: route ? () => causeOf(route, run.workflow_instance_id) : skipToken,
     meta: { live: place.workflow },
   }).data;
   useCommands([
@@ -79,7 +69,7 @@ export function Failure(view: StepView) {
     },
   ]);
 
-  const { cause: last, exit_code, signal } = step.fields ?? {};
+  const { cause: last, exit_code, signal } = failureOf(step);
   const exit = exit_code
     ? `The process ended with exit code ${exit_code}`
     : signal && `The process was killed by signal ${signal}`;
@@ -87,8 +77,8 @@ export function Failure(view: StepView) {
   const common = Object.entries(cause?.common_params ?? {})
     .map(([name, value]) => `${name}=${valueText(value)}`)
     .join(', ');
-  const retry = async (id: string) => {
-    const { restarted } = await request<{ restarted: number }>('POST', `${route}/actions/restart`, {
+  const retry = async (route: StepPath, id: string) => {
+    const { restarted } = await request('POST', `${route}/actions/restart`, {
       body: { cause: id, version },
     });
     navigate(placeHref({ ...place, run: undefined }));
@@ -97,7 +87,7 @@ export function Failure(view: StepView) {
   return (
     <section className="panel reason" aria-label="Reason">
       <div className="grow">
-        <h2>{last ?? plain(step.message ?? statusOf(step.status).word)}</h2>
+        <h2>{last ?? step.message ?? statusOf(step.status).word}</h2>
         {step.subworkflow && <ChildFailure child={step.subworkflow} />}
         <p className="soft">
           {cause && cause.place !== step.step_id && (
@@ -111,7 +101,7 @@ export function Failure(view: StepView) {
             : 'No retries are left.'}
         </p>
       </div>
-      {cause && cause.count > 1 && (
+      {route && cause && cause.count > 1 && (
         <div className="row wrap">
           <span className="soft">
             {plural(cause.count - 1, 'other iteration')} failed with this error
@@ -136,7 +126,7 @@ export function Failure(view: StepView) {
               version && '--version',
               version,
             )}
-            run={() => retry(cause.id)}
+            run={() => retry(route, cause.id)}
           />
         </div>
       )}

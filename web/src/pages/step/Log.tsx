@@ -1,18 +1,19 @@
 import { useQuery } from '@tanstack/react-query';
 import { useLocation } from '@tanstack/react-router';
 import { useMemo, useState } from 'react';
-import { stepPath } from '../../api/client';
 import { paused } from '../../api/queries';
+import { attemptPath } from '../../api/routes';
+import type { StepInstance } from '../../api/types';
 import { useCommands } from '../../lib/commands';
 import { download, toast } from '../../lib/feedback';
 import { bytes, count, plural } from '../../lib/format';
+import { isRecord } from '../../lib/json';
 import { statusOf } from '../../lib/status';
 import { useStore } from '../../lib/store';
 import { browserHistory, hrefWith, navigate, setQuery, useUrlQuery } from '../../lib/url';
 import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
 import { VirtualRows } from '../../ui/VirtualRows';
-import type { Attempt } from '../run/types';
 import { LineText } from './LineText';
 import {
   contextOf,
@@ -21,9 +22,13 @@ import {
   readWindow,
   search,
   WINDOW_BYTES,
+  type LogPath,
   type Match,
   type Piece,
+  type Stream,
 } from './logWindow';
+
+const STREAMS: Stream[] = ['stdout', 'stderr'];
 
 const tell = (error: Error) => toast(error.message);
 const matchHref = ({ stream, offset }: Match) => `${hrefWith({ stream, from: offset })}#L1`;
@@ -32,7 +37,7 @@ const lineIn = (hash: string) => Number(/^#?L(\d+)$/.exec(hash)?.[1] ?? 0) - 1;
 const isPartial = ({ offset, next_offset, size }: Piece) => offset > 0 || size - next_offset > 3;
 
 /** `from` has an offset for each stream. Without it the windows follow the end. */
-function useWindows(route: string, streams: string[], from?: string) {
+function useWindows(route: LogPath, streams: Stream[], from?: string) {
   const isPaused = useStore(paused);
   return useQuery<Piece[]>({
     queryKey: [route, streams, from],
@@ -52,16 +57,21 @@ function useWindows(route: string, streams: string[], from?: string) {
   });
 }
 
-export function Log({ attempt }: { attempt: Attempt }) {
+export function Log({ attempt }: { attempt: StepInstance }) {
   // Kubernetes keeps the log of a pod. The attempt has its last lines.
-  const tail = attempt.artifacts?.maestro_kubernetes?.execution_output;
-  return tail ? <pre className="source">{tail}</pre> : <ProcessLog attempt={attempt} />;
+  const pod = attempt.artifacts?.maestro_kubernetes;
+  const tail = isRecord(pod) && pod.execution_output;
+  return tail && typeof tail === 'string' ? (
+    <pre className="source">{tail}</pre>
+  ) : (
+    <ProcessLog attempt={attempt} />
+  );
 }
 
-function ProcessLog({ attempt }: { attempt: Attempt }) {
+function ProcessLog({ attempt }: { attempt: StepInstance }) {
   const { q = '', stream = '', from } = useUrlQuery();
-  const route = `${stepPath(attempt, attempt.step_id)}/attempts/${attempt.step_attempt_id}/logs`;
-  const streams = stream ? [stream] : ['stdout', 'stderr'];
+  const route = `${attemptPath(attempt, attempt.step_id, attempt.step_attempt_id)}/logs` as const;
+  const streams = STREAMS.filter((each) => !stream || each === stream);
   const windows = useWindows(route, streams, from);
   const lines = useMemo(() => linesOf(windows.data ?? []), [windows.data]);
   const partial = windows.data?.some(isPartial);
@@ -178,7 +188,7 @@ function ProcessLog({ attempt }: { attempt: Attempt }) {
   );
 }
 
-function Matches({ route, streams, find }: { route: string; streams: string[]; find: string }) {
+function Matches({ route, streams, find }: { route: LogPath; streams: Stream[]; find: string }) {
   const matches = useQuery({
     queryKey: [route, 'matches', streams, find],
     queryFn: () => search(route, streams, { find, first: 50 }),
@@ -211,7 +221,7 @@ function Foot({
   pieces,
   lines,
 }: {
-  route: string;
+  route: LogPath;
   name: string;
   pieces: Piece[];
   lines: number;

@@ -1,4 +1,5 @@
-import { instancePath, path, request } from '../../api/client';
+import { request } from '../../api/client';
+import { latestStepPath } from '../../api/routes';
 import type { Params } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { download } from '../../lib/feedback';
@@ -16,6 +17,8 @@ import { restart } from '../run/restart';
 import { RestartWithParams } from '../run/RestartWithParams';
 import { localScript } from './localScript';
 
+const ENDINGS = { Skip: 'skip', Kill: 'kill', Stop: 'stop' } as const;
+
 export function StepActions({ params, ...view }: StepView & { params: Params }) {
   const { place, run, step } = view;
   const id = step.step_id;
@@ -28,14 +31,14 @@ export function StepActions({ params, ...view }: StepView & { params: Params }) 
     );
   if (step.status === 'NOT_CREATED') return null;
 
-  const route = instancePath(run) + path`/steps/${id}`;
+  const route = latestStepPath(run, id);
   const open = !hasEnded(step.status);
   const failed = blocksSuccessors(step) || statusOf(step.status).kind === 'fail';
   const runnable = step.type === 'Shell' && (params.script ?? params.command)?.evaluated_result;
   const restartable = blocksSuccessors(step) || hasEnded(run.status);
   const iterations = step.foreach?.counts.IN_PROGRESS;
-  const end = (verb: string, effect: string) => {
-    const action = verb.toLowerCase();
+  const end = (verb: keyof typeof ENDINGS, effect: string) => {
+    const action = ENDINGS[verb];
     return (
       <ActionButton
         requires={['run', `workflow:${place.workflow}`]}

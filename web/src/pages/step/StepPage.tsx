@@ -1,7 +1,6 @@
 import './step.css';
-import { path, stepPath } from '../../api/client';
 import { useApi, useLastRead } from '../../api/queries';
-import type { Reason } from '../../api/types';
+import { attemptPath, stepPath } from '../../api/routes';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
@@ -15,7 +14,6 @@ import { StepResults } from '../results/StepResults';
 import { paramsOf } from '../run/ParamList';
 import { lastAttemptPath, useAtState, useDetails } from '../run/queries';
 import type { StepView } from '../run/resolve';
-import type { Attempt } from '../run/types';
 import { Why } from '../run/Why';
 import { Attempts, Events, Facts, Traceback } from './attempt';
 import { Failure } from './Failure';
@@ -25,9 +23,9 @@ import { StepActions } from './StepActions';
 /** The last attempt and the one that the URL chooses. A restart may have kept them from before. */
 function useAttempts({ run, step }: StepView, number?: string) {
   const route = lastAttemptPath(run, step);
-  const last = useAtState<Attempt>(step.status !== 'NOT_CREATED' && route, step.status);
-  const chosen = useAtState<Attempt>(
-    !!number && !!last.data && stepPath(last.data, step.step_id) + path`/attempts/${number}`,
+  const last = useAtState(step.status !== 'NOT_CREATED' && route, step.status);
+  const chosen = useAtState(
+    !!number && !!last.data && attemptPath(last.data, step.step_id, number),
     step.status,
   );
   return { last: last.data, shown: number && last.data ? chosen : last };
@@ -41,7 +39,7 @@ export default function StepPage(view: StepView) {
   const { kind } = statusOf(step.status, 'step');
   const hasLog = runsProcess(step.type) || /^worker$/i.test(step.type) || !!last?.process;
   const explained = kind !== 'ok' && kind !== 'fail' && !(hasLog && step.status === 'RUNNING');
-  const why = useApi<{ reasons: Reason[] }>(explained && `${stepPath(run, step.step_id)}/why`, {
+  const why = useApi(explained && `${stepPath(run, step.step_id)}/why`, {
     live: place.workflow,
     everyMs: !hasEnded(run.status) && 5000,
   });

@@ -1,12 +1,12 @@
-import { stepPath } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Attempt } from '../run/types';
+import { attemptPath } from '../../api/routes';
+import type { StepInstance } from '../../api/types';
 
 /** What the worker has reported. Reports change no status, so they are read by the clock. */
-export function WorkerJob({ attempt }: { attempt: Attempt }) {
+export function WorkerJob({ attempt }: { attempt: StepInstance }) {
   const running = !attempt.runtime_state.end_time;
-  const { data = attempt } = useApi<Attempt>(
-    running && `${stepPath(attempt, attempt.step_id)}/attempts/${attempt.step_attempt_id}`,
+  const { data = attempt } = useApi(
+    running && attemptPath(attempt, attempt.step_id, attempt.step_attempt_id),
     { live: false, everyMs: 2000 },
   );
   const { name = 'no worker', progress, message, external_id } = data.worker ?? {};

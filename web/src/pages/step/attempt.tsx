@@ -1,18 +1,16 @@
-import { stepPath } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Params } from '../../api/types';
+import { attemptPath } from '../../api/routes';
+import type { Params, ProcessUsage, StepInstance } from '../../api/types';
 import { bytes, clockSeconds, duration } from '../../lib/format';
 import { hrefWith } from '../../lib/url';
-import { plain, plainErrors } from '../../lib/plain';
 import { Panel } from '../../ui/Panel';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { ParamList } from '../run/ParamList';
-import type { Attempt } from '../run/types';
 import { WorkerJob } from './WorkerJob';
 
 /** Tabs for the first and the last attempt, and for those around the one that is shown. */
-export function Attempts({ shown, last }: { shown: Attempt; last: Attempt }) {
+export function Attempts({ shown, last }: { shown: StepInstance; last: StepInstance }) {
   const [at, total] = [shown.step_attempt_id, last.step_attempt_id];
   const numbers = [...new Set([1, at - 1, at, at + 1, total])].filter((n) => n >= 1 && n <= total);
   return (
@@ -24,12 +22,12 @@ export function Attempts({ shown, last }: { shown: Attempt; last: Attempt }) {
   );
 }
 
-const hostOf = ({ node, executor }: NonNullable<Attempt['process']>) =>
+const hostOf = ({ node, executor }: ProcessUsage) =>
   executor ? `executor ${executor}` : `node ${node}`;
 
-function Tab({ number, last, current }: { number: number; last: Attempt; current: boolean }) {
+function Tab({ number, last, current }: { number: number; last: StepInstance; current: boolean }) {
   const past = number < last.step_attempt_id;
-  const { data } = useApi<Attempt>(past && `${stepPath(last, last.step_id)}/attempts/${number}`, {
+  const { data } = useApi(past && attemptPath(last, last.step_id, number), {
     live: false,
   });
   const { runtime_state: state, process } = (past ? data : last) ?? {};
@@ -40,7 +38,7 @@ function Tab({ number, last, current }: { number: number; last: Attempt; current
       </Status>
       {state && (
         <div className="note">
-          <Time at={state.start_time ?? state.create_time} format={clockSeconds} />
+          <Time at={state.start_time ?? state.create_time ?? 0} format={clockSeconds} />
           {state.start_time && state.end_time && `, ${duration(state.end_time - state.start_time)}`}
           {process && ` on ${hostOf(process)}`}
         </div>
@@ -49,22 +47,20 @@ function Tab({ number, last, current }: { number: number; last: Attempt; current
   );
 }
 
-export function Events({ attempt }: { attempt: Attempt }) {
+export function Events({ attempt }: { attempt: StepInstance }) {
   return (
     <ol className="events">
-      {attempt.timeline?.map(({ timestamp, message, status, level, errors }, i) => (
+      {attempt.timeline?.map(({ timestamp, text, status, level }, i) => (
         <li key={i}>
           <Time at={timestamp} format={clockSeconds} />
-          <span className={level === 'ERROR' ? 'error' : undefined}>
-            {[plain(message ?? status ?? ''), ...plainErrors(errors)].join(': ')}
-          </span>
+          <span className={level === 'ERROR' ? 'error' : undefined}>{text ?? status}</span>
         </li>
       ))}
     </ol>
   );
 }
 
-export function Traceback({ attempt }: { attempt?: Attempt }) {
+export function Traceback({ attempt }: { attempt?: StepInstance }) {
   if (!attempt?.traceback) return null;
   return (
     <Panel title="Traceback">
@@ -78,7 +74,7 @@ export function Facts({
   params,
   withEvents,
 }: {
-  attempt: Attempt;
+  attempt: StepInstance;
   params: Params;
   withEvents: boolean;
 }) {

@@ -1,19 +1,16 @@
 import { get } from '../../api/client';
+import type { AttemptPath } from '../../api/routes';
+import type { LogMatch, LogMatches, LogPiece, ParameterStream } from '../../api/types';
 
 /** The page holds about so much of each stream, however long the log is. */
 export const WINDOW_BYTES = 262_144;
 
+export type LogPath = `${AttemptPath}/logs`;
+export type Stream = ParameterStream;
+
 /** A contiguous part of one stream. */
-export interface Piece {
-  stream: string;
-  text: string;
-  offset: number;
-  next_offset: number;
-  size: number;
-  dropped: number;
-  complete: boolean;
-  /** One for each line of `text`. */
-  times: (number | null)[];
+export interface Piece extends Required<LogPiece> {
+  stream: Stream;
 }
 
 export interface Line {
@@ -22,11 +19,9 @@ export interface Line {
   time: number;
 }
 
-async function readPiece(route: string, stream: string, offset: number): Promise<Piece> {
-  return {
-    ...(await get<Piece>(route, { stream, offset, limit: WINDOW_BYTES, times: true })),
-    stream,
-  };
+async function readPiece(route: LogPath, stream: Stream, offset: number): Promise<Piece> {
+  const piece = await get(route, { stream, offset, limit: WINDOW_BYTES, times: true });
+  return { times: [], ...piece, stream };
 }
 
 export function append(old: Piece, more: Piece): Piece {
@@ -42,7 +37,7 @@ export function append(old: Piece, more: Piece): Piece {
 }
 
 /** The window that begins at `from`, or else the end of the stream. It reads only what `old` lacks. */
-export async function readWindow(route: string, stream: string, from?: number, old?: Piece) {
+export async function readWindow(route: LogPath, stream: Stream, from?: number, old?: Piece) {
   if (old && from !== undefined && old.next_offset - old.offset >= WINDOW_BYTES - 3) return old;
   const more = await readPiece(route, stream, old?.next_offset ?? from ?? 0);
   const piece = old ? append(old, more) : more;
@@ -50,7 +45,7 @@ export async function readWindow(route: string, stream: string, from?: number, o
   return outgrown ? readPiece(route, stream, piece.size - WINDOW_BYTES / 2) : piece;
 }
 
-export async function readWhole(route: string, stream: string) {
+export async function readWhole(route: LogPath, stream: Stream) {
   let piece = await readPiece(route, stream, 0);
   const { size } = piece;
   const parts = [new Blob([piece.text])];
@@ -80,24 +75,21 @@ export function linesOf(pieces: Piece[]): Line[] {
   return lines.sort((a, b) => a.time - b.time);
 }
 
-export interface Match {
-  stream: string;
-  offset: number;
-  text: string;
-  time: number | null;
+export interface Match extends LogMatch {
+  stream: Stream;
 }
 
 /** Lets the server search whole streams, for up to `first` lines in each. */
 export async function search(
-  route: string,
-  streams: string[],
+  route: LogPath,
+  streams: Stream[],
   query: { find?: string; errors?: true; first: number },
 ) {
   const found = await Promise.all(
     streams.map(async (stream) => {
-      let page = { matches: [] as Match[], next_offset: 0, has_more: true };
+      let page: LogMatches = { matches: [], next_offset: 0, has_more: true };
       while (page.has_more && !page.matches.length)
-        page = await get<typeof page>(`${route}/matches`, {
+        page = await get(`${route}/matches`, {
           ...query,
           stream,
           offset: page.next_offset,
@@ -111,9 +103,9 @@ export async function search(
 const CONTEXT_BYTES = 4096;
 
 /** The start of a window with some lines before a match, and the line of the match in it. */
-export async function contextOf(route: string, { stream, offset }: Match) {
+export async function contextOf(route: LogPath, { stream, offset }: Match) {
   const limit = Math.min(offset, CONTEXT_BYTES);
   if (!limit) return { offset, line: 1 };
-  const before = await get<Piece>(route, { stream, offset: offset - limit, limit });
+  const before = await get(route, { stream, offset: offset - limit, limit });
   return { offset: before.offset, line: before.text.split('\n').length };
 }

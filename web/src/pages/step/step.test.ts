@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import type { Param } from '../../api/types';
 import { localScript } from './localScript';
 import { append, linesOf, plain, type Piece } from './logWindow';
 
@@ -22,7 +23,7 @@ test('a progress bar leaves its last state, without colour codes', () => {
 
 test('the downloaded script hands a value to the step unchanged', () => {
   const text = `it's $(echo x) "y"\n\\z`;
-  const param = (evaluated_result: string) => ({ type: 'STRING', evaluated_result });
+  const param = (evaluated_result: string): Param => ({ type: 'STRING', evaluated_result });
   const script = localScript({
     text: param(text),
     'not-a-name': param('1'),

@@ -1,16 +1,17 @@
+import type { Grid, WorkflowDefinition } from '../../api/types';
 import { longestWay } from '../../lib/dag';
 import { count, duration, plural } from '../../lib/format';
 import { runHref, workflowHref } from '../../lib/links';
 import { edgesOf, isLoop, typeWord, unwrapSteps } from '../../lib/steps';
 import { Graph, type GraphNode } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
-import { mediansOf, type Grid, type Version } from './types';
+import { mediansOf } from './medians';
 
 export function DefinitionGraph({
   version: { workflow, metadata },
   grid,
 }: {
-  version: Version;
+  version: WorkflowDefinition;
   grid?: Grid;
 }) {
   const number = metadata.workflow_version_id;

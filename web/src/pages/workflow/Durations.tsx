@@ -1,6 +1,7 @@
 import './durations.css';
-import { path } from '../../api/client';
 import { useApi } from '../../api/queries';
+import { workflowPath } from '../../api/routes';
+import type { Grid } from '../../api/types';
 import { duration, plural } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { useUrlQuery } from '../../lib/url';
@@ -8,7 +9,6 @@ import { Panel } from '../../ui/Panel';
 import { SearchField } from '../../ui/SearchField';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
 import { Empty, Loaded } from '../../ui/states';
-import type { Grid } from './types';
 
 const RUNS = 60;
 
@@ -74,7 +74,7 @@ function TrendRow({ id, trend }: { id: string; trend: Trend }) {
 export function Durations({ id }: { id: string }) {
   const { q = '' } = useUrlQuery();
   const limit = useLimit(30);
-  const grid = useApi<Grid>(path`/workflows/${id}/grid`, { query: { runs: RUNS } });
+  const grid = useApi(`${workflowPath(id)}/grid`, { query: { runs: RUNS } });
   return (
     <Panel
       title="Step durations"

@@ -1,12 +1,14 @@
-import { account, path, request } from '../../api/client';
+import { account, request } from '../../api/client';
+import { versionPath, workflowPath } from '../../api/routes';
+import type { WorkflowOverviewResponse } from '../../api/types';
 import { navigate } from '../../lib/url';
+import { nameOf } from '../../lib/users';
 import { ActionButton } from '../../ui/actions';
-import { nameOf, type Overview } from './types';
 
 /** The buttons that deactivate, reactivate and delete a workflow. */
-export function Lifecycle({ overview }: { overview: Overview }) {
+export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) {
   const { workflow_id: id, latest_version_id: latest } = overview;
-  const route = path`/workflows/${id}`;
+  const route = workflowPath(id);
   const isOwner = account.get()?.user === nameOf(overview.properties_snapshot.owner);
   return (
     <>
@@ -42,7 +44,7 @@ export function Lifecycle({ overview }: { overview: Overview }) {
           label={`Activate version ${latest}`}
           requires={['edit', `workflow:${id}`]}
           run={async () => {
-            await request('PUT', `${route}/versions/${latest}/actions/activate`);
+            await request('PUT', `${versionPath(id, latest)}/actions/activate`);
             return `New runs of ${id} use version ${latest}`;
           }}
         />

@@ -1,49 +1,50 @@
 import { useState } from 'react';
-import { get, path, request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Reason, TimeTrigger } from '../../api/types';
+import { workflowPath } from '../../api/routes';
+import type { VersionSource, WorkflowDefinition } from '../../api/types';
 import { clock, day, relative } from '../../lib/format';
-import { toJson } from '../../lib/json';
 import { signalHref } from '../../lib/links';
-import { describeTrigger, everyMorning, triggerOf, type Schedule } from '../../lib/schedule';
+import {
+  describeTrigger,
+  entryOf,
+  everyMorning,
+  type Schedule,
+  type ScheduleEntry,
+} from '../../lib/schedule';
 import { timeZone } from '../../lib/settings';
 import { ActionButton, Button } from '../../ui/actions';
 import { Panel } from '../../ui/Panel';
 import { ScheduleFields } from '../../ui/ScheduleFields';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
-import type { Version } from './types';
+import { useSource } from './history';
 
-/** The other fields of a version's metadata are its `extra_info`. */
-const METADATA_FIELDS = [
-  'workflow_id',
-  'workflow_version_id',
-  'create_time',
-  'version_author',
-  'git_info',
-];
+/** The edits need a YAML library, which is not in the initial bundle. */
+const loadEdits = () => import('./scheduleEdits');
 
-/** Triggers are part of the definition, so this pushes a version. It builds on a fresh read. */
-async function replaceTrigger(id: string, old: TimeTrigger, ...added: TimeTrigger[]) {
-  const { workflow, is_active, metadata } = await get<Version>(
-    path`/workflows/${id}/versions/default`,
-  );
-  const key = (trigger: TimeTrigger) => toJson(Object.entries(trigger).sort());
-  const kept = workflow.time_triggers?.filter((trigger) => key(trigger) !== key(old)) ?? [];
-  const extraInfo = Object.entries(metadata).filter(([name]) => !METADATA_FIELDS.includes(name));
-  await request('POST', '/workflows', {
-    body: {
-      ...Object.fromEntries(extraInfo),
-      is_active,
-      workflow: { ...workflow, time_triggers: [...kept, ...added] },
-    },
-  });
+/** Why the buttons cannot edit the schedules of a version, or nothing if they can. */
+function whyFixed(source: VersionSource, isActive?: boolean) {
+  if (source.language === 'python' || source.needs_files)
+    return 'To change the schedule, edit the source file and push it.';
+  if (source.generated) return 'To change the schedule, edit the definition and push it.';
+  // A push would also activate the workflow.
+  return isActive ? undefined : 'To change the schedule here, activate the workflow first.';
 }
 
-export function NextStarts({ version: { workflow } }: { version: Version }) {
+export function NextStarts({ version }: { version: WorkflowDefinition }) {
+  const { workflow, metadata, is_active } = version;
   const { id, time_triggers: triggers = [] } = workflow;
+  const source = useSource(id, metadata.workflow_version_id).data;
+  const note = source && whyFixed(source, is_active);
+  const isEditable = !!source && !note;
+  const remove = async (position: number) =>
+    (await (await loadEdits()).removeSchedule(version, position))
+      ? 'The schedule is removed'
+      : 'Nothing has changed';
   const signals = [
-    ...new Set(workflow.signal_triggers?.flatMap(({ definitions }) => Object.keys(definitions))),
+    ...new Set(
+      workflow.signal_triggers?.flatMap(({ definitions = {} }) => Object.keys(definitions)),
+    ),
   ];
   return (
     <Panel className="starts" title="Next starts" aside={timeZone.get() || everyMorning().timezone}>
@@ -65,31 +66,34 @@ export function NextStarts({ version: { workflow } }: { version: Version }) {
             <span className="grow soft" title={trigger.cron}>
               {describeTrigger(trigger)}, {trigger.timezone ?? 'UTC'}
             </span>
-            <ActionButton
-              className="small quiet"
-              label="Remove…"
-              requires={['edit', `workflow:${id}`]}
-              confirm={{
-                title: 'Remove this schedule?',
-                text: `${id} gets a new version without "${describeTrigger(trigger)}".`,
-                verb: 'Remove',
-              }}
-              run={() => replaceTrigger(id, trigger).then(() => 'The schedule is removed')}
-            />
+            {isEditable && (
+              <ActionButton
+                className="small quiet"
+                label="Remove…"
+                requires={['edit', `workflow:${id}`]}
+                confirm={{
+                  title: 'Remove this schedule?',
+                  text: `${id} gets a new version without "${describeTrigger(trigger)}".`,
+                  verb: 'Remove',
+                }}
+                run={() => remove(i)}
+              />
+            )}
           </div>
         ))}
-        <NewSchedule id={id} />
+        {isEditable && <NewSchedule version={version} />}
+        {note && <p className="note">{note}</p>}
       </div>
     </Panel>
   );
 }
 
 function Times({ id }: { id: string }) {
-  const starts = useApi<{ elements: { time: number; trigger: TimeTrigger }[] }>('/starts', {
+  const starts = useApi('/starts', {
     query: { workflow: id, until: '366d', first: 6 },
     live: id,
   });
-  const obstacles = useApi<{ reasons: Reason[] }>(path`/workflows/${id}/why`).data?.reasons.filter(
+  const obstacles = useApi(`${workflowPath(id)}/why`).data?.reasons.filter(
     (reason) => reason.subject === 'time trigger' && reason.waits_for !== 'time',
   );
   return (
@@ -118,12 +122,13 @@ function Times({ id }: { id: string }) {
   );
 }
 
-function NewSchedule({ id }: { id: string }) {
+function NewSchedule({ version }: { version: WorkflowDefinition }) {
+  const { id } = version.workflow;
   const [schedule, setSchedule] = useState<Schedule>();
-  const save = async (trigger: TimeTrigger) => {
-    await replaceTrigger(id, trigger, trigger);
+  const save = async (entry: ScheduleEntry) => {
+    if (!(await (await loadEdits()).addSchedule(version, entry))) return 'Nothing has changed';
     setSchedule(undefined);
-    return `${id} is scheduled: ${describeTrigger(trigger)}`;
+    return `${id} is scheduled: ${describeTrigger(entry)}`;
   };
   return (
     <>
@@ -141,7 +146,7 @@ function NewSchedule({ id }: { id: string }) {
             className="primary"
             label="Save schedule"
             disabled={!schedule.time}
-            run={() => save(triggerOf(schedule))}
+            run={() => save(entryOf(schedule))}
           />
         </>
       )}

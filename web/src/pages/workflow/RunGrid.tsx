@@ -1,4 +1,5 @@
 import type { CSSProperties } from 'react';
+import type { Grid, GridCell, GridRun } from '../../api/types';
 import { useCommands } from '../../lib/commands';
 import { duration, moment } from '../../lib/format';
 import { runHref } from '../../lib/links';
@@ -9,7 +10,6 @@ import { Panel } from '../../ui/Panel';
 import { SearchField } from '../../ui/SearchField';
 import { Empty } from '../../ui/states';
 import { VirtualRows } from '../../ui/VirtualRows';
-import type { Cell, Grid, GridRun } from './types';
 
 const MARKS: Record<Kind, string> = {
   ok: '',
@@ -24,7 +24,7 @@ const MARKS: Record<Kind, string> = {
 
 const took = (run: GridRun) => (run.start_time ? (run.end_time ?? Date.now()) - run.start_time : 0);
 
-function lookOf(cell?: Cell | null): { kind: Kind; word: string } {
+function lookOf(cell?: GridCell | null): { kind: Kind; word: string } {
   const look = statusOf(cell?.status ?? 'NOT_CREATED', 'step');
   return look.kind === 'ok' && (cell?.attempts ?? 0) > 1
     ? { kind: 'retry', word: 'Succeeded after a retry' }

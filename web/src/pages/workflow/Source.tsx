@@ -1,6 +1,6 @@
+import type { VersionSource } from '../../api/types';
 import { download } from '../../lib/feedback';
 import { Panel } from '../../ui/Panel';
-import type { VersionSource } from './types';
 
 export function Source({ source }: { source: VersionSource }) {
   const { workflow_id, workflow_version_id, language, name, text, generated } = source;

@@ -1,8 +1,9 @@
 import { useRef, useState } from 'react';
 import { perform } from '../../api/actions';
-import { get, newRequestId, path, request } from '../../api/client';
+import { get, newRequestId, request } from '../../api/client';
 import { useDenial } from '../../api/permissions';
-import type { Params, RunRef } from '../../api/types';
+import { versionPath, workflowPath } from '../../api/routes';
+import type { Params, WorkflowDefinition, WorkflowOverviewResponse } from '../../api/types';
 import { cli } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
 import { plural } from '../../lib/format';
@@ -14,16 +15,15 @@ import { TextField } from '../../ui/Field';
 import { Panel } from '../../ui/Panel';
 import { ParamFields } from '../../ui/ParamFields';
 import { ErrorNote } from '../../ui/states';
-import type { BackfillPreview } from '../calendar/types';
-import type { Overview, Version } from './types';
 import { brokenValidators, dryRun, withValues } from './validators';
 
 /** What happens to a start now, unless it simply begins. */
 function outlook({
   paused,
   nonterminal_instances: runs,
-  properties_snapshot: { run_strategy: strategy },
-}: Overview) {
+  properties_snapshot: { run_strategy },
+}: WorkflowOverviewResponse) {
+  const strategy = typeof run_strategy === 'object' ? run_strategy : undefined;
   const ahead = (runs?.CREATED ?? 0) + (runs?.IN_PROGRESS ?? 0);
   if (paused) return 'The workflow is paused: a new run waits until you resume it.';
   if (ahead < (strategy?.workflow_concurrency ?? 1)) return undefined;
@@ -37,7 +37,7 @@ function outlook({
 async function paramsForDate(id: string, date: string): Promise<Params> {
   if (!date) return {};
   for (const daily of [false, true]) {
-    const { runs } = await get<BackfillPreview>(path`/workflows/${id}/backfill`, {
+    const { runs } = await get(`${workflowPath(id)}/backfill`, {
       from: date,
       to: date,
       daily,
@@ -51,8 +51,8 @@ export function StartForm({
   overview,
   version: { workflow, metadata },
 }: {
-  overview: Overview;
-  version: Version;
+  overview: WorkflowOverviewResponse;
+  version: WorkflowDefinition;
 }) {
   const { id, params = {} } = workflow;
   const form = useRef<HTMLFormElement>(null);
@@ -80,9 +80,9 @@ export function StartForm({
   };
   const start = async () => {
     const run_params = { ...(await paramsForDate(id, draft.date)), ...values };
-    const run = await request<RunRef>(
+    const run = await request(
       'POST',
-      path`/workflows/${id}/versions/${metadata.workflow_version_id}/actions/start`,
+      `${versionPath(id, metadata.workflow_version_id)}/actions/start`,
       {
         query: { existing_ids: true },
         body: { initiator: { type: 'manual' }, request_id: draft.requestId, run_params },

@@ -1,6 +1,8 @@
 import './workflow.css';
-import { path, request } from '../../api/client';
+import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
+import { versionPath, workflowPath } from '../../api/routes';
+import type { WorkflowDefinition, WorkflowOverviewResponse } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { count, day, plural } from '../../lib/format';
@@ -8,6 +10,7 @@ import { editorHref, queryString, workflowHref } from '../../lib/links';
 import { pins, togglePin } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { useSegments, useUrlQuery } from '../../lib/url';
+import { nameOf } from '../../lib/users';
 import { ActionButton } from '../../ui/actions';
 import { ResumeButton } from '../../ui/Resume';
 import { Loaded } from '../../ui/states';
@@ -21,14 +24,13 @@ import { Lifecycle } from './Lifecycle';
 import { NextStarts } from './NextStarts';
 import { RunGrid } from './RunGrid';
 import { StartForm } from './StartForm';
-import { nameOf, type Grid, type Overview, type Version } from './types';
 
 export default function WorkflowPage() {
   const [id = ''] = useSegments();
   const { tab = 'runs', version: shown } = useUrlQuery();
-  const overview = useApi<Overview>(path`/workflows/${id}/overview`);
+  const overview = useApi(`${workflowPath(id)}/overview`);
   const number = overview.data?.default_version_id;
-  const version = useApi<Version>(!!number && path`/workflows/${id}/versions/${number}`, {
+  const version = useApi(!!number && versionPath(id, number), {
     live: false,
     keep: true,
   });
@@ -83,8 +85,8 @@ export default function WorkflowPage() {
 }
 
 interface Props {
-  overview: Overview;
-  version: Version;
+  overview: WorkflowOverviewResponse;
+  version: WorkflowDefinition;
 }
 
 function Summary({ overview, version: { metadata } }: Props) {
@@ -92,8 +94,8 @@ function Summary({ overview, version: { metadata } }: Props) {
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
   const pinned = useStore(pins).split(' ').includes(id);
   const text = `Owner ${nameOf(overview.properties_snapshot.owner)}, version ${metadata.workflow_version_id} of ${day(metadata.create_time)}`;
-  const act = (verb: string, toast: string) => async () => {
-    await request('PUT', path`/workflows/${id}/actions/${verb}`);
+  const act = (verb: 'stop' | 'pause', toast: string) => async () => {
+    await request('PUT', `${workflowPath(id)}/actions/${verb}`);
     return toast;
   };
   return (
@@ -157,7 +159,7 @@ function Summary({ overview, version: { metadata } }: Props) {
 
 function Runs({ overview, version }: Props) {
   const { runs = 40, cursor } = useUrlQuery();
-  const grid = useApi<Grid>(path`/workflows/${overview.workflow_id}/grid`, {
+  const grid = useApi(`${workflowPath(overview.workflow_id)}/grid`, {
     query: { runs, cursor },
     keep: true,
   });

@@ -1,20 +1,21 @@
-import { path, request } from '../../api/client';
+import { request } from '../../api/client';
 import { useApi } from '../../api/queries';
-import type { Paged } from '../../api/types';
+import { versionPath, workflowPath } from '../../api/routes';
+import type { WorkflowOverviewResponse } from '../../api/types';
 import { hrefWith, setQuery, useUrlQuery } from '../../lib/url';
+import { nameOf } from '../../lib/users';
 import { ActionButton } from '../../ui/actions';
 import { Diff } from '../../ui/Diff';
 import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { Source } from './Source';
-import { nameOf, type Overview, type Version, type VersionSource } from './types';
 
-const useSource = (id: string, version: string | number) =>
-  useApi<VersionSource>(path`/workflows/${id}/versions/${version}/source`, { live: false });
+export const useSource = (id: string, version: string | number) =>
+  useApi(`${versionPath(id, version)}/source`, { live: false });
 
 const useYaml = (id: string, version: number) =>
-  useApi<{ yaml: string }>(path`/workflows/${id}/versions/${version}/yaml`, { live: false });
+  useApi(`${versionPath(id, version)}/yaml`, { live: false });
 
 export function Definition({ id, version }: { id: string; version: string | number }) {
   return <Loaded query={useSource(id, version)}>{(source) => <Source source={source} />}</Loaded>;
@@ -93,18 +94,18 @@ function VersionSelect(props: { label: string; name: string; value: number; late
   );
 }
 
-export function Versions({ overview }: { overview: Overview }) {
+export function Versions({ overview }: { overview: WorkflowOverviewResponse }) {
   const { workflow_id: id, latest_version_id: latest, active_version_id: active = 0 } = overview;
   const { cursor, ...query } = useUrlQuery();
   const version = Number(query.version) || latest;
   const from = Number(query.from) || Math.max(1, version - 1);
-  const versions = useApi<Paged<Version>>(path`/workflows/${id}/versions/pagination`, {
+  const versions = useApi(`${workflowPath(id)}/versions/pagination`, {
     query: { first: 20, cursor },
     live: false,
   });
   const info = versions.data?.page_info;
   const activate = async (number: number) => {
-    await request('PUT', path`/workflows/${id}/versions/${number}/actions/activate`);
+    await request('PUT', `${versionPath(id, number)}/actions/activate`);
     return `New runs of ${id} use version ${number}`;
   };
   return (
@@ -174,9 +175,7 @@ export function Versions({ overview }: { overview: Overview }) {
 }
 
 export function Changes({ id }: { id: string }) {
-  const timeline = useApi<{
-    timeline_events: { author: string | { name: string }; log: string; timestamp: number }[];
-  }>(path`/workflows/${id}/timeline`);
+  const timeline = useApi(`${workflowPath(id)}/timeline`);
   return (
     <Panel title="Change history" aside="newest first">
       <Loaded query={timeline}>

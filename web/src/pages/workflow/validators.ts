@@ -1,5 +1,5 @@
 import { ApiError, request } from '../../api/client';
-import type { Params, Workflow } from '../../api/types';
+import type { Param, Params, Workflow } from '../../api/types';
 import { entriesOf, type Texts } from '../../lib/params';
 
 /** The params of a definition as they are with the values of a start. */
@@ -40,12 +40,12 @@ export async function brokenValidators({ id, params = {} }: Workflow, values: Pa
   for (const [name, param] of Object.entries(values)) {
     const rule = params[name]?.validator;
     if (!rule || rule.startsWith('@')) continue;
-    const evaluated = {
+    const evaluated: Params = {
       ...withValues(params, values),
       param,
       validator_holds: { type: 'BOOLEAN', expression: rule },
     };
-    const validator_check = {
+    const validator_check: Param = {
       type: 'BOOLEAN',
       expression: "if (!validator_holds) throw 'violated'; return true;",
     };

@@ -30,7 +30,7 @@ def convert_schedule(dag: Any) -> Schedule:
     if keys is None:
         advice = "use signal_triggers" if "Asset" in kind or "Dataset" in kind else "add a schedule"
         return Schedule(todo=[f"the schedule ({kind}) is not converted; {advice}"])
-    schedule = Schedule(keys | ({} if dag.catchup else {"catchup": "latest"}), has_interval="DataInterval" in kind)
+    schedule = Schedule(keys | {"catchup": "all" if dag.catchup else "latest"}, has_interval="DataInterval" in kind)
     if dag.end_date:
         schedule.todo.append(f"the schedule does not end; turn it off after {dag.end_date:%Y-%m-%d}")
     if dag.start_date and dag.start_date > datetime.now(timezone.utc):

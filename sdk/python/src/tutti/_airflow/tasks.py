@@ -129,11 +129,9 @@ def _add_settings(job: Job, task: Any) -> None:
 
 def _retry(task: Any) -> Inline:
     count = min(task.retries or 0, _RETRIES_MAX)
-    retry = Inline(errors=count, platform=count)
+    retry = Inline(errors=count, platform=count, timeouts=count)
     if count == 0:
         return retry
-    if task.execution_timeout:
-        retry["timeouts"] = count
     most = min(task.max_retry_delay or _DELAY_MAX, _DELAY_MAX)
     first = duration(min(task.retry_delay, most))
     factor = 2 if task.retry_exponential_backoff is True else round(task.retry_exponential_backoff or 0)

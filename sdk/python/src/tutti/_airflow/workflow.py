@@ -40,7 +40,7 @@ def convert_dag(dag: Any, workflow_id: str, owner: str) -> Conversion:
 
 
 def _limits(dag: Any) -> dict[str, Any]:
-    keys: dict[str, Any] = {"step_concurrency": min(dag.max_active_tasks, _CONCURRENCY_MAX)}
+    keys: dict[str, Any] = {"step_concurrency": min(dag.max_active_tasks, _CONCURRENCY_MAX), "run_strategy": "SEQUENTIAL"}
     if dag.max_active_runs > 1:
         keys |= {"run_strategy": "PARALLEL", "workflow_concurrency": min(dag.max_active_runs, keys["step_concurrency"])}
     if dag.dagrun_timeout:

@@ -2,29 +2,51 @@
 
 from __future__ import annotations
 
+import datetime as dt
 import math
+import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from tutti._compile.durations import duration_text, seconds
+from tutti._api.options import Duration
 from tutti._values.annotations import schema_of_value
 from tutti._values.params import literal_param
 from tutti._values.schema import STR, list_of
 
 _RETRY_OPTIONS = frozenset({"retries", "platform_retries", "timeout_retries", "backoff", "backoff_factor", "backoff_max"})
-_FAILURE_KINDS = {"error": "retries", "platform": "platform_retries", "timeout": "timeout_retries"}
-_BACKOFF_MAX_SECONDS = 86_400
-_PRIORITY_MAX = 100
+_FAILURE_KINDS = {"errors": "retries", "platform": "platform_retries", "timeouts": "timeout_retries"}
+_DEFAULT_BACKOFF_SECONDS = 60
 
 
 def tag_list(tags: Any) -> list[dict[str, str]]:
     return [{"name": tag} for tag in ([tags] if isinstance(tags, str) else tags)]
 
 
-def priority_param(priority: Any) -> dict[str, Any]:
-    if type(priority) is not int or abs(priority) > _PRIORITY_MAX:
-        raise ValueError(f"the option priority must be an integer from -{_PRIORITY_MAX} to {_PRIORITY_MAX}")
-    return {"type": "LONG", "value": priority}
+def without_none(**fields: Any) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def _seconds(duration: float | dt.timedelta) -> float:
+    return duration.total_seconds() if isinstance(duration, dt.timedelta) else float(duration)
+
+
+def duration_json(duration: Duration) -> str | int:
+    """The server reads a string."""
+    if isinstance(duration, str):
+        return " ".join(duration.split())
+    milliseconds = round(_seconds(duration) * 1000)
+    return f"{milliseconds}ms" if milliseconds % 1000 else milliseconds // 1000
+
+
+def _delay_json(delay: Duration) -> str | int:
+    """The server takes only whole seconds as a backoff, so a fraction such as `0.5` or `"500ms"` is rounded up."""
+    if isinstance(delay, str) and (short := re.fullmatch(r"\s*(\d+(?:\.\d+)?)\s*(ms|s|sec|seconds?)\s*", delay.lower())):
+        delay = float(short[1]) / (1000 if short[2] == "ms" else 1)
+    return duration_json(delay if isinstance(delay, str) else math.ceil(_seconds(delay)))
+
+
+def _count_json(count: Any) -> Any:
+    return int(count) if isinstance(count, float) and count.is_integer() else count
 
 
 def setting_param(value: Any) -> dict[str, Any]:
@@ -36,8 +58,8 @@ def setting_param(value: Any) -> dict[str, Any]:
 
 # Options that become a field of the step.
 _FIELDS: dict[str, Callable[[Any], Any]] = {
-    "timeout": duration_text,
-    "wait_timeout": duration_text,
+    "timeout": duration_json,
+    "wait_timeout": duration_json,
     "depends_on_past": bool,
     "failure_mode": str.upper,
     "tags": tag_list,
@@ -57,17 +79,15 @@ _PROCESS_PARAMS: dict[str, Callable[[Any], dict[str, Any]]] = {
 _WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "Approval", "subworkflow"})
 
 
-def _retry_policy(options: Mapping[str, Any]) -> dict[str, Any]:
-    policy: dict[str, Any] = {"error_retry_limit": 0}
-    policy |= {f"{kind}_retry_limit": options[name] for kind, name in _FAILURE_KINDS.items() if name in options}
-    if not options.keys() & {"backoff", "backoff_factor", "backoff_max"}:
-        return policy
-    settings = {"backoff_in_secs": math.ceil(seconds(options.get("backoff", 60)))}
-    if is_exponential := bool(options.keys() & {"backoff_factor", "backoff_max"}):
-        settings["exponent"] = options.get("backoff_factor", 2)
-        settings["limit_in_secs"] = math.ceil(seconds(options.get("backoff_max", _BACKOFF_MAX_SECONDS)))
-    backoff = {f"{kind}_retry_{name}": value for kind in _FAILURE_KINDS for name, value in settings.items()}
-    return policy | {"backoff": backoff | {"type": "EXPONENTIAL_BACKOFF" if is_exponential else "FIXED_BACKOFF"}}
+def _retry(options: Mapping[str, Any]) -> dict[str, Any]:
+    retry: dict[str, Any] = {"errors": 0} | {kind: _count_json(options[name]) for kind, name in _FAILURE_KINDS.items() if name in options}
+    if options.keys() & {"backoff_factor", "backoff_max"}:
+        retry["backoff"] = without_none(first=_delay_json(options.get("backoff", _DEFAULT_BACKOFF_SECONDS)),
+                                        factor=_count_json(options.get("backoff_factor")),
+                                        most=_delay_json(options["backoff_max"]) if "backoff_max" in options else None)
+    elif "backoff" in options:
+        retry["backoff"] = _delay_json(options["backoff"])
+    return without_none(**retry)
 
 
 def applies(option: str, step_type: str) -> bool:
@@ -82,8 +102,8 @@ def applies(option: str, step_type: str) -> bool:
 
 def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[str, Any]) -> None:
     """Raises ValueError for an option that is invalid, or has no meaning for the type."""
-    if step_type != "subworkflow":
-        step["retry_policy"] = _retry_policy(options)
+    if step_type != "subworkflow" and "retry_policy" not in options.get("extra", {}):
+        step["retry"] = _retry(options)
     params = step.setdefault("params", {})
     for name, value in options.items():
         if not applies(name, step_type):
@@ -93,7 +113,7 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
         elif name == "priority":
             if name in params:
                 raise ValueError("the option priority sets the parameter priority, which the step already has")
-            params[name] = priority_param(value)
+            step[name] = value
         elif name in _PROCESS_PARAMS or name == "params":
             settings = value if name == "params" else {"worker_labels": value} if step_type == "Worker" else _PROCESS_PARAMS[name](value)
             if taken := settings.keys() & params.keys():

@@ -11,12 +11,11 @@ from typing import Any
 
 from tutti._api.job import ProjectFile, Reference
 from tutti._compile.code import CodeReferences
-from tutti._compile.durations import duration_text
 from tutti._compile.forms import State, TableOf
 from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, state_code
 from tutti._compile.sel import render
-from tutti._compile.step_options import applies, apply_step_options
+from tutti._compile.step_options import applies, apply_step_options, duration_json
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
@@ -208,7 +207,7 @@ class StepWriter:
         params = self._params(node)
         if node.kind == "wait_for":
             match = {name: {"param": param, "operator": "="} for name, param in params.items()}
-            limit = {name: duration_text(value) for name, value in node.options.items()}
+            limit = {name: duration_json(value) for name, value in node.options.items()}
             return {"type": "NoOp", "signal_dependencies": [{"name": escape(node.target), "match_params": match}], **limit}
         if node.kind == "announce":
             return {"type": "NoOp", "signal_outputs": [{"name": escape(node.target), "params": params}]}

@@ -5,17 +5,15 @@ from __future__ import annotations
 import datetime as dt
 import inspect
 import math
-import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from tutti._api.options import Trigger, WorkflowOptions, check_options
-from tutti._compile.durations import duration_text, seconds
 from tutti._compile.fingerprint import FINGERPRINT_PARAM
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
 from tutti._compile.start_on import key_arguments, start_on_triggers
-from tutti._compile.step_options import priority_param, tag_list
+from tutti._compile.step_options import duration_json, tag_list, without_none
 from tutti._runtime.context import CONTEXT_PARAM, RUN_PARAM
 from tutti._values.params import argument_params
 from tutti._values.schema import Schema
@@ -25,17 +23,16 @@ _RESERVED_ARGUMENTS = frozenset({"params", "scheduler", "util", "maestro", "owne
                                  "step_id", "step_attempt_id", "step_instance_uuid", "loop_params", "loop_index", CONTEXT_PARAM, RUN_PARAM,
                                  FINGERPRINT_PARAM})
 _DEFAULT_CONCURRENCY = 20
-_TWO_MINUTES = 120
 _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
 
 # Options that become a field of `workflow`, and those that become a field of `properties`.
-_FIELDS: dict[str, Callable[[Any], Any]] = {"name": str, "description": str, "tags": tag_list, "timeout": duration_text}
+_FIELDS: dict[str, Callable[[Any], Any]] = {"name": str, "description": str, "tags": tag_list, "timeout": duration_json}
 _PROPERTIES: dict[str, Callable[[Any], Any]] = {
     "owner": str,
     "due": str,
     "step_concurrency": int,
     "access_control": dict,
-    "retention": lambda policy: {name: duration_text(value) if isinstance(value, dt.timedelta) else value for name, value in policy.items()},
+    "retention": lambda policy: {name: duration_json(value) if isinstance(value, dt.timedelta) else value for name, value in policy.items()},
 }
 
 
@@ -43,31 +40,29 @@ def one_or_many(value: Any) -> list[Any]:
     return list(value) if isinstance(value, (list, tuple)) else [value]
 
 
-def _when(trigger: Trigger) -> dict[str, Any]:
-    """The fields that say when a trigger fires. `every_minute` lifts the minimum distance of two minutes between runs."""
-    if ("cron" in trigger) == ("every" in trigger):
-        raise ValueError("an entry of schedule needs either cron or every")
-    if "every" in trigger:
-        is_frequent = seconds(trigger["every"]) < _TWO_MINUTES
-        return {"type": "INTERVAL", "interval": duration_text(trigger["every"]), **({"every_minute": True} if is_frequent else {})}
-    cron = trigger["cron"]
-    when: dict[str, Any] = {"type": "PREDEFINED", "expression": cron} if cron.startswith("@") else {"type": "CRON", "cron": cron}
-    if len(fields := cron.split()) >= 5 and not re.fullmatch(r"\d+|[*0]/([2-6]|\d\d)", fields[0 if len(fields) == 5 else 1]):
-        when["every_minute"] = True
-    return {**when, "timezone": trigger["timezone"], "run_in_gap": True}
+def _catchup(catchup: str | dt.timedelta | None) -> str | None:
+    """It needs a unit, because a number could be a count of runs."""
+    return f"{math.ceil(catchup.total_seconds())}s" if isinstance(catchup, dt.timedelta) else catchup
 
 
-def _time_trigger(schedule: str | dt.timedelta | Trigger, options: WorkflowOptions, schemas: Mapping[str, Schema]) -> dict[str, Any]:
+def _schedule_entry(schedule: str | dt.timedelta | Trigger, schemas: Mapping[str, Schema]) -> dict[str, Any]:
     own: Trigger = {"cron": schedule} if isinstance(schedule, str) else {"every": schedule} if isinstance(schedule, dt.timedelta) else schedule
     check_options(own, Trigger)
-    trigger = _when({"timezone": options.get("timezone", "UTC"), **own})
-    if (catchup := own.get("catchup", options.get("catchup"))) is not None:
-        trigger["catchup"] = f"{math.ceil(seconds(catchup))}s" if isinstance(catchup, dt.timedelta) else catchup
+    trigger = without_none(cron=own.get("cron"), every=duration_json(own["every"]) if "every" in own else None, timezone=own.get("timezone"),
+                           catchup=_catchup(own.get("catchup")))
     if params := own.get("params"):
         if unknown := params.keys() - schemas.keys():
             raise ValueError(f"a trigger sets the parameter {min(unknown)}, but the workflow has no such argument")
         trigger["params"] = {key: param for name, value in params.items() for key, param in argument_params(name, value, schemas[name]).items()}
     return trigger
+
+
+def _schedule_fields(options: WorkflowOptions, schemas: Mapping[str, Schema]) -> dict[str, Any]:
+    entries = [_schedule_entry(schedule, schemas) for schedule in one_or_many(options.get("schedule", []))]
+    # An empty list is no schedule, and `extra` replaces what the options write.
+    if "schedule" in options and (not entries or "time_triggers" in options.get("extra", {})):
+        return {}
+    return without_none(schedule=entries or None, timezone=options.get("timezone"), catchup=_catchup(options.get("catchup")))
 
 
 def _signals(options: WorkflowOptions) -> dict[str, list[str]]:
@@ -146,14 +141,7 @@ def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schema
     properties: dict[str, Any] = {"run_strategy": _run_strategy(options), "step_concurrency": _DEFAULT_CONCURRENCY}
     properties |= {name: convert(values[name]) for name, convert in _PROPERTIES.items() if name in values}
     workflow = {name: convert(values[name]) for name, convert in _FIELDS.items() if name in values}
-    if "schedule" in options:
-        workflow["time_triggers"] = [_time_trigger(schedule, options, schemas) for schedule in one_or_many(options["schedule"])]
-    elif "catchup" in options:
-        raise ValueError("the option catchup needs schedule")
-    elif "timezone" in options:
-        if "due" not in options:
-            raise ValueError("the option timezone needs schedule or due")
-        properties["due"] += "" if " " in properties["due"] else f" {options['timezone']}"
+    workflow |= _schedule_fields(options, schemas)
     if "shell" in options:
         workflow["defaults"] = {"shell": options["shell"]}
     signals = _signals(options)
@@ -162,7 +150,7 @@ def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schema
     if "priority" in options:
         if "priority" in workflow["params"]:
             raise ValueError("the argument priority already sets the priority of a run; remove the option")
-        workflow["params"]["priority"] = priority_param(options["priority"])
+        workflow["priority"] = options["priority"]
     if "on_late" in options and "due" not in options:
         raise ValueError("the option on_late needs due")
     if sources:

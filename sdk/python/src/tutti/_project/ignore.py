@@ -6,7 +6,9 @@ import re
 from collections.abc import Iterable
 from typing import NamedTuple
 
-_TOKEN = re.compile(r"\\.|(?:^|(?<=/))\*\*(?:/|$)|\*+|\?|\[[!^]?\]?[^\]]*\]|.", re.DOTALL)
+_TOKEN = re.compile(r"\\.|(?:^|(?<=/))\*\*(?:/|$)|\*+|\?|\[[!^]?\]?(?:\[:\w+:\]|[^\]])*\]|.", re.DOTALL)
+_CLASSES = {"alnum": "0-9A-Za-z", "alpha": "A-Za-z", "blank": " \t", "digit": "0-9", "lower": "a-z", "punct": "!-/:-@[-`{-~", "space": " \t-\r",
+            "upper": "A-Z", "xdigit": "0-9A-Fa-f"}
 
 
 def _translate(token: str) -> str:
@@ -14,19 +16,21 @@ def _translate(token: str) -> str:
         return "(?:.*/)?" if token == "**/" else ".+" if token == "**" else "[^/]*"
     if token.startswith("[") and len(token) > 2:
         is_negated = token[1] in "!^"
-        members = "-".join(map(re.escape, token[1 + is_negated:-1].split("-")))
+        ranges = re.sub(r"\[:(\w+):\]", lambda named: _CLASSES.get(named[1], ""), token[1 + is_negated:-1])
+        members = "-".join(map(re.escape, ranges.split("-")))
         return f"(?!/)[{'^' * is_negated}{members}]"
     return "[^/]" if token == "?" else re.escape(token[-1])
 
 
-class _Rule(NamedTuple):
+class Rule(NamedTuple):
     pattern: re.Pattern[str]
     is_negated: bool
     directories_only: bool
+    is_name: bool  # The last component has no wildcard.
 
 
 class IgnoreRules(NamedTuple):
-    rules: tuple[_Rule, ...] = ()
+    rules: tuple[Rule, ...] = ()
 
     def extended(self, directory: str, lines: Iterable[str]) -> IgnoreRules:
         """Adds the lines of an ignore file in `directory`."""
@@ -41,15 +45,12 @@ class IgnoreRules(NamedTuple):
                 pattern = re.compile(re.escape(directory.rstrip("/") + "/") + "".join(map(_translate, _TOKEN.findall(glob))), re.DOTALL)
             except re.error:
                 continue  # As in git, a malformed pattern matches nothing.
-            added.append(_Rule(pattern, line.startswith("!"), line.endswith("/")))
+            added.append(Rule(pattern, line.startswith("!"), line.endswith("/"), not re.search(r"[*?[][^/]*$", glob)))
         return IgnoreRules(self.rules + tuple(added))
 
-    def verdict(self, path: str, is_directory: bool) -> bool | None:
-        """Whether the last rule that matches ignores the path. None if no rule matches."""
-        for rule in reversed(self.rules):
-            if (is_directory or not rule.directories_only) and rule.pattern.fullmatch(path):
-                return not rule.is_negated
-        return None
+    def last_match(self, path: str, is_directory: bool) -> Rule | None:
+        return next((rule for rule in reversed(self.rules) if (is_directory or not rule.directories_only) and rule.pattern.fullmatch(path)), None)
 
     def ignores(self, path: str, is_directory: bool) -> bool:
-        return bool(self.verdict(path, is_directory))
+        rule = self.last_match(path, is_directory)
+        return rule is not None and not rule.is_negated

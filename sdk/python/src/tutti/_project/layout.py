@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import os
+import pathlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -11,11 +13,10 @@ from tutti._project.ignore import IgnoreRules
 from tutti._project.lock import script_metadata
 from tutti._values.names import module_of_file
 
-_NEVER = IgnoreRules().extended("", [".git", ".hg", ".tutti", "__pycache__/", "*.pyc", ".ipynb_checkpoints/", ".pytest_cache/", ".mypy_cache/",
-                                     ".ruff_cache/", ".hypothesis/", ".tox/", ".nox/", "node_modules/", "*.egg-info/", ".DS_Store"])
-_PRIVATE = IgnoreRules().extended("", [".env", ".env.*", "*.env", "!.env.example", ".envrc", "*.pem", "*.key", "*.p12", "*.pfx", "*.jks",
-                                       "*.keytab", "id_rsa", "id_ecdsa", "id_ed25519", ".netrc", ".pgpass", ".pypirc", ".git-credentials",
-                                       ".ssh/", ".aws/", ".kube/", ".gnupg/", ".docker/", ".config/"])
+# A copy of config/bundle_exclusions.json.
+_EXCLUSIONS = json.loads(pathlib.Path(__file__).with_name("bundle_exclusions.json").read_bytes())
+_GENERATED = IgnoreRules().extended("", _EXCLUSIONS["generated"] + _EXCLUSIONS["generated_in_python_projects"])
+_PRIVATE = IgnoreRules().extended("", _EXCLUSIONS["credentials"])
 
 
 def _ancestors(directory: str) -> Iterator[str]:
@@ -44,20 +45,32 @@ class _Rules(NamedTuple):
     own: IgnoreRules = IgnoreRules()
 
 
+def _lines(directory: str, name: str) -> list[str]:
+    if not os.path.isfile(path := os.path.join(directory, name)):
+        return []
+    with open(path, encoding="utf-8-sig", errors="replace") as file:
+        return file.read().splitlines()
+
+
 def _with_ignore_files(rules: _Rules, directory: str) -> _Rules:
-    def read(name: str) -> list[str]:
-        if not os.path.isfile(path := os.path.join(directory, name)):
-            return []
-        with open(path, encoding="utf-8-sig", errors="replace") as file:
-            return file.read().splitlines()
-
-    return _Rules(rules.git.extended(directory, read(".gitignore")), rules.own.extended(directory, read(".tuttiignore")))
+    return _Rules(rules.git.extended(directory, _lines(directory, ".gitignore")), rules.own.extended(directory, _lines(directory, ".tuttiignore")))
 
 
-def _is_installation(directory: str) -> bool:
-    """A virtual or conda environment, or the data directory of a Tutti node."""
-    markers = (["pyvenv.cfg"], ["conda-meta"], ["format", "store", "runs"])
-    return any(all(os.path.exists(os.path.join(directory, name)) for name in names) for names in markers)
+def _outer_rules(root: str) -> _Rules:
+    """Those of the repository around the project."""
+    above = list(_ancestors(root))
+    if not os.path.exists(os.path.join(above[-1], ".git")):
+        return _Rules()
+    rules = _Rules(git=IgnoreRules().extended(above[-1], _lines(above[-1], ".git/info/exclude")))
+    for directory in reversed(above[1:]):
+        rules = _with_ignore_files(rules, directory)
+    return rules
+
+
+def _is_generated(path: str, is_directory: bool) -> bool:
+    """A cache, a virtual or conda environment, or the data directory of a Tutti node."""
+    return _GENERATED.ignores(path, is_directory) or (is_directory and any(
+        all(os.path.exists(os.path.join(path, name)) for name in names) for names in _EXCLUSIONS["installation_markers"]))
 
 
 @dataclass
@@ -75,21 +88,19 @@ def list_files(root: str) -> ProjectFiles:
         for name in sorted(os.listdir(directory)):
             path = os.path.join(directory, name)
             is_directory = os.path.isdir(path)
-            own_verdict = rules.own.verdict(path, is_directory)
-            if _NEVER.ignores(path, is_directory) or own_verdict or (own_verdict is None and rules.git.ignores(path, is_directory)):
+            own = rules.own.last_match(path, is_directory)
+            is_ignored = not own.is_negated if own else rules.git.ignores(path, is_directory)
+            # A rule such as `!*/` does not ask for the virtual environment.
+            if is_ignored or (not (own and own.is_name) and _is_generated(path, is_directory)):
                 continue
-            if own_verdict is None and _PRIVATE.ignores(path, is_directory):
+            if not own and _PRIVATE.ignores(path, is_directory):
                 files.private.append(path)
             elif os.path.isfile(path):
                 files.included.append(path)
-            elif is_directory and not _is_installation(path):
+            elif is_directory:
                 target = os.path.realpath(path)
                 if not any(os.path.commonpath([target, listed]) == target for listed in enclosing):
                     visit(path, rules, (*enclosing, target))
 
-    above = list(_ancestors(root))
-    rules = _Rules()
-    for directory in reversed(above[1:]) if os.path.exists(os.path.join(above[-1], ".git")) else ():
-        rules = _with_ignore_files(rules, directory)
-    visit(root, rules, (os.path.realpath(root),))
+    visit(root, _outer_rules(root), (os.path.realpath(root),))
     return files

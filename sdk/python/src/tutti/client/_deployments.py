@@ -18,8 +18,9 @@ Json = dict[str, Any]
 
 _TRIGGER_FIELDS = ("time_triggers", "signal_triggers", "start_on")
 _TRIGGER_SWITCHES = ("time_trigger_disabled", "signal_trigger_disabled")
+_REDUNDANT_TRIGGER_FIELDS = {"timezone": "UTC", "run_in_gap": True, "every_minute": True}
+_OLD_SERVERS = ("0.1.", "0.2.")  # Release 0.3.0 reports 0.2.0.
 _PAUSED_VERSIONS_MAX = 100
-_WITHOUT_DETAILS = '"Validation failure"'
 
 
 def _set_pointer(document: Any, pointer: str, value: Any) -> None:
@@ -37,20 +38,28 @@ def _triggers(workflow: Json) -> Json:
     return {name: workflow[name] for name in _TRIGGER_FIELDS if workflow.get(name)}
 
 
+def _are_same_triggers(new: Json, deployed: Json) -> bool:
+    """The package of release 0.3.0 also wrote fields that made no difference, which the server omits."""
+    ours, theirs = new.get("time_triggers", []), deployed.get("time_triggers", [])
+    if len(ours) != len(theirs) or new | {"time_triggers": theirs} != deployed | {"time_triggers": theirs}:
+        return False
+    return all(one.keys() <= other.keys() and _REDUNDANT_TRIGGER_FIELDS | one == _REDUNDANT_TRIGGER_FIELDS | other
+               for one, other in zip(ours, theirs, strict=True))
+
+
 def _notify(*lines: str) -> None:
     for line in lines:
         print(f"tutti: {line}", file=sys.stderr)
 
 
 def _post_definition(api: Api, definition: Json) -> Operation[Any]:
-    """Some rejections, such as that of the size, have no details. The server's validation names their cause."""
     try:
         return (yield from api.call("POST", api_path("workflows", if_changed=True), definition))
     except BadRequest as error:
-        if str(error).endswith(_WITHOUT_DETAILS):
-            with contextlib.suppress(ApiError):
-                checked = yield from api.call("PUT", api_path("workflows", "actions", "validate", details=True), definition)
-                error.args = ("\n".join([str(error), *(found["message"] for found in (checked or {}).get("errors", ()))]),)
+        if "tutti" in definition and error.reason != "owner_required":
+            with contextlib.suppress(ApiError):  # The caller may lack the role to read the version.
+                if (yield from api.call("GET", api_path("node")))["version"].startswith(_OLD_SERVERS):
+                    error.args = (f"the server is too old for this package; upgrade it to release 0.4.0 or later. It responded: {error}",)
         raise
 
 
@@ -87,20 +96,22 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
     except (NotFound, PermissionDenied):  # Whoever cannot read an existing workflow cannot push it either.
         return (yield from _push_definition(api, definition, user, notices))
     triggers = _triggers(deployed["workflow"]) if deployed.get("is_active") else (yield from _paused_triggers(api, deployed))
-    if triggers or _triggers(workflow):
+    if triggers or _triggers(workflow) or "schedule" in workflow:
         # Only the server's form of a definition can be compared with a stored one.
         checked = yield from api.call("PUT", api_path("workflows", "actions", "validate", details=True), definition)
-        workflow = (checked["definition"] or definition)["workflow"]
+        if not checked["definition"]:  # The push raises the error.
+            return (yield from _push_definition(api, definition | {"is_active": False}, user, notices))
+        workflow = checked["definition"]["workflow"]
     properties, stored = definition["properties"], deployed["properties_snapshot"]
     is_switched = not deployed.get("is_active") or any(bool(properties[name]) != bool(stored.get(name))
                                                        for name in _TRIGGER_SWITCHES if name in properties)
-    if _triggers(workflow) == triggers and not (triggers and is_switched):
+    if _are_same_triggers(_triggers(workflow), triggers) and not (triggers and is_switched):
         return (yield from _push_definition(api, definition, user, notices))
     latest = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "latest"))
     version = _version_of(latest)
     if latest["workflow"] != workflow:
         # Properties, such as the run strategy, belong to all versions.
-        version = yield from _push_definition(api, {"workflow": definition["workflow"], "is_active": False}, user, notices)
+        version = yield from _push_definition(api, {"tutti": 1, "workflow": definition["workflow"], "is_active": False}, user, notices)
     _notify(f"warning: the deployed workflow {workflow['id']} has other triggers, so it stays as it is, and this run uses version {version}. "
             "To deploy that code, call Client.push. To keep the two apart, give one another ID with id=")
     return version

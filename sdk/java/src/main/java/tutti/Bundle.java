@@ -1,7 +1,6 @@
 package tutti;
 
 import java.io.ByteArrayOutputStream;
-import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -13,7 +12,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 
@@ -26,11 +24,11 @@ record Bundle(byte[] bytes, String sha256) {
     return String.valueOf(path.toAbsolutePath().normalize().getFileName());
   }
 
-  static Bundle pack(List<Path> paths) {
+  static Bundle pack(List<Path> paths, BundleFiles.Use use) {
     var bytes = new ByteArrayOutputStream();
     try {
       try (var zip = new ZipOutputStream(bytes)) {
-        for (var file : list(paths).entrySet()) {
+        for (var file : list(paths, use).entrySet()) {
           var entry = new ZipEntry(file.getKey());
           entry.setTimeLocal(FIXED_TIME);
           zip.putNextEntry(entry);
@@ -50,20 +48,18 @@ record Bundle(byte[] bytes, String sha256) {
     }
   }
 
-  /** Hidden files inside a directory, such as .env and .git, are left out. */
-  private static Map<String, Path> list(List<Path> paths) throws IOException {
+  /** A file that is named in {@code paths} is always included. */
+  private static Map<String, Path> list(List<Path> paths, BundleFiles.Use use) throws IOException {
     var files = new TreeMap<String, Path>();
     for (Path path : paths) {
       if (!Files.exists(path)) {
         throw new DefinitionException("cannot bundle " + path + ": no such file or directory");
       }
       Path root = path.toRealPath();
-      try (Stream<Path> walk = Files.walk(root)) {
-        for (Path file : walk.filter(Files::isRegularFile).toList()) {
-          String inside = file.equals(root) ? "" : "/" + root.relativize(file).toString().replace(File.separatorChar, '/');
-          if (!inside.contains("/.") && files.put(nameOf(path) + inside, file) != null) {
-            throw new DefinitionException("two files of a bundle have the name " + nameOf(path) + inside);
-          }
+      for (Path file : Files.isDirectory(root) ? BundleFiles.list(root, use) : List.of(root)) {
+        String name = nameOf(path) + (file.equals(root) ? "" : "/" + IgnoreRules.relative(root, file));
+        if (files.put(name, file) != null) {
+          throw new DefinitionException("two files of a bundle have the name " + name);
         }
       }
     }

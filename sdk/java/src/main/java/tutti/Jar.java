@@ -71,6 +71,6 @@ public final class Jar {
     if (files.size() > 1) {
       all.put("classpath", Value.of(Type.STRINGS, files.stream().skip(1).map(Bundle::nameOf).toList()));
     }
-    return task.param("jar", all).bundle(files.toArray(Path[]::new));
+    return task.param("jar", all).ship(Bundle.pack(files, BundleFiles.Use.CLASS_PATH));
   }
 }

@@ -16,7 +16,8 @@ import java.util.Map;
 
 /** JSON helpers. No class of the JSON library appears in the public API. */
 final class Json {
-  static final Gson GSON = new GsonBuilder().disableHtmlEscaping().setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE).create();
+  static final Gson GSON = new GsonBuilder().disableHtmlEscaping().setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE)
+      .registerTypeAdapterFactory(new OptionalAdapters()).registerTypeAdapterFactory(new TimeAdapters()).create();
 
   private Json() {}
 
@@ -58,6 +59,9 @@ final class Json {
     for (RecordComponent component : type.getRecordComponents()) {
       JsonElement value = params.get(component.getName());
       if (value == null || value.isJsonNull()) {
+        if (OptionalAdapters.isOptional(component.getType())) {
+          continue;
+        }
         throw new NonRetryableException("the step has no parameter '" + component.getName() + "', which " + type.getSimpleName() + " requires");
       }
       try {

@@ -39,7 +39,7 @@ public abstract sealed class Step<S extends Step<S>> permits Task, Loop, Subwork
     return self();
   }
 
-  /** Limits how long an attempt may take. */
+  /** Limits how long an attempt may take. The limit is rounded up to seconds. */
   public S timeout(Duration timeout) {
     fields.addProperty("timeout", Math.max(1, timeout.plusMillis(999).toSeconds()));
     return self();
@@ -61,6 +61,9 @@ public abstract sealed class Step<S extends Step<S>> permits Task, Loop, Subwork
   public S field(String name, Object value) {
     if (Set.of("id", "params", "steps", "transition").contains(name)) {
       throw new DefinitionException("step " + id + ": the builder writes the field " + name);
+    }
+    if (name.equals("retry") || name.equals("retry_policy")) {
+      fields.remove(name.equals("retry") ? "retry_policy" : "retry");
     }
     fields.add(name, Json.GSON.toJsonTree(value));
     return self();

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 public final class StepIo {
   private StepIo() {}
 
-  /** The parameters of the step and its workflow, by the names of the record's components. All components are required. */
+  /** The parameters of the step and its workflow, by the names of the record's components. Only an {@code Optional} may be missing. */
   public static <R extends Record> R params(Class<R> type) throws IOException {
     return Json.toRecord(JsonParser.parseString(Files.readString(file("TUTTI_PARAMS"))).getAsJsonObject(), type);
   }

@@ -7,12 +7,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** A step that does one piece of work. It is not retried after an error unless you call {@link #retries}. */
+/** A step that does one piece of work. It is not retried after an error unless you call {@link #retry}. */
 public final class Task extends Step<Task> {
   Task(Scope scope, String id, String type) {
     super(scope, "step", id);
     fields.addProperty("type", type);
-    Json.child(fields, "retry_policy").addProperty("error_retry_limit", 0);
+    fields.add("retry", Retry.errors(0).toJson());
   }
 
   /** Adds a parameter. A process receives it as an environment variable. */
@@ -34,11 +34,17 @@ public final class Task extends Step<Task> {
     return new Output<>(this, name, type);
   }
 
-  /** Retries the step after an error, with a fixed backoff that is rounded up to seconds. */
+  /** Sets how often the step is retried after each kind of failure, and the backoff. */
+  public Task retry(Retry retry) {
+    return field("retry", retry.toJson());
+  }
+
+  /** Retries the step after an error. Unlike that of {@link #retry}, the backoff, which is rounded up to seconds, applies only to errors. */
   public Task retries(int limit, Duration backoff) {
+    fields.remove("retry");
     JsonObject policy = Json.child(fields, "retry_policy");
     policy.addProperty("error_retry_limit", limit);
-    policy.add("backoff", Json.object("type", "FIXED_BACKOFF", "error_retry_backoff_in_secs", backoff.plusMillis(999).toSeconds()));
+    policy.add("backoff", Json.object("type", "FIXED_BACKOFF", "error_retry_backoff_in_secs", Retry.seconds(backoff)));
     return this;
   }
 
@@ -48,9 +54,15 @@ public final class Task extends Step<Task> {
     return this;
   }
 
-  /** Ships files and directories with the step. They are read now, and appear under their own names in its working directory. */
+  /**
+   * Ships files and directories with the step. They are read now, and appear under their own names in its working directory. A directory is
+   * shipped without hidden files, caches, files that usually hold credentials, and what .gitignore and .tuttiignore files exclude.
+   */
   public Task bundle(Path... paths) {
-    Bundle bundle = Bundle.pack(List.of(paths));
+    return ship(Bundle.pack(List.of(paths), BundleFiles.Use.FILES));
+  }
+
+  Task ship(Bundle bundle) {
     param("bundle", Value.of("blob:sha256:" + bundle.sha256()));
     scope.root().bundles.put(bundle.sha256(), bundle);
     return this;

@@ -41,16 +41,25 @@ public final class Tutti {
     JsonObject response;
     try {
       response = transport.call("POST", "/workflows?if_changed=true", definition);
-    } catch (ApiException.InvalidDefinition error) {
+    } catch (ApiException.BadRequest error) {
       // Only a new workflow on a server without authentication needs an owner. Any other push must not change it.
       if (!error.reason().equals("owner_required")) {
-        throw error;
+        throw isOldServer() ? error.explained("the server is too old for this library; upgrade it to release 0.4.0 or later.") : error;
       }
       Json.child(definition, "properties").addProperty("owner", transport.user.isEmpty() ? "anonymous" : transport.user);
       response = transport.call("POST", "/workflows?if_changed=true", definition);
     }
     JsonObject metadata = Json.child(Json.child(response, "workflow_definition"), "metadata");
     return new Deployment(transport, workflow.id(), Json.string(metadata, "workflow_version_id"));
+  }
+
+  /** Release 0.3.0 reports the version 0.2.0. */
+  private boolean isOldServer() {
+    try {
+      return Json.string(transport.get("/node"), "version").matches("0\\.[12]\\..*");
+    } catch (TuttiException error) {
+      return false; // The caller may lack the role to read the version.
+    }
   }
 
   private void upload(String workflowId, Bundle bundle) {

@@ -67,12 +67,14 @@ public final class Workflow extends Scope {
 
   /** Adds a cron schedule. Runs of a scheduled workflow do not overlap, unless you set {@link #concurrency}. */
   public Workflow schedule(String cron, ZoneId zone) {
-    if (!fields.has("time_triggers")) {
-      fields.add("time_triggers", new JsonArray());
+    if (!(fields.get("schedule") instanceof JsonArray)) {
+      var entries = new JsonArray();
+      if (fields.has("schedule")) {
+        entries.add(fields.get("schedule"));
+      }
+      fields.add("schedule", entries);
     }
-    boolean predefined = cron.startsWith("@");
-    fields.getAsJsonArray("time_triggers").add(Json.object("type", predefined ? "PREDEFINED" : "CRON", predefined ? "expression" : "cron", cron,
-        "timezone", zone.getId().equals("Z") ? "UTC" : zone.getId(), "run_in_gap", true));
+    fields.getAsJsonArray("schedule").add(Json.object("cron", cron, "timezone", zone.getId().equals("Z") ? "UTC" : zone.getId()));
     return this;
   }
 
@@ -112,10 +114,13 @@ public final class Workflow extends Scope {
     return this;
   }
 
-  /** Sets any other field of the workflow's JSON, such as {@code description} or {@code signal_triggers}. */
+  /** Sets any other field of the workflow's JSON, such as {@code description}, {@code catchup} or {@code signal_triggers}. */
   public Workflow field(String name, Object value) {
     if (Set.of("id", "params", "steps").contains(name)) {
       throw new DefinitionException("workflow " + id + ": the builder writes the field " + name);
+    }
+    if (name.equals("time_triggers")) {
+      fields.remove("schedule");
     }
     fields.add(name, Json.GSON.toJsonTree(value));
     return this;
@@ -131,12 +136,13 @@ public final class Workflow extends Scope {
     workflow.add("steps", GraphWriter.write(steps));
     JsonObject settings = properties.deepCopy();
     if (!settings.has("run_strategy")) {
-      settings.add("run_strategy", fields.has("time_triggers") ? Json.object("rule", "SEQUENTIAL") : parallel(DEFAULT_CONCURRENCY));
+      boolean isScheduled = fields.has("schedule") || fields.has("time_triggers");
+      settings.add("run_strategy", isScheduled ? Json.object("rule", "SEQUENTIAL") : parallel(DEFAULT_CONCURRENCY));
     }
     if (!settings.has("step_concurrency")) {
       settings.addProperty("step_concurrency", DEFAULT_CONCURRENCY);
     }
-    return Json.object("properties", settings, "workflow", workflow);
+    return Json.object("tutti", 1, "properties", settings, "workflow", workflow);
   }
 
   private static JsonObject parallel(int runs) {

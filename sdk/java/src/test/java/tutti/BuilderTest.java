@@ -1,6 +1,7 @@
 package tutti;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -18,6 +19,7 @@ import java.util.stream.Collectors;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import tutti.BundleFiles.Use;
 
 class BuilderTest {
   @Test
@@ -149,13 +151,25 @@ class BuilderTest {
   @Test
   void bundlesAreReproducibleAndOmitHiddenFiles(@TempDir Path directory) throws IOException {
     Path file = Files.writeString(directory.resolve("a.txt"), "a");
-    String digest = Bundle.pack(List.of(directory)).sha256();
-    Files.writeString(directory.resolve(".env"), "secret");
+    String digest = Bundle.pack(List.of(directory), Use.FILES).sha256();
+    Files.writeString(directory.resolve(".npmrc"), "secret");
     assertTrue(file.toFile().setLastModified(1_000_000));
-    assertEquals(digest, Bundle.pack(List.of(directory)).sha256());
+    assertEquals(digest, Bundle.pack(List.of(directory), Use.FILES).sha256());
     Files.writeString(file, "b");
-    assertNotEquals(digest, Bundle.pack(List.of(directory)).sha256());
-    assertThrows(DefinitionException.class, () -> Bundle.pack(List.of(directory.resolve("missing"))));
+    assertNotEquals(digest, Bundle.pack(List.of(directory), Use.FILES).sha256());
+    assertThrows(DefinitionException.class, () -> Bundle.pack(List.of(directory.resolve("missing")), Use.FILES));
+  }
+
+  @Test
+  void gitignoreDoesNotApplyToTheClassPath(@TempDir Path directory) throws IOException {
+    Files.createDirectory(directory.resolve(".git"));
+    Files.writeString(directory.resolve(".gitignore"), "*.class\ntarget/\n");
+    Path classes = Files.createDirectories(directory.resolve("target/classes"));
+    Path main = Files.writeString(classes.resolve("Main.class"), "");
+    Files.writeString(classes.resolve("server.key"), "secret");
+    assertEquals(List.of(main), BundleFiles.list(classes, Use.CLASS_PATH));
+    Workflow.named("classes").jar("main", Jar.of(classes).mainClass("Main"));
+    assertTrue(assertThrows(DefinitionException.class, () -> BundleFiles.list(classes, Use.FILES)).getMessage().contains(".tuttiignore"));
   }
 
   @Test
@@ -166,6 +180,18 @@ class BuilderTest {
     workflow.step("call", "Http").param("http", Map.of("url", Value.of(TestNode.URL)));
     assertEquals("1", TestNode.CLIENT.push(workflow).version());
     assertTrue(workflow.toJson().contains("SEQUENTIAL"));
+  }
+
+  @Test
+  void longFormsReplaceShortOnes() {
+    var workflow = Workflow.named("long").schedule("0 6 1 1 *", ZoneId.of("UTC"))
+        .field("time_triggers", List.of(Map.of("type", "CRON", "cron", "0 7 1 1 *")));
+    workflow.shell("own", "true").field("retry_policy", Map.of("error_retry_limit", 4));
+    workflow.shell("errors", "true").retries(3, Duration.ofMillis(1500));
+    TestNode.CLIENT.push(workflow);
+    assertFalse(workflow.toJson().contains("schedule"));
+    assertTrue(workflow.toJson().contains("\"error_retry_backoff_in_secs\": 2"));
+    assertFalse(workflow.toJson().contains("platform"));
   }
 
   @Test

@@ -6,7 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.time.LocalDate;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -61,6 +63,21 @@ class WorkerTest {
       Run run = TestNode.run(workflow);
       assertEquals(List.of("query-7", "flaky"), run.get(words));
       assertEquals("second attempt\n", run.logs("work"));
+    }
+  }
+
+  record Shipment(LocalDate day, Optional<String> note, Optional<Long> count) {}
+
+  @Test
+  void datesAndOptionalValuesAreParamsAndOutputs() {
+    var workflow = Workflow.named("dated");
+    Task work = workflow.worker("work", "dated").param("day", Value.of("20260105"));
+    try (Worker worker = TestNode.CLIENT.worker("dated", Shipment.class,
+        (shipment, job) -> new Shipment(shipment.day().plusDays(1), Optional.of(shipment.note().orElse("none")), Optional.empty())).start()) {
+      Run run = TestNode.run(workflow);
+      assertEquals("2026-01-06", run.get(work.output("day", Type.STRING)));
+      assertEquals("none", run.get(work.output("note", Type.STRING)));
+      assertThrows(TuttiException.class, () -> run.get(work.output("count", Type.LONG)));
     }
   }
 

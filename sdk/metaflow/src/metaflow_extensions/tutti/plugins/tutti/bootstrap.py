@@ -10,11 +10,20 @@ import os
 import sys
 from typing import Any
 
+import tutti
+
 _BUNDLE = os.environ["TUTTI_BUNDLE"]
 _CODE = os.path.join(_BUNDLE, ".mf_code")
 
 with open(os.path.join(_BUNDLE, ".tutti", "metaflow.json"), encoding="utf-8") as _file:
     _SETTINGS = json.load(_file)
+
+for _module in _SETTINGS["required_modules"]:
+    try:
+        importlib.import_module(_module)
+    except ImportError as _error:
+        raise tutti.Fatal(f"Metaflow needs the package {_module}, but {sys.executable} cannot import it ({_error}). Install it there, add it to "
+                          "the lock of the project, or name another interpreter with: tutti create --python PATH") from None
 
 os.environ.update({name: value for name, value in _SETTINGS["variables"].items() if name not in os.environ})
 # Cards are rendered by subprocesses, which must find the same Metaflow.

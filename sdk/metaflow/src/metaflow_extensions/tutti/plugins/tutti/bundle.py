@@ -6,12 +6,14 @@ import io
 import json
 import os
 import pathlib
+import re
 import sys
 import tarfile
 from typing import Any
 
-from metaflow import metaflow_config
 from metaflow.decorators import flow_decorators
+from metaflow.exception import MetaflowException
+from metaflow.metaflow_config_funcs import config_values
 from metaflow.package import MetaflowPackage
 from metaflow.plugins.datastores.local_storage import LocalStorage
 from metaflow.user_configs.config_options import ConfigInput
@@ -21,13 +23,29 @@ from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
 from tutti._project.layout import find_root
 from tutti._project.lock import LOCK_NAME, export_lock
 
+from . import compute
 from .steps import BOOTSTRAP_MODULE, Json, retry_counts
 
 # Everyone who can view the workflow can download the bundle, so no setting that holds a credential is in this list.
 _FORWARDED_SETTINGS = ("DATASTORE_SYSROOT_S3", "DATASTORE_SYSROOT_AZURE", "DATASTORE_SYSROOT_GS", "DATATOOLS_S3ROOT", "DATATOOLS_AZUREROOT",
                        "DATATOOLS_GSROOT", "CARD_S3ROOT", "CARD_AZUREROOT", "CARD_GSROOT", "S3_ENDPOINT_URL", "SERVICE_URL",
                        "AZURE_STORAGE_BLOB_SERVICE_ENDPOINT", "DEFAULT_SECRETS_BACKEND_TYPE", "DEFAULT_SECRETS_ROLE",
-                       "AWS_SECRETS_MANAGER_DEFAULT_REGION", "GCP_SECRET_MANAGER_PREFIX", "AZURE_KEY_VAULT_PREFIX", "S3_SERVER_SIDE_ENCRYPTION")
+                       "AWS_SECRETS_MANAGER_DEFAULT_REGION", "GCP_SECRET_MANAGER_PREFIX", "AZURE_KEY_VAULT_PREFIX", "S3_SERVER_SIDE_ENCRYPTION",
+                       "S3_RETRY_COUNT", "S3_TRANSIENT_RETRY_COUNT", "SERVICE_RETRY_COUNT", "DATATOOLS_SUFFIX", "NAMESPACED_EVENTS_PREFIX",
+                       "INCLUDE_FOREACH_STACK", "MAXIMUM_FOREACH_VALUE_CHARS")
+_FORWARDED_PREFIXES = ("CONDA_", "DEBUG_")
+# Tasks use these too, but they can hold a credential or a path on this machine.
+_PRIVATE_SETTINGS = ("SERVICE_AUTH_KEY", "SERVICE_HEADERS", "DATATOOLS_CLIENT_PARAMS", "DATATOOLS_SESSION_VARS", "S3_VERIFY_CERTIFICATE",
+                     "AWS_SECRETS_MANAGER_DEFAULT_ROLE")
+
+
+def _configured_settings() -> dict[str, str]:
+    """Those that differ from Metaflow's defaults."""
+    return {name.removeprefix("METAFLOW_"): value for name, value in config_values()}
+
+
+def withheld_variables() -> list[str]:
+    return [f"METAFLOW_{name}" for name in _configured_settings() if name in _PRIVATE_SETTINGS]
 
 
 def project_lock() -> bytes | None:
@@ -44,13 +62,23 @@ def _common_options(state: Any) -> list[str]:
     return options
 
 
-def _step_settings(graph: Any, node: Any) -> Json:
-    user_retries, retries = retry_counts(node)
-    return {"user_retries": user_retries, "attempts": retries + 1,
+def _environment_id(state: Any, step_name: str) -> str | None:
+    """Of the `@conda` or `@pypi` environment that a task installs from a remote datastore."""
+    if state.environment.TYPE == "local" or state.flow_datastore.TYPE == "local":
+        return None
+    environment = state.environment.get_environment(next(step for step in state.flow if step.name == step_name))
+    if environment and tuple(map(int, re.findall(r"\d+", environment["conda"]["python"])[:2])) < (3, 10):
+        raise MetaflowException(f"The step *{step_name}* asks for Python {environment['conda']['python']}, but Tutti needs 3.10 or newer.")
+    return str(environment["id_"]) if environment else None
+
+
+def _step_settings(state: Any, node: Any) -> Json:
+    graph, (user_retries, retries) = state.graph, retry_counts(node)
+    return {"user_retries": user_retries, "retries": retries, "environment_id": _environment_id(state, node.name),
             "foreach_step": next((name for name in node.in_funcs if graph[name].type == "foreach"), None),
             "has_cards": any(decorator.name == "card" for decorator in node.decorators),
             "options": [f"--with={decorator.make_decorator_spec()}" for decorator in node.decorators
-                        if not decorator.statically_defined and decorator.inserted_by is None]}
+                        if not decorator.statically_defined and decorator.inserted_by is None and decorator.name not in compute.REMOTE_DECORATORS]}
 
 
 def _variables(state: Any, package: Any, production_token: str) -> dict[str, str]:
@@ -67,18 +95,22 @@ def _variables(state: Any, package: Any, production_token: str) -> dict[str, str
                if parameter.IS_CONFIG_PARAMETER}
     if configs:
         settings["FLOW_CONFIG_VALUE"] = json.dumps(configs)
-    settings |= {name: value for name in _FORWARDED_SETTINGS if (value := getattr(metaflow_config, name, None))}
+    settings |= {name: value for name, value in _configured_settings().items()
+                 if value and (name in _FORWARDED_SETTINGS or name.startswith(_FORWARDED_PREFIXES))}
     return {f"METAFLOW_{name}": value for name, value in settings.items()}
 
 
 def build(state: Any, settings: Json, production_token: str, lock: bytes | None) -> Bundle:
     """`state` is the object that Metaflow passes to its commands."""
+    steps = {node.name: _step_settings(state, node) for node in state.graph}
+    compute.skip_client_checks(state.flow)
     package = MetaflowPackage(state.flow, state.environment, state.echo, suffixes=state.package_suffixes)
     with tarfile.open(fileobj=io.BytesIO(package.blob)) as archive:
         files = {os.path.normpath(member.name): file.read() for member in archive if (file := archive.extractfile(member))}
     settings = settings | {"flow_name": state.flow.name, "flow_file": os.path.basename(sys.argv[0]), "options": _common_options(state),
-                           "variables": _variables(state, package, production_token),
-                           "steps": {node.name: _step_settings(state.graph, node) for node in state.graph}}
+                           "variables": _variables(state, package, production_token), "steps": steps,
+                           "datastore": {"type": state.flow_datastore.TYPE, "root": state.flow_datastore.datastore_root},
+                           "required_modules": ["requests", *(["boto3"] if state.flow_datastore.TYPE == "s3" else [])]}
     files[".tutti/metaflow.json"] = json.dumps(settings).encode()
     files[f"{LIBRARY_DIRECTORY}/{BOOTSTRAP_MODULE}.py"] = pathlib.Path(__file__).with_name("bootstrap.py").read_bytes()
     files.pop(LOCK_NAME, None)

@@ -68,10 +68,12 @@ def group(state: Any, name: str | None = None) -> None:
 @click.option("--namespace", "user_namespace", help="Use this namespace instead of the production token.")
 @click.option("--generate-new-token", is_flag=True, help="Move the flow to a new namespace.")
 @click.option("--new-token", "given_token", help="Move the flow to the namespace of this production token.")
-@click.option("--max-workers", default=100, show_default=True, help="The parallel tasks of each foreach, up to 1000.")
+@click.option("--max-workers", default=100, show_default=True, help="The maximum number of parallel tasks in a run.")
 @click.option("--workflow-timeout", type=int, help="The timeout of a run, in seconds.")
 @click.option("--python", help="The path of the Python program on the nodes.")
 @click.option("--secret", "secrets", multiple=True, help="VARIABLE=NAME: pass a Tutti secret to all steps. Can be repeated.")
+@click.option("--ignore-attribute", "ignored_attributes", multiple=True,
+              help="Deploy although @kubernetes or @batch sets this attribute, such as image. Can be repeated.")
 @click.option("--finish-signal/--no-finish-signal", default=True, help="Send the signal that @trigger_on_finish waits for.")
 @click.option("--only-json", is_flag=True, help="Print the workflow definition, and deploy nothing.")
 @_attribute_file

@@ -7,6 +7,7 @@ import hashlib
 import sys
 import urllib.parse
 import uuid
+from collections.abc import Iterator
 from typing import Any
 
 from metaflow import current
@@ -15,12 +16,13 @@ from metaflow.plugins.aws.step_functions.production_token import new_token
 
 from tutti._http.settings import load_settings
 
-from . import bundle, parameters, triggers
+from . import bundle, compute, parameters, triggers
 from .definition import GraphTranslator, hook_steps
 from .deployment import TAG
-from .steps import Json, StepFactory, check_supported, unenforced_resources
+from .steps import Json, StepFactory, check_supported
 
 _CONCURRENT_RUNS = 100
+_CONCURRENT_TASKS_MAX = 999
 
 
 @dataclasses.dataclass
@@ -33,6 +35,7 @@ class Options:
     workflow_timeout: int | None
     python: str | None
     secrets: tuple[str, ...]
+    ignored_attributes: tuple[str, ...]
     finish_signal: bool
 
 
@@ -59,12 +62,9 @@ def _interpreter(state: Any, options: Options, has_lock: bool) -> str | None:
 
 
 def _conda_interpreters(state: Any) -> dict[str, str]:
-    """Metaflow builds these environments on the machine that deploys the flow."""
-    if state.environment.TYPE == "local":
+    """With the local datastore, Metaflow builds these environments only on the machine that deploys the flow."""
+    if state.environment.TYPE == "local" or state.flow_datastore.TYPE != "local":
         return {}
-    if state.environment.TYPE not in ("conda", "pypi") or state.flow_datastore.TYPE != "local":
-        raise MetaflowException(f"*--environment={state.environment.TYPE}* with *--datastore={state.flow_datastore.TYPE}* is not supported on "
-                                "Tutti. Lock the dependencies with uv instead.")
     return {step.name: state.environment.interpreter(step.name) for step in state.flow if state.environment.get_environment(step)}
 
 
@@ -74,32 +74,52 @@ def _shared_secrets(options: Options) -> dict[str, str]:
     return dict(entry.split("=", 1) for entry in options.secrets)
 
 
-def build_push(state: Any, previous: Json, options: Options) -> tuple[Json, bytes]:
-    """The definition and its bundle. `previous` is what the last deployment stored, or empty."""
+def _check(state: Any, options: Options) -> None:
+    if state.environment.TYPE not in ("local", "conda", "pypi"):
+        raise MetaflowException(f"*--environment={state.environment.TYPE}* is not supported on Tutti. Lock the dependencies with uv instead.")
     for node in state.graph:
         check_supported(node)
-        if names := unenforced_resources(node):
-            state.echo(f"Tutti does not reserve *{', '.join(names)}* for the step *{node.name}*.", indent=True)
-    time_triggers, events = triggers.time_triggers(state.flow), triggers.events(state.flow)
-    defaults = parameters.default_values(state.flow, is_scheduled=bool(time_triggers))
+        compute.check_remote_attributes(node, options.ignored_attributes)
+
+
+def _warnings(state: Any, events: list[Json], secrets: dict[str, str]) -> Iterator[str]:
+    for node in state.graph:
+        yield from compute.warnings(node)
+    for name in bundle.withheld_variables():
+        if name not in secrets:
+            yield f"Steps do not get your setting *{name}*. If they need it, store it as a secret and add --secret {name}=NAME."
+    for event in events:
+        if event["name"].startswith("metaflow.") and not event["name"].endswith(".end"):
+            yield f"No flow sends *{event['name']}* by itself: on Tutti, only the last step sends an event."
+
+
+def build_push(state: Any, previous: Json, options: Options) -> tuple[Json, bytes]:
+    """The definition and its bundle. `previous` is what the last deployment stored, or empty."""
+    _check(state, options)
+    schedules, events, secrets = triggers.schedules(state.flow), triggers.events(state.flow), _shared_secrets(options)
+    for warning in _warnings(state, events, secrets):
+        state.echo(warning, indent=True)
+    defaults = parameters.default_values(state.flow, is_scheduled=bool(schedules))
     token = _production_token(state.workflow_id, previous.get("production_token"), options)
     # The random part keeps apart the runs of different branches and servers that share a datastore.
     run_prefix = previous.get("run_prefix") or f"tutti-{uuid.uuid4().hex[:8]}-"
     settings = {"workflow_id": state.workflow_id, "run_prefix": run_prefix, "triggers": events,
                 "parameters_with_default": [name for name, value in defaults.items() if value is not None],
-                "tag_options": [f"--tag={tag}" for tag in options.tags],
+                "tags": list(options.tags),
                 "namespace": f"production:{token}" if options.user_namespace is None else options.user_namespace}
     lock = bundle.project_lock()
     code = bundle.build(state, settings, token, lock)
-    factory = StepFactory(code.sha256, _interpreter(state, options, lock is not None), _conda_interpreters(state), _shared_secrets(options))
+    factory = StepFactory(code.sha256, _interpreter(state, options, lock is not None), _conda_interpreters(state), secrets)
     steps = GraphTranslator(state.graph, factory, options.max_workers, options.finish_signal).steps(list(defaults), events)
     workflow = {"id": state.workflow_id, "description": state.graph.doc[:1000] or None, "tags": [{"name": TAG}],
-                "timeout": options.workflow_timeout, "time_triggers": time_triggers,
+                "timeout": options.workflow_timeout, "schedule": schedules,
+                "instance_step_concurrency": min(options.max_workers, _CONCURRENT_TASKS_MAX),
                 "signal_triggers": [{"definitions": {event["name"]: {} for event in events}}] if events else None,
                 "params": {parameters.workflow_param_name(name): parameters.literal(value or "") for name, value in defaults.items()},
                 "steps": steps + hook_steps(state.flow, factory)}
     info = {"flow_name": state.flow.name, "project_name": current.get("project_name"), "branch_name": current.get("branch_name"),
             "production_token": token, "run_prefix": run_prefix, "metadata": state.metadata.metadata_str(),
             "parameters": parameters.describe(state.flow)}
-    properties = {} if previous else {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": _CONCURRENT_RUNS}}
-    return {"properties": properties, "workflow": {key: value for key, value in workflow.items() if value}, "metaflow": info}, code.data
+    properties = {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": _CONCURRENT_RUNS}}
+    workflow = {key: value for key, value in workflow.items() if value}
+    return {"tutti": 1, "properties": properties, "workflow": workflow, "metaflow": info}, code.data

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+from collections.abc import Callable
 from typing import Any
 
 from metaflow import current
@@ -14,11 +15,12 @@ from metaflow.metadata_provider import MetaDatum
 
 @dataclasses.dataclass
 class TaskState:
-    """A process runs one task. The step sets the first two fields, and the decorator sets the others."""
+    """A process runs one task. The step sets the first four fields, and the decorator sets the others."""
 
     events: list[dict[str, Any]] = dataclasses.field(default_factory=list)
     metadata: dict[str, str] = dataclasses.field(default_factory=dict)
-    datastore: Any = None
+    records: dict[str, Any] = dataclasses.field(default_factory=dict)  # Stored with the task in the datastore.
+    on_datastore: Callable[[Any], None] | None = None  # Called once, before the task reads its inputs.
     exception: BaseException | None = None
     next_step: str = ""
     splits: int = 0
@@ -31,10 +33,13 @@ class TuttiInternalDecorator(StepDecorator):  # type: ignore[misc]
     name = "tutti_internal"
 
     def step_init(self, flow: Any, graph: Any, step_name: str, decorators: Any, environment: Any, flow_datastore: Any, logger: Any) -> None:
-        STATE.datastore = flow_datastore
+        prepare, STATE.on_datastore = STATE.on_datastore, None
+        if prepare:
+            prepare(flow_datastore)
 
     def task_pre_step(self, step_name: str, task_datastore: Any, metadata: Any, run_id: str, task_id: str, flow: Any, graph: Any,
                       retry_count: int, *_: Any) -> None:
+        task_datastore.save_metadata(STATE.records)
         entries = dict(STATE.metadata)
         if STATE.events:
             current._update_env({"trigger": Trigger(STATE.events)})

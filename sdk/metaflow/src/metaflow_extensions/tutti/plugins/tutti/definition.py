@@ -11,11 +11,13 @@ from metaflow import current
 from metaflow.exception import MetaflowException
 
 from .parameters import literal, workflow_param_name
-from .steps import Json, StepFactory, expression, mapping
+from .steps import NO_RETRY, Json, StepFactory, expression, mapping
 from .triggers import finish_signal
 
 INIT_STEP = "metaflow_init"
 _RUN_NUMBER = expression("params.getFromInstance('workflow_run_id')", "LONG")
+# The step runs no code of a task, so repeating it is safe.
+_INIT_RETRY = NO_RETRY | {"platform": 10, "backoff": {"first": "1min", "factor": 2, "most": "1h"}}
 
 
 def _output(step_id: str, name: str) -> str:
@@ -57,8 +59,9 @@ class GraphTranslator:
     def steps(self, parameter_names: list[str], events: list[Json]) -> list[Json]:
         values = {name: expression(workflow_param_name(name)) for name in parameter_names}
         payloads = {event["name"]: mapping(self._payload(event)) for event in events}
-        init = self._factory.call(INIT_STEP, "start_run", {"run_number": _RUN_NUMBER, "values": mapping(values), "events": mapping(payloads),
-                                                           "initiator": expression("params.getFromInstance('INITIATOR_TYPE')")})
+        arguments = {"run_number": _RUN_NUMBER, "values": mapping(values), "events": mapping(payloads),
+                     "initiator": expression("params.getFromInstance('INITIATOR_TYPE')")}
+        init = self._factory.call(INIT_STEP, "start_run", arguments, _INIT_RETRY)
         return [{"step": init | _transition({_entry_id(self._graph[self._graph.start_step]): "true"})}, *self._level(())]
 
     @staticmethod
@@ -83,9 +86,11 @@ class GraphTranslator:
                 yield {"step": self._task(node, self._inputs(node)) | _transition(self._successors(node))}
 
     def _task(self, node: Any, inputs: Json) -> Json:
-        arguments = {"run": expression(_output(INIT_STEP, "mf_run")), "run_number": _RUN_NUMBER, "inputs": inputs}
+        arguments = {"run": expression(_output(INIT_STEP, "mf_run")), "inputs": inputs}
         if loops := self._loops_around(node):
             arguments["split_index"] = expression(f"mf_index_{len(loops)}", "LONG")
+        elif not _is_recursive(node):
+            arguments["run_number"] = _RUN_NUMBER
         step = self._factory.task(node, arguments)
         if node.name == self._graph.end_step and self._sends_finish_signal:
             step["signal_outputs"] = [{"name": finish_signal(current.get("project_flow_name", self._graph.name)),
@@ -150,5 +155,6 @@ class GraphTranslator:
 def hook_steps(flow: Any, factory: StepFactory) -> list[Json]:
     hooks = [(result, function) for decorator in flow._flow_decorators.get("exit_hook", [])
              for result, functions in (("SUCCESS", decorator.success_hooks), ("FAILURE", decorator.error_hooks)) for function in functions]
-    return [{"step": factory.call(f"exit-hook-{number}", "run_hook", {"function": literal(function)}) | {"runs_on": result}}
+    return [{"step": {"runs_on": result,
+                      **factory.call(f"exit-hook-{number}", "run_hook", {"function": literal(function), "run_number": _RUN_NUMBER}, NO_RETRY)}}
             for number, (result, function) in enumerate(hooks, start=1)]

@@ -16,9 +16,10 @@ from metaflow.runner.utils import get_lower_level_group, handle_timeout, tempora
 
 import tutti
 from tutti._http.settings import load_settings
-from tutti.errors import WaitTimeout
+from tutti.errors import NotFound, WaitTimeout
 
 from .deployment import TAG, UNFINISHED, Deployment, pages
+from .run_ids import first_run_id, newest_run
 
 
 def _deployment_of(deployer: Any) -> Deployment:
@@ -31,6 +32,17 @@ class TuttiTriggeredRun(TriggeredRun):  # type: ignore[misc]
     def __init__(self, deployer: Any, run_id: str) -> None:
         super().__init__(deployer, json.dumps({"name": run_id, "metadata": deployer.metadata, "pathspec": f"{deployer.flow_name}/{run_id}"}))
         self._deployment = _deployment_of(deployer)
+
+    @property
+    def run(self) -> Any:
+        """The newest Metaflow run of the instance, or None before its first task."""
+        return newest_run(self.deployer.flow_name, first_run_id(self.name), self._run_number())
+
+    def _run_number(self) -> int:
+        try:
+            return self._deployment.run(self.name).run_id
+        except NotFound:  # The datastore keeps the results of a deleted or expired instance.
+            return 1
 
     @property
     def status(self) -> str:

@@ -11,6 +11,8 @@ from metaflow.exception import MetaflowException
 import tutti
 from tutti.errors import NotFound
 
+from .run_ids import first_run_id
+
 # The names that Metaflow's other deployers use.
 _STATUSES = {"CREATED": "PENDING", "IN_PROGRESS": "RUNNING", "PAUSED": "RUNNING", "STOPPED": "ABORTED"}
 UNFINISHED = ("PENDING", "RUNNING")
@@ -47,7 +49,7 @@ class Deployment:
 
     def run(self, run_id: str) -> tutti.Run[Any]:
         """Accepts Metaflow's run ID or Tutti's instance number."""
-        instance = run_id.removeprefix(self.info["run_prefix"])
+        instance = first_run_id(run_id).removeprefix(self.info["run_prefix"])
         if not instance.isdecimal():
             raise MetaflowException(f"*{run_id}* is not a run of *{self.workflow_id}*, whose run IDs start with {self.info['run_prefix']}")
         return self._client.get_run(self.workflow_id, int(instance))

@@ -9,12 +9,15 @@ from metaflow.exception import MetaflowException
 from metaflow.metaflow_config import DEFAULT_SECRETS_BACKEND_TYPE
 from metaflow.plugins.timeout_decorator import get_run_time_limit_for_task
 
+from .compute import resource_params
 from .secrets import secret_variable
 
 BOOTSTRAP_MODULE = "tutti_metaflow_bootstrap"
-_UNSUPPORTED = ("batch", "kubernetes", "slurm", "parallel", "pytorch_parallel", "airflow_internal", "unbounded_test_foreach_internal")
+_UNSUPPORTED = ("slurm", "parallel", "pytorch_parallel", "airflow_internal", "unbounded_test_foreach_internal")
 # Metaflow's own timeout must come first, so that `@catch` sees it.
 _TIMEOUT_MARGIN_SECONDS = 60
+_BACKOFF_SECONDS_MIN = 1
+NO_RETRY = {"errors": 0, "platform": 0, "timeouts": 0}
 
 Json = dict[str, Any]
 
@@ -39,11 +42,6 @@ def check_supported(node: Any) -> None:
         raise MetaflowException(f"The step *{node.name}* uses *num_parallel*, which is not supported on Tutti.")
 
 
-def unenforced_resources(node: Any) -> list[str]:
-    resources = _decorator(node, "resources")
-    return [name for name in ("cpu", "disk", "shared_memory") if resources and name in resources._user_defined_attributes]
-
-
 def retry_counts(node: Any) -> tuple[int, int]:
     """The retries that run the user's code, and all retries. The others let `@catch` record a task that crashed."""
     counts = [(0, 0), *(decorator.step_task_retry_count() for decorator in node.decorators)]
@@ -51,11 +49,13 @@ def retry_counts(node: Any) -> tuple[int, int]:
     return user, user + max(count[1] for count in counts)
 
 
-def _retry_policy(node: Any) -> Json:
-    retry, retries = _decorator(node, "retry"), retry_counts(node)[1]
-    seconds = max(1, round(float(retry.attributes["minutes_between_retries"]) * 60)) if retry else 1
-    delays = {f"{kind}_retry_backoff_in_secs": seconds for kind in ("error", "platform", "timeout")}
-    return {"error_retry_limit": retries, "timeout_retry_limit": retries, "backoff": {"type": "FIXED_BACKOFF", **delays}}
+def _retry(node: Any) -> Json:
+    """`@retry` counts every kind of failure. The task enforces the limit on their sum."""
+    decorator, retries = _decorator(node, "retry"), retry_counts(node)[1]
+    if not retries:
+        return NO_RETRY
+    seconds = round(float(decorator.attributes["minutes_between_retries"]) * 60) if decorator else 0
+    return {"errors": retries, "platform": retries, "timeouts": retries, "backoff": max(seconds, _BACKOFF_SECONDS_MIN)}
 
 
 def _secret_ids(node: Any) -> list[str]:
@@ -71,16 +71,11 @@ def _secret_ids(node: Any) -> list[str]:
 
 
 def _process_params(node: Any) -> Json:
-    params: Json = {}
+    params = resource_params(node)
     variables = {name: str(value).replace("$", "$$") for decorator in node.decorators if decorator.name == "environment"
                  for name, value in decorator.attributes["vars"].items()}
     if variables:
         params["env"] = {"type": "STRING_MAP", "value": variables}
-    if resources := _decorator(node, "resources"):
-        if "memory" in resources._user_defined_attributes:
-            params["job_memory_mb"] = {"type": "LONG", "value": int(resources.attributes["memory"])}
-        if int(resources.attributes["gpu"] or 0):
-            params["node_labels"] = {"type": "STRING_ARRAY", "value": ["gpu"]}
     return params
 
 
@@ -91,7 +86,7 @@ class StepFactory:
     step_interpreters: dict[str, str]
     secrets: dict[str, str]  # For all steps: the name of a secret by the name of its variable.
 
-    def call(self, step_id: str, function: str, arguments: Json) -> Json:
+    def call(self, step_id: str, function: str, arguments: Json, retry: Json) -> Json:
         """A step that calls a function of the bootstrap module."""
         python = {"function": {"type": "STRING", "value": f"{BOOTSTRAP_MODULE}:{function}"}, "args": mapping(arguments),
                   "preload": {"type": "STRING_ARRAY", "value": [BOOTSTRAP_MODULE]}}
@@ -101,12 +96,15 @@ class StepFactory:
         params = {"python": mapping(python), "bundle": {"type": "STRING", "value": f"blob:sha256:{self.bundle_sha256}"}}
         if interpreter := self.step_interpreters.get(step_id, self.interpreter):
             params["interpreter"] = {"type": "STRING", "value": interpreter.replace("$", "$$")}
-        step = {"id": step_id, "type": "Python", "params": params, "retry_policy": {"error_retry_limit": 0}}
+        step = {"id": step_id, "type": "Python", "params": params, "retry": retry}
         return step | ({"secrets": {name: {"secret": secret} for name, secret in self.secrets.items()}} if self.secrets else {})
 
     def task(self, node: Any, arguments: Json) -> Json:
-        step = self.call(node.name, "run_task", {"step": {"type": "STRING", "value": node.name}, **arguments})
+        arguments = {"step": {"type": "STRING", "value": node.name}, **arguments}
+        if retry_counts(node)[1]:
+            arguments["error_retries"] = expression("params.getFromStep('MAESTRO_STEP_ERROR_RETRIES')", "LONG")
+        step = self.call(node.name, "run_task", arguments, _retry(node))
         step["params"] |= _process_params(node)
         for secret_id in _secret_ids(node):
             step.setdefault("secrets", {})[secret_variable(secret_id)] = {"secret": secret_id}
-        return step | {"retry_policy": _retry_policy(node), "timeout": get_run_time_limit_for_task(node.decorators) + _TIMEOUT_MARGIN_SECONDS}
+        return step | {"timeout": get_run_time_limit_for_task(node.decorators) + _TIMEOUT_MARGIN_SECONDS}

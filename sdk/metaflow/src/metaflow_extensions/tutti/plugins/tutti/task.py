@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
 import runpy
@@ -11,43 +10,20 @@ import time
 from typing import Any
 
 from metaflow import Task
-from metaflow.mflog import TASK_LOG_SOURCE, mflog
+from metaflow.datastore import FlowDataStore
+from metaflow.plugins import DATASTORES
 from metaflow.plugins.cards.card_client import get_cards
 from metaflow.plugins.cards.exception import CardNotPresentException
 from metaflow.plugins.exit_hook import exit_hook_script
 
 import tutti
 
+from . import logs, workspace
+from .conda import enter_environment
 from .decorator import STATE
-
-_LOG_BYTES_MAX = 1 << 20
-
-
-class _CopiedStream:
-    """Keeps a copy of the first lines that a task prints, for `Task.stdout` and `Task.stderr` in Metaflow's client."""
-
-    def __init__(self, stream: Any) -> None:
-        self._stream = stream
-        self._line = b""
-        self._copy = bytearray()
-
-    def write(self, text: str) -> Any:
-        written = self._stream.write(text)
-        if len(self._copy) + len(self._line) < _LOG_BYTES_MAX and isinstance(text, str):
-            *lines, self._line = (self._line + text[:_LOG_BYTES_MAX].encode(errors="replace")).split(b"\n")
-            self._copy += b"".join(mflog.decorate(TASK_LOG_SOURCE, line + b"\n") for line in lines)
-        return written
-
-    def copy(self) -> bytes:
-        return bytes(self._copy + (mflog.decorate(TASK_LOG_SOURCE, self._line + b"\n") if self._line else b""))
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._stream, name)
-
-
-def _task_id(*identity: object) -> str:
-    """The identity includes the task's inputs, so everything downstream of a restarted task also gets a new ID."""
-    return "t-" + hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:12]
+from .events import publish_as_signals
+from .history import INPUTS_RECORD, Attempt, History, task_id_of
+from .run_ids import newest_run
 
 
 def _attach_cards(pathspec: str) -> None:
@@ -61,74 +37,111 @@ def _attach_cards(pathspec: str) -> None:
             file.write(card.get())
 
 
+def _run_number_from_server() -> int:
+    """Inside a loop, expressions only know the runs of the iteration."""
+    with tutti.Client() as client:
+        return client.get_run(tutti.current().workflow_id, tutti.current().instance_id).run_id
+
+
+def _user_retries_left(settings: dict[str, Any], error_retries: int, was_previous_lost: bool) -> int:
+    """Negative in the attempt in which `@catch` records a crash.
+
+    Tutti counts errors, platform failures and timeouts separately, but `@retry` limits their sum. Later attempts are manual restarts."""
+    used: int = tutti.current().attempt - 1
+    retries, user_retries = int(settings["retries"]), int(settings["user_retries"])
+    if retries and used == retries + 1 and (error_retries < retries or was_previous_lost):
+        raise tutti.Fatal(f"the task has failed {used} times, which is the limit of its @retry or @catch. The earlier attempts show the "
+                          "causes. To run it once more, restart the step now")
+    return user_retries - used if used <= retries else 0
+
+
 class BundledFlow:
-    """`settings` is written by `bundle.py`. The arguments of the methods are written by `steps.py`."""
+    """`settings` is written by `bundle.py`. The arguments of the methods are written by `definition.py`."""
 
     def __init__(self, bundle: str, settings: dict[str, Any]) -> None:
         self._bundle = bundle
         self._settings = settings
-        self._flow_file = os.path.join(bundle, settings["flow_file"])
+        self._flow_name: str = settings["flow_name"]
+        self._flow_file = ""
+        publish_as_signals()
 
     def start_run(self, run_number: int, initiator: str, values: dict[str, str], events: dict[str, dict[str, str]]) -> dict[str, str]:
         """Creates the run's `_parameters` task. `events` has the payload of each signal that may have started the run."""
-        run_id, triggers = self._run_id(), []
+        self._prepare(has_tasks=False)
+        first_id, triggers = self._first_run_id(), []
         for trigger in self._settings["triggers"] if initiator == "SIGNAL" else []:
             payload = events[trigger["name"]]
             values |= {name: payload[key] for name, key in trigger["parameters"].items() if payload[key]}
-            triggers.append({"name": trigger["name"], "type": trigger["type"], "id": payload["id"] or run_id, "timestamp": int(time.time())})
-        task_id = _task_id(run_number, tutti.current().attempt)
-        os.environ.update({f"METAFLOW_INIT_{name.upper().replace('-', '_')}": value for name, value in values.items() if value})
-        # Click ignores an empty variable. If the default is None, an empty string means that there is no value.
-        empty = [f"--{name}=" for name, value in values.items() if not value and name in self._settings["parameters_with_default"]]
-        self._call("init", f"--run-id={run_id}", f"--task-id={task_id}", *self._settings["tag_options"], *empty)
-        return {"mf_task": f"_parameters/{task_id}", "mf_run": json.dumps({"id": run_id, "events": triggers})}
+            triggers.append({"name": trigger["name"], "type": trigger["type"], "id": payload["id"] or first_id, "timestamp": int(time.time())})
+        history, attempt = self._history(first_id), Attempt("_parameters", task_id_of("_parameters"))
+        if history.is_finished(attempt):
+            attempt = attempt._replace(run_number=run_number)
+        if not history.is_finished(attempt):
+            os.environ.update({f"METAFLOW_INIT_{name.upper().replace('-', '_')}": value for name, value in values.items() if value})
+            # Click ignores an empty variable. If the default is None, an empty string means that there is no value.
+            empty = [f"--{name}=" for name, value in values.items() if not value and name in self._settings["parameters_with_default"]]
+            self._call("init", f"--run-id={history.run_id(attempt)}", f"--task-id={attempt.task_id}", *self._tag_options(), *empty)
+        return {"mf_task": str(attempt), "mf_run": json.dumps({"id": first_id, "events": triggers})}
 
-    def run_task(self, step: str, run: str, run_number: int, inputs: str | list[str], split_index: int | None = None) -> dict[str, Any]:
-        settings, context, run_info = self._settings["steps"][step], tutti.current(), json.loads(run)
-        paths = [path for path in (inputs.split(",") if isinstance(inputs, str) else inputs) if path]
-        if not paths:
+    def run_task(self, step: str, run: str, inputs: str | list[str], error_retries: int = 0, run_number: int | None = None,
+                 split_index: int | None = None) -> dict[str, Any]:
+        settings, run_info = self._settings["steps"][step], json.loads(run)
+        parents = [Attempt.parse(text) for text in (inputs.split(",") if isinstance(inputs, str) else inputs) if text]
+        if not parents:
             raise tutti.Fatal(f"the step {step} has no input task. A Metaflow step cannot run after a step that was skipped")
-        # Restarts and platform retries can exceed the attempts of a task. They continue in a new task.
-        generation, retry_count = divmod(context.attempt - 1, settings["attempts"])
-        task_id = _task_id(step, paths, split_index, run_number, generation)
+        if settings["environment_id"]:
+            enter_environment(self._bundle, self._flow_name, settings["environment_id"], self._settings["datastore"]["type"])
+        self._prepare(has_tasks=True)
+        history = self._history(run_info["id"])
+        attempt, previous = history.next_attempt(step, parents, split_index, lambda: run_number or _run_number_from_server())
+        retries_left = _user_retries_left(settings, error_retries, was_previous_lost=previous is not None and history.was_lost(previous))
+        run_id = history.run_id(attempt)
+        options = [f"--run-id={run_id}", f"--task-id={attempt.task_id}", f"--retry-count={attempt.number}",
+                   f"--max-user-code-retries={attempt.number + retries_left}", f"--namespace={self._settings['namespace']}", *self._tag_options()]
+        if split_index is not None and parents[0].step == settings["foreach_step"]:
+            options.append(f"--split-index={split_index}")
+        if attempt.run_number > 1:
+            options.append(f"--clone-run-id={run_info['id']}")
+            STATE.on_datastore = lambda datastore: self._clone_ancestors(datastore, run_info["id"], parents, attempt)
         with open(inputs_file := os.path.abspath(".metaflow-inputs"), "w", encoding="utf-8") as file:
-            file.write(",".join(f"{run_info['id']}/{path}" for path in paths))
-        is_split = split_index is not None and paths[0].partition("/")[0] == settings["foreach_step"]
+            file.write(",".join(f"{run_id}/{parent.step}/{parent.task_id}" for parent in parents))
         STATE.events = run_info["events"]
-        STATE.metadata = {"tutti-workflow": self._settings["workflow_id"], "tutti-attempt": context.uuid}
-        streams = {"stdout": _CopiedStream(sys.stdout), "stderr": _CopiedStream(sys.stderr)}
-        sys.stdout, sys.stderr = streams.values()
-        try:
-            self._call(*settings["options"], "--with=tutti_internal", "step", step, f"--run-id={run_info['id']}", f"--task-id={task_id}",
-                       f"--retry-count={retry_count}", f"--max-user-code-retries={settings['user_retries']}",
-                       f"--input-paths-filename={inputs_file}", *([f"--split-index={split_index}"] if is_split else []),
-                       *self._settings["tag_options"], f"--namespace={self._settings['namespace']}")
-        finally:
-            logs = {name: copy for name, stream in streams.items() if (copy := stream.copy())}
-            if logs and STATE.datastore:
-                STATE.datastore.get_task_datastore(run_info["id"], step, task_id, retry_count, mode="w").save_logs(TASK_LOG_SOURCE, logs)
-        pathspec = f"{self._settings['flow_name']}/{run_info['id']}/{step}/{task_id}"
+        STATE.metadata = {"tutti-workflow": self._settings["workflow_id"], "tutti-attempt": tutti.current().uuid}
+        STATE.records = {INPUTS_RECORD: list(map(str, parents))}
+        logs.continue_in_child(history.writer(attempt), on_crash=lambda: history.record_crash(attempt))
+        self._call(*settings["options"], "--with=tutti_internal", "step", step, f"--input-paths-filename={inputs_file}", *options)
+        pathspec = f"{self._flow_name}/{run_id}/{step}/{attempt.task_id}"
         if settings["has_cards"]:
             _attach_cards(pathspec)
-        return {"mf_task": f"{step}/{task_id}", "mf_pathspec": pathspec, "mf_next": STATE.next_step, "mf_splits": STATE.splits}
+        return {"mf_task": str(attempt), "mf_pathspec": pathspec, "mf_next": STATE.next_step, "mf_splits": STATE.splits}
 
-    def run_hook(self, function: str) -> None:
-        self._link_files()
-        exit_hook_script.main(self._flow_file, function, f"{self._settings['flow_name']}/{self._run_id()}")
+    def run_hook(self, function: str, run_number: int) -> None:
+        self._flow_file = os.path.join(workspace.enter_private_copy(self._bundle), self._settings["flow_file"])
+        run_id = self._first_run_id()
+        if run_number > 1 and (newest := newest_run(self._flow_name, run_id, run_number)) is not None:
+            run_id = newest.id
+        exit_hook_script.main(self._flow_file, function, f"{self._flow_name}/{run_id}")
 
-    def _run_id(self) -> str:
+    def _first_run_id(self) -> str:
         return f"{self._settings['run_prefix']}{tutti.current().instance_id}"
 
-    def _link_files(self) -> None:
-        """Flows open their packaged files relative to the working directory, and Metaflow looks there for the local card store."""
-        if local_root := os.environ.get("METAFLOW_DATASTORE_SYSROOT_LOCAL"):
-            os.symlink(os.path.join(local_root, ".metaflow"), ".metaflow")
-        for name in os.listdir(self._bundle):
-            if not name.startswith(".") and not os.path.lexists(name):
-                os.symlink(os.path.join(self._bundle, name), name)
+    def _tag_options(self) -> list[str]:
+        return [f"--tag={tag}" for tag in self._settings["tags"]]
+
+    def _prepare(self, has_tasks: bool) -> None:
+        workspace.check_local_directory(self._flow_name, must_exist=has_tasks and self._settings["datastore"]["type"] == "local")
+        self._flow_file = os.path.join(workspace.enter_private_copy(self._bundle), self._settings["flow_file"])
+
+    def _history(self, first_run_id: str) -> History:
+        """Metaflow's command opens the datastore again, so the two processes of a task share no connection."""
+        storage = next(storage for storage in DATASTORES if self._settings["datastore"]["type"] == storage.TYPE)
+        return History(FlowDataStore(self._flow_name, storage_impl=storage, ds_root=self._settings["datastore"]["root"]), first_run_id)
+
+    def _clone_ancestors(self, datastore: Any, first_run_id: str, parents: list[Attempt], attempt: Attempt) -> None:
+        datastore.metadata.add_sticky_tags(tags=self._settings["tags"])
+        History(datastore, first_run_id).clone_ancestors(parents, attempt.run_number)
 
     def _call(self, *arguments: str) -> None:
-        self._link_files()
         sys.argv = [self._flow_file, *self._settings["options"], *arguments]
         # On import, Metaflow adds classes to `__main__`, where pickle looks for them.
         classes = {name: value for name, value in vars(sys.modules["__main__"]).items() if isinstance(value, type)}

@@ -15,14 +15,15 @@ def finish_signal(*names: str | None) -> str:
     return ".".join(filter(None, ("metaflow", *names, "end")))
 
 
-def time_triggers(flow: Any) -> list[dict[str, str]]:
-    triggers = []
+def schedules(flow: Any) -> list[dict[str, str]]:
+    """A flow has no logical date, so runs for several missed times would all do the same work."""
+    entries = []
     for decorator in flow._flow_decorators.get("schedule", []):
         if decorator.schedule:
-            # Six fields are EventBridge's form, which is Quartz without the seconds.
+            # Metaflow's sixth field is the year, as in EventBridge. The server would read six fields as starting with the second.
             cron = f"0 {decorator.schedule}" if len(decorator.schedule.split()) == 6 else decorator.schedule
-            triggers.append({"type": "CRON", "cron": cron, "timezone": decorator.timezone or "UTC"})
-    return triggers
+            entries.append({"cron": cron, "timezone": decorator.timezone or "UTC", "catchup": "latest"})
+    return entries
 
 
 def _declared_events(flow: Any, name: str) -> list[dict[str, Any]]:

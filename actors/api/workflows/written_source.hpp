@@ -1,0 +1,23 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+/// A client that puts script files or bundles into YAML sends the author's text along, as a last
+/// line `# tutti-source: NAME TEXT` with both in Base64. As a comment, it changes no position and
+/// no meaning, also for servers that do not know it.
+namespace tutti::http {
+
+struct written_source {
+  std::string name{}; ///< of the file; never empty
+  std::string text{};
+};
+
+/// `yaml` with that line. Unchanged if the result would exceed the size limit of a document.
+std::string with_written_source(std::string yaml, const written_source& source);
+
+/// Removes that line. Any other last line is an ordinary comment, and stays.
+std::optional<written_source> take_written_source(std::string& yaml);
+
+} // namespace tutti::http

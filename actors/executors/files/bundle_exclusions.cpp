@@ -1,0 +1,46 @@
+#include "actors/executors/files/bundle_exclusions.hpp"
+
+#include "runtime/base/embedded_file.hpp"
+
+#include <boost/json/parse.hpp>
+#include <boost/json/value_to.hpp>
+
+#include <algorithm>
+#include <span>
+
+namespace tutti {
+
+std::span<const embedded_file> bundle_exclusion_files();
+
+} // namespace tutti
+
+namespace tutti::files {
+
+bundle_exclusions::bundle_exclusions() {
+  namespace json = boost::json;
+  const auto lists = json::parse(bundle_exclusion_files().front().bytes);
+  for (const auto& pattern : lists.at("generated").as_array())
+    generated_.add(pattern.as_string(), "/");
+  for (const auto& pattern : lists.at("credentials").as_array())
+    credentials_.add(pattern.as_string(), "/");
+  for (const auto& names : lists.at("installation_markers").as_array())
+    installation_markers_.push_back(json::value_to<std::vector<std::string>>(names));
+}
+
+bool bundle_exclusions::is_generated(const std::filesystem::path& path, bool is_directory) const {
+  const auto has_all = [&](const std::vector<std::string>& names) {
+    return std::ranges::all_of(names, [&](const std::string& name) {
+      std::error_code unreadable;
+      return std::filesystem::exists(path / name, unreadable);
+    });
+  };
+  return generated_.ignores(path.native(), is_directory) == true
+         || (is_directory && std::ranges::any_of(installation_markers_, has_all));
+}
+
+bool bundle_exclusions::may_hold_credentials(const std::filesystem::path& path,
+                                             bool is_directory) const {
+  return credentials_.ignores(path.native(), is_directory) == true;
+}
+
+} // namespace tutti::files

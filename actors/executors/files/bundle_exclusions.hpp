@@ -1,0 +1,27 @@
+#pragma once
+
+#include "actors/executors/files/ignore_rules.hpp"
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+namespace tutti::files {
+
+/// What all packers leave out of a bundle: the lists of `config/bundle_exclusions.json`.
+class bundle_exclusions {
+public:
+  bundle_exclusions();
+
+  /// Version control data, a cache or an installation. Paths are absolute.
+  bool is_generated(const std::filesystem::path& path, bool is_directory) const;
+
+  bool may_hold_credentials(const std::filesystem::path& path, bool is_directory) const;
+
+private:
+  ignore_rules generated_;
+  ignore_rules credentials_;
+  std::vector<std::vector<std::string>> installation_markers_;
+};
+
+} // namespace tutti::files

@@ -1,0 +1,256 @@
+#include "runtime/dsl/conversion/to_strict.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/dsl/conversion/code_edits.hpp"
+#include "runtime/dsl/conversion/comparison.hpp"
+#include "runtime/dsl/json_members.hpp"
+#include "runtime/dsl/keys.hpp"
+#include "runtime/dsl/script_files.hpp"
+#include "runtime/dsl/strict/lowering.hpp"
+#include "runtime/model/blob.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace tutti::dsl {
+
+namespace conversion {
+
+namespace {
+
+/// The document as a server would get it, with placeholders for its files.
+result<std::string> with_placeholder_files(std::string_view yaml) {
+  const auto inlined = inline_script_files(yaml, [](const std::string&) {
+    return result<std::string>{std::string{"placeholder"}};
+  });
+  if (!inlined)
+    return inlined;
+  return resolve_bundles(*inlined, [](const std::string&) {
+    return result<std::string>{std::string(64, '0')};
+  });
+}
+
+result<model::workflow_create_request> read_without_files(std::string_view yaml,
+                                                          const template_lookup& find_template) {
+  const auto whole = with_placeholder_files(yaml);
+  if (!whole)
+    return whole.error();
+  return read_workflow(*whole, find_template);
+}
+
+class document_converter {
+public:
+  document_converter(std::string_view yaml, node document, const template_lookup& find_template,
+                     report& out)
+    : editor_(yaml),
+      document_(std::move(document)),
+      in_{.out = out, .find_template = find_template} {
+    // Errors about files do not matter here: the document has been read with placeholders.
+    report ignored;
+    reading first{.out = ignored, .find_template = find_template, .setting_keys = &settings_};
+    read_document(document_, first);
+    in_.mentioned = std::move(first.mentioned);
+  }
+
+  std::optional<std::string> convert() {
+    const auto root = std::ranges::find_if(document_.entries, [](const entry& item) {
+      return lower(item.key.text) == root_words[0];
+    });
+    if (document_.find("properties") != nullptr || has_json_steps(root->value)) {
+      in_.out.add(root->key.at, "cannot convert a document in the JSON form; write its steps as "
+                                "jobs, and its properties as keys of the workflow");
+      return std::nullopt;
+    }
+    rename(*root, root_words[0]);
+    const strict::job_variables jobs{root->value, in_};
+    strict::for_each_owner(
+      root->value, in_,
+      {.visit = [&](strict::param_owner& owner) { convert_owner(owner, jobs); },
+       .is_hook = [&](const entry& item) { return settings_.contains(item.key.at); }});
+    group_params(document_);
+    editor_.prepend_entry(document_, std::string{strict::version_key} + ": 1");
+    return editor_.result();
+  }
+
+private:
+  void rename(const entry& item, std::string_view name) {
+    if (item.key.text != name)
+      editor_.rename_key(item, name);
+  }
+
+  void convert_owner(strict::param_owner& owner, const strict::job_variables& jobs) {
+    const auto settings = strict::settings_of(owner.kind, owner.type);
+    for (const auto& item : owner.map.entries)
+      classify(item, owner, settings);
+    if (owner.kind != model::step_kind::step)
+      return;
+    if (const auto* script = strict::child_of(&owner.map, "script");
+        script != nullptr && script->find("references") != nullptr)
+      in_.out.add(script->at, path{owner.where, "script"},
+                  "cannot convert references in a file; let it read environment variables");
+    for (const auto& code : strict::code_of(owner)) {
+      const auto edits = strict_code_edits(code, owner, jobs);
+      if (!edits)
+        in_.out.add(code.value->at, owner.where, edits.error().message);
+      else if (!editor_.edit_scalar(*code.value, *edits))
+        in_.out.add(code.value->at, owner.where, "cannot convert code with these escapes");
+    }
+  }
+
+  void classify(const entry& item, strict::param_owner& owner,
+                const strict::setting_list& settings) {
+    const auto& key = item.key.text;
+    const auto is_setting = settings_.contains(item.key.at);
+    if (key == (owner.kind ? "job_params" : "workflow_params") || (is_setting && key == "params"))
+      return open_params(item, owner, settings);
+    if (is_fixed_key(key, owner.kind))
+      return convert_fixed_key(item, owner);
+    if (is_stored_setting(item, owner, settings)) {
+      if (!key.starts_with('!'))
+        rename(item, strict::name_in_key(key));
+      return;
+    }
+    if (key == "schedule" && is_setting)
+      rename_time_zones(item.value);
+    if (is_setting && !in_.mentioned.contains(key))
+      return;
+    owner.params.emplace(strict::name_in_key(key), key.starts_with('!') ? &no_value_ : &item.value);
+    moved_[item.key.at] = {.stays = is_setting};
+  }
+
+  /// Only a server knows the settings of a job template, so these are the likely ones.
+  static bool is_stored_setting(const entry& item, const strict::param_owner& owner,
+                                const strict::setting_list& settings) {
+    const auto name = strict::name_in_key(item.key.text);
+    if (strict::find_setting(settings, name) == nullptr)
+      return false;
+    if (name == model::bundle_param && !owner.kind)
+      return item.value.find("dir") != nullptr || item.value.text.starts_with('.');
+    return owner.kind != model::step_kind::step || owner.type != nullptr
+           || item.value.kind != node_kind::scalar || name != "env";
+  }
+
+  void open_params(const entry& item, strict::param_owner& owner,
+                   const strict::setting_list& settings) {
+    for (const auto& param : item.value.entries)
+      if (is_stored_setting(param, owner, settings))
+        in_.out.add(param.key.at, path{owner.where, item.key.text},
+                    "cannot convert the setting " + quoted(param.key.text)
+                      + " among params; write it as a key beside " + item.key.text);
+    owner.declare_all(&item);
+    moved_[item.key.at] = {.is_open = true};
+  }
+
+  void convert_fixed_key(const entry& item, strict::param_owner& owner) {
+    const auto& key = item.key.text;
+    for (const auto& known : owner.kind ? keys_of(*owner.kind) : workflow_keys())
+      if (known.name == key && !known.same_as.empty())
+        rename(item, known.same_as);
+    // The items of a loop param are its values, and not the list.
+    if (key == "loop_params" || key == "params" || key == "loop_rows" || key == "ranges")
+      for (const auto& param : item.value.entries)
+        owner.params.emplace(strict::name_in_key(param.key.text), &no_value_);
+    if (key == "jobs")
+      for (const auto& job : item.value.items)
+        for (const auto& kind : job.entries)
+          convert_kind(kind, owner);
+  }
+
+  void convert_kind(const entry& kind, const strict::param_owner& parent) {
+    const auto name = lower(kind.key.text);
+    if (std::ranges::count(job_kind_words, name) == 0 || has_json_steps(kind.value))
+      in_.out.add(kind.key.at, path{parent.where, "jobs"},
+                  "cannot convert a step in the JSON form; write it as a job");
+    else
+      rename(kind, name);
+  }
+
+  void rename_time_zones(const node& schedule) {
+    for (const auto& trigger : one_or_many(schedule))
+      if (const auto* zone = trigger.find("tz"))
+        rename(*zone, "timezone");
+  }
+
+  /// A param that comes from an anchor is grouped there.
+  // NOLINTNEXTLINE(misc-no-recursion): the depth of a document is limited
+  void group_params(const node& tree) {
+    std::vector<source_editor::moved_entry> entries;
+    for (const auto& item : tree.entries) {
+      if (const auto found = moved_.find(item.key.at);
+          found != moved_.end() && source_editor::is_written_in(item, tree))
+        entries.emplace_back(found->second).item = &item;
+      group_params(item.value);
+    }
+    for (const auto& item : tree.items)
+      group_params(item);
+    if (entries.size() == 1 && entries.front().is_open)
+      rename(*entries.front().item, "params");
+    else if (!entries.empty())
+      editor_.group_entries(tree, entries, "params");
+  }
+
+  source_editor editor_;
+  node document_;
+  reading in_;
+  std::set<place> settings_;
+  std::map<place, source_editor::moved_entry> moved_; ///< by the place of the key
+  node no_value_;
+};
+
+std::string with_line_ends(std::string_view text, std::string_view from, std::string_view to) {
+  std::string out;
+  for (auto at = text.find(from); at != std::string_view::npos; at = text.find(from)) {
+    out.append(text.substr(0, at)).append(to);
+    text.remove_prefix(at + from.size());
+  }
+  return out.append(text);
+}
+
+/// Reports what keeps the converted text from replacing the original.
+void verify(std::string_view yaml, const model::workflow_create_request& original,
+            const std::string& converted, const template_lookup& find_template, report& out) {
+  constexpr place nowhere{0, 0};
+  const auto request = read_without_files(converted, find_template);
+  if (!request) {
+    auto mistakes = mistakes_of(request.error());
+    if (mistakes.empty())
+      mistakes.push_back({.path = {}, .message = request.error().message});
+    for (const auto& found : mistakes)
+      out.add(nowhere, "cannot convert " + found.path + ": " + found.message);
+  } else if (const auto where = first_difference(original, *request)) {
+    out.add(nowhere, "cannot convert " + *where + ", which would get another value");
+  } else if (std::ranges::count(converted, '#') < std::ranges::count(yaml, '#')) {
+    out.add(nowhere, "cannot keep a comment at workflow_params, job_params or inside braces; move "
+                     "it above the key that it describes");
+  }
+}
+
+} // namespace
+
+} // namespace conversion
+
+result<std::string> convert_to_strict(std::string_view yaml, const template_lookup& find_template) {
+  const auto original = conversion::read_without_files(yaml, find_template);
+  if (!original)
+    return original.error();
+  const auto lines = conversion::with_line_ends(conversion::with_line_ends(yaml, "\r\n", "\n"),
+                                                "\r", "\n");
+  report out;
+  auto document = load_tree(lines, out);
+  if (!document)
+    return out.to_error();
+  if (strict::is_strict(*document))
+    return std::string{yaml};
+  const auto converted
+    = conversion::document_converter{lines, *std::move(document), find_template, out}.convert();
+  if (!converted && out.empty())
+    out.add({0, 0}, "cannot convert an anchor that its aliases use in different ways");
+  if (out.empty())
+    conversion::verify(lines, *original, *converted, find_template, out);
+  if (!out.empty())
+    return out.to_error();
+  const auto has_crlf = yaml.find("\r\n") != std::string_view::npos;
+  return has_crlf ? conversion::with_line_ends(*converted, "\n", "\r\n") : *converted;
+}
+
+} // namespace tutti::dsl

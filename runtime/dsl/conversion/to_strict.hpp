@@ -1,0 +1,16 @@
+#pragma once
+
+#include "runtime/dsl/dsl.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace tutti::dsl {
+
+/// Rewrites a document of Maestro's format in the strict format, with its comments and its layout.
+/// A strict document is returned as it is. Fails like `read_workflow`, with each part that cannot
+/// be converted. The result has been read again and compared with the original.
+result<std::string> convert_to_strict(std::string_view yaml,
+                                      const template_lookup& find_template = {});
+
+} // namespace tutti::dsl

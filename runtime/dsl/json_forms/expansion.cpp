@@ -1,0 +1,240 @@
+#include "runtime/dsl/json_forms/expansion.hpp"
+
+#include "runtime/dsl/inference/other_spellings.hpp"
+#include "runtime/dsl/shaped_keys.hpp"
+#include "runtime/dsl/strict/lowering.hpp"
+#include "runtime/dsl/strict/structure.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/names/priority.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <span>
+
+namespace tutti::dsl {
+
+namespace {
+
+constexpr place unknown_place{0, 0};
+
+// NOLINTNEXTLINE(misc-no-recursion): the JSON parser limits the depth
+node tree_of(const boost::json::value& value) {
+  node out;
+  out.at = unknown_place;
+  if (const auto* members = value.if_object()) {
+    out.kind = node_kind::map;
+    for (const auto& member : *members)
+      if (!member.value().is_null())
+        out.entries.push_back({tree_of(boost::json::value(member.key())), tree_of(member.value())});
+  } else if (const auto* items = value.if_array()) {
+    out.kind = node_kind::list;
+    for (const auto& item : *items)
+      out.items.push_back(tree_of(item));
+  } else if (!value.is_null()) {
+    out.kind = node_kind::scalar;
+    out.literal_text = value.is_string() && model::exact_digits(value).empty();
+    out.text = out.literal_text ? std::string{value.get_string()} : model::to_text(value);
+  }
+  return out;
+}
+
+/// Null unless the member is there and has a value.
+boost::json::value* present_member(boost::json::object& owner, std::string_view name) {
+  auto* member = owner.if_contains(name);
+  return member != nullptr && !member->is_null() ? member : nullptr;
+}
+
+boost::json::object* object_member(boost::json::object& owner, std::string_view name) {
+  auto* member = owner.if_contains(name);
+  return member == nullptr ? nullptr : member->if_object();
+}
+
+class form_expander {
+public:
+  form_expander(bool whole_durations, report& out)
+    : whole_durations_(whole_durations),
+      in_{.out = out, .find_template = no_templates_} {}
+
+  void expand_request(boost::json::object& request) {
+    auto* properties = object_member(request, "properties");
+    if (properties != nullptr && whole_durations_ && present_member(*properties, "retention"))
+      expand_retention(properties->at("retention"));
+    if (auto* workflow = object_member(request, "workflow")) {
+      expand_times(*workflow, properties);
+      expand_owner(*workflow, path{"workflow"});
+    }
+  }
+
+private:
+  /// Nothing if the value has an error.
+  std::optional<node> checked(const boost::json::value& value, std::string_view definition,
+                              const path& where) const {
+    auto tree = tree_of(value);
+    const auto errors = in_.out.count();
+    strict::check_structure(tree, definition, where, in_.out);
+    return in_.out.count() == errors ? std::optional{std::move(tree)} : std::nullopt;
+  }
+
+  /// The long form of a key that `owner` has.
+  boost::json::value long_form(const node& owner, std::string_view key, const path& where,
+                               std::optional<model::step_kind> kind = std::nullopt) {
+    return find_shaped_key(key, kind)->read(owner.find(key)->value, where,
+                                            {.in = in_, .map = owner, .params = no_params_});
+  }
+
+  static void add_entry(node& map, std::string_view key, node value) {
+    map.kind = node_kind::map;
+    map.entries.push_back({tree_of(boost::json::value(key)), std::move(value)});
+  }
+
+  void expand_retention(boost::json::value& retention) {
+    const path root{"properties"};
+    const path here{root, "retention"};
+    node owner;
+    if (auto tree = checked(retention, "retention", here)) {
+      add_entry(owner, "retention", *std::move(tree));
+      retention = long_form(owner, "retention", here);
+    }
+  }
+
+  /// `timezone` and `catchup` only modify `schedule` and `due`.
+  void expand_times(boost::json::object& workflow, boost::json::object* properties) {
+    const path root{"workflow"};
+    auto* schedule = present_member(workflow, "schedule");
+    auto* due = properties == nullptr ? nullptr : present_member(*properties, "due");
+    node owner;
+    if (const auto* zone = present_member(workflow, "timezone")) {
+      if (!zone->is_string() || (schedule == nullptr && due == nullptr))
+        in_.out.add(unknown_place, path{root, "timezone"},
+                    "expected the name of a time zone, together with schedule or due");
+      add_entry(owner, "timezone", tree_of(*zone));
+      if (due != nullptr && due->is_string()) {
+        add_entry(owner, "due", tree_of(*due));
+        *due = long_form(owner, "due", path{root, "due"});
+      }
+    }
+    if (const auto* catchup = present_member(workflow, "catchup")) {
+      auto tree = checked(*catchup, "catchup", path{root, "catchup"}).value_or(node{});
+      if (schedule == nullptr || !find_shaped_key("catchup", std::nullopt)->fits(tree))
+        in_.out.add(unknown_place, path{root, "catchup"},
+                    "expected all, latest, none or a duration, together with schedule");
+      add_entry(owner, "catchup", std::move(tree));
+    }
+    if (schedule != nullptr)
+      add_triggers(read_triggers(*schedule, std::move(owner)), workflow);
+    for (const auto* name : {"schedule", "timezone", "catchup"})
+      workflow.erase(name);
+  }
+
+  /// The params of a trigger are in the JSON form already.
+  boost::json::array read_triggers(boost::json::value& schedule, node owner) {
+    const path root{"workflow"};
+    const path here{root, "schedule"};
+    auto* list = schedule.if_array();
+    std::vector<boost::json::value> params;
+    for (auto& item : list ? std::span{list->data(), list->size()} : std::span{&schedule, 1}) {
+      auto* own = item.is_object() ? present_member(item.get_object(), "params") : nullptr;
+      params.push_back(own == nullptr ? boost::json::value{} : std::exchange(*own, nullptr));
+    }
+    auto tree = checked(schedule, "schedule", here);
+    if (!tree)
+      return {};
+    add_entry(owner, "schedule", *std::move(tree));
+    const entry written{.key = {}, .value = std::move(owner)};
+    const auto respelled = with_usual_spellings(written, in_).value_or(written);
+    auto triggers = long_form(respelled.value, "schedule", here).as_array();
+    for (std::size_t i = 0; i < triggers.size(); ++i)
+      if (!params[i].is_null())
+        triggers[i].as_object()["params"] = std::move(params[i]);
+    return triggers;
+  }
+
+  static void add_triggers(const boost::json::array& triggers, boost::json::object& workflow) {
+    auto& all = workflow["time_triggers"];
+    if (all.is_null())
+      all.emplace_array();
+    if (auto* list = all.if_array())
+      list->insert(list->end(), triggers.begin(), triggers.end());
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): the JSON parser limits the depth
+  void expand_owner(boost::json::object& owner, const path& where) {
+    expand_priority(owner, where);
+    expand_durations(owner, where);
+    if (auto* defaults = object_member(owner, "defaults")) {
+      expand_durations(*defaults, path{where, "defaults"});
+      expand_retry(*defaults, path{where, "defaults"});
+    }
+    auto* steps = owner.if_contains("steps");
+    const path steps_path{where, "steps"};
+    for (std::size_t i = 0; steps && steps->is_array() && i < steps->get_array().size(); ++i) {
+      auto* wrapper = steps->get_array()[i].if_object();
+      if (wrapper == nullptr || wrapper->size() != 1 || !wrapper->begin()->value().is_object())
+        continue;
+      const path item{steps_path, i};
+      const path here{item, wrapper->begin()->key()};
+      auto& step = wrapper->begin()->value().get_object();
+      if (model::parse_step_kind(wrapper->begin()->key()) == model::step_kind::step)
+        expand_retry(step, here);
+      expand_owner(step, here);
+    }
+  }
+
+  void expand_durations(boost::json::object& owner, const path& where) const {
+    for (const auto* name : {"timeout", "wait_timeout"})
+      if (auto* value = whole_durations_ ? present_member(owner, name) : nullptr)
+        if (const auto tree = checked(*value, "time", path{where, name}))
+          *value = time_member({.key = *tree, .value = *tree}, path{where, name}, in_.out);
+  }
+
+  void expand_retry(boost::json::object& step, const path& where) {
+    const path here{where, "retry"};
+    const auto* retry = present_member(step, "retry");
+    if (retry != nullptr && present_member(step, "retry_policy") != nullptr)
+      in_.out.add(unknown_place, here, "retry_policy is set twice, in its long and its short form");
+    if (auto tree = retry == nullptr ? std::nullopt : checked(*retry, "retry", here)) {
+      node owner;
+      add_entry(owner, "retry", *std::move(tree));
+      step["retry_policy"] = long_form(owner, "retry", here, model::step_kind::step);
+    }
+    step.erase("retry");
+  }
+
+  void expand_priority(boost::json::object& owner, const path& where) const {
+    const path here{where, model::priority_param};
+    const auto* priority = present_member(owner, model::priority_param);
+    if (priority != nullptr && checked(*priority, "priority", here)) {
+      const boost::json::object param{{"type", priority->is_string() ? "STRING" : "LONG"},
+                                      {"value", *priority}};
+      auto& params = owner["params"];
+      if (params.is_null())
+        params.emplace_object();
+      if (params.is_object() && !params.get_object().emplace(model::priority_param, param).second)
+        in_.out.add(unknown_place, here, "the priority is set twice, here and in params");
+    }
+    owner.erase(model::priority_param);
+  }
+
+  bool whole_durations_;
+  template_lookup no_templates_;
+  model::param_map no_params_;
+  reading in_;
+};
+
+} // namespace
+
+status expand_short_forms(boost::json::value& request) {
+  auto* members = request.if_object();
+  if (members == nullptr)
+    return unit{};
+  // With any other value, the member is free-form metadata.
+  const auto* version = members->if_contains(strict::version_key);
+  const auto whole_durations = version != nullptr && *version == 1;
+  if (whole_durations)
+    members->erase(strict::version_key);
+  report out;
+  form_expander{whole_durations, out}.expand_request(*members);
+  return out.empty() ? status{unit{}} : out.to_error();
+}
+
+} // namespace tutti::dsl

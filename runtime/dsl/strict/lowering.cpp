@@ -1,0 +1,116 @@
+#include "runtime/dsl/strict/lowering.hpp"
+
+#include "runtime/dsl/job_type.hpp"
+#include "runtime/dsl/json_members.hpp"
+#include "runtime/dsl/mentions.hpp"
+#include "runtime/dsl/short_forms.hpp"
+#include "runtime/dsl/strict/scripts.hpp"
+#include "runtime/dsl/strict/structure.hpp"
+#include "runtime/model/blob.hpp"
+
+#include <algorithm>
+
+namespace tutti::dsl::strict {
+
+namespace {
+
+/// Params and settings share one map in the stored definition.
+void check_settings(const param_owner& owner, report& out) {
+  const auto own = settings_of(owner.kind, owner.type);
+  const auto all = all_settings(owner.kind);
+  // A misspelled built-in type is a type for workers.
+  const auto* type = owner.map.find("type");
+  auto advice = type != nullptr && !model::parse_step_type(type->value.text)
+                  ? hint_for(type->value.text, job_type_words())
+                  : std::string{};
+  if (advice.empty())
+    advice = R"(; parameters belong under "params")";
+  for (const auto& item : owner.map.entries)
+    if (const auto name = name_in_key(item.key.text);
+        find_setting(all, name) != nullptr && find_setting(own, name) == nullptr)
+      out.add(item.key.at, path{owner.where, item.key.text},
+              "a " + std::string{owner.type->name} + " job has no setting " + quoted(name)
+                + advice);
+  const auto* params = owner.map.find("params");
+  if (params == nullptr)
+    return;
+  const auto reserved = owner.kind == model::step_kind::step && owner.type != nullptr
+                          ? own
+                          : settings_of(model::step_kind::foreach, nullptr);
+  const path params_path{owner.where, "params"};
+  for (const auto& item : params->value.entries)
+    if (const auto name = name_in_key(item.key.text); find_setting(reserved, name) != nullptr)
+      out.add(item.key.at, path{params_path, item.key.text},
+              quoted(name) + " is a setting here, so a parameter cannot have this name; rename "
+                + R"(it, or write it beside "params")");
+}
+
+/// The CLI replaces these before it sends the document.
+void check_client_settings(const param_owner& owner, report& out) {
+  const auto* bundle = owner.map.find(model::bundle_param);
+  if (bundle != nullptr && (!owner.kind || !bundle->value.text.starts_with(model::bundle_prefix)))
+    out.add(bundle->at(), path{owner.where, model::bundle_param},
+            "the server cannot pack a directory; push this workflow with tutti push");
+}
+
+/// Triggers can set params that the workflow does not declare.
+void declare_trigger_params(param_owner& workflow) {
+  if (const auto* schedule = workflow.map.find("schedule"))
+    for (const auto& trigger : one_or_many(schedule->value))
+      workflow.declare_all(trigger.find("params"));
+  if (const auto* start_on = workflow.map.find("start_on"))
+    for (const auto name : mentioned_names(start_on->value))
+      workflow.params.emplace(name, &start_on->value);
+}
+
+void declare_params(param_owner& owner) {
+  // Some step types evaluate params in order, and their settings must see all of them.
+  auto& entries = owner.map.entries;
+  std::ranges::stable_partition(entries, [](const entry& x) { return x.key.text == "params"; });
+  for (const auto* key : {"loop_params", "loop_rows", "ranges", "params"})
+    owner.declare_all(owner.map.find(key));
+  if (!owner.kind)
+    declare_trigger_params(owner);
+}
+
+} // namespace
+
+void lower_document(node& document, reading& in) {
+  const auto& version = *document.find(version_key);
+  if (version.value.text != "1" || version.value.literal_text)
+    return member_reader{version, path{version_key}, in.out}.wrong(
+      "1, which is the only version of the format");
+  check_structure(document, {}, path{""}, in.out);
+  auto* workflow = child_of(&document, "workflow");
+  if (workflow == nullptr && in.out.empty())
+    in.out.add(version.key.at, R"(missing required key "workflow")");
+  if (!in.out.empty())
+    return;
+  script_lowering scripts{*workflow, in};
+  for_each_owner(*workflow, in, {.visit = [&](param_owner& owner) {
+    check_settings(owner, in.out);
+    check_client_settings(owner, in.out);
+    declare_params(owner);
+    if (owner.kind == model::step_kind::step)
+      scripts.lower(owner);
+  }});
+}
+
+void read_declared_params(const entry& item, const path& where, param_collector& params,
+                          report& out) {
+  const path here{where, item.key.text};
+  for (const auto& param : item.value.entries) {
+    if (!is_long_param(param)) {
+      params.add(param, here);
+      continue;
+    }
+    node single;
+    single.kind = node_kind::map;
+    single.at = param.key.at;
+    single.entries.push_back(param);
+    if (auto parsed = read_json_params(single, here, out))
+      params.add_ready(*std::move(parsed), param, here);
+  }
+}
+
+} // namespace tutti::dsl::strict

@@ -1,0 +1,87 @@
+#include "runtime/dsl/strict/settings.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/model/blob.hpp"
+#include "runtime/model/names/priority.hpp"
+
+#include <algorithm>
+
+namespace tutti::dsl::strict {
+
+namespace {
+
+void add_setting(setting_list& settings, const model::step_types::param_spec& spec) {
+  if (find_setting(settings, spec.name) == nullptr)
+    settings.push_back(&spec);
+}
+
+setting_list common_settings(bool of_workflow) {
+  namespace types = model::step_types;
+  static const types::param_spec priority{.name = model::priority_param,
+                                          .type = model::param_type::integer};
+  setting_list settings{&priority, types::find_spec(types::process_params(), "run_as")};
+  if (of_workflow)
+    settings.push_back(types::find_spec(types::process_params(), model::bundle_param));
+  return settings;
+}
+
+void add_type_settings(setting_list& settings, const model::step_types::descriptor& type) {
+  namespace types = model::step_types;
+  for (const auto& spec : type.params)
+    add_setting(settings, spec);
+  if (types::runs_process(type.id))
+    for (const auto& spec : types::process_params())
+      add_setting(settings, spec);
+  if (types::accepts_pod(type))
+    add_setting(settings, types::kubernetes_param());
+}
+
+} // namespace
+
+setting_list all_settings(std::optional<model::step_kind> kind) {
+  auto settings = common_settings(!kind);
+  if (kind == model::step_kind::step)
+    for (const auto& type : model::step_types::all())
+      add_type_settings(settings, type);
+  return settings;
+}
+
+setting_list settings_of(std::optional<model::step_kind> kind,
+                         const model::step_types::descriptor* type) {
+  if (kind != model::step_kind::step || type == nullptr)
+    return all_settings(kind);
+  auto settings = common_settings(false);
+  add_type_settings(settings, *type);
+  return settings;
+}
+
+const model::step_types::param_spec* find_setting(const setting_list& settings,
+                                                  std::string_view name) {
+  const auto found = std::ranges::find(settings, name, &model::step_types::param_spec::name);
+  return found == settings.end() ? nullptr : *found;
+}
+
+bool accepts_expression(const model::step_types::param_spec& spec) {
+  constexpr std::array<std::string_view, 6> code{"script",   "command",      "entrypoint",
+                                                 "pre_stop", "init_command", "notify"};
+  const auto& pod = model::step_types::kubernetes_param().entries;
+  return spec.entries.empty() && std::ranges::count(code, spec.name) == 0
+         && &spec != model::step_types::find_spec(pod, "args");
+}
+
+std::string_view name_in_key(std::string_view key) {
+  key.remove_prefix(key.starts_with('!') ? 1 : 0);
+  return trimmed(key.substr(0, key.find_first_of("<(")));
+}
+
+bool is_long_param(const entry& param) {
+  const auto names_type = [](const entry& field) {
+    constexpr std::array<std::string_view, 1> key{"type"};
+    return std::ranges::count(long_param_types, field.value.text) > 0
+           && !nearest_word(field.key.text, key).empty();
+  };
+  return name_in_key(param.key.text) == param.key.text
+         && std::ranges::any_of(param.value.entries, names_type);
+}
+
+} // namespace tutti::dsl::strict

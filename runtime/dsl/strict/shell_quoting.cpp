@@ -1,0 +1,104 @@
+#include "runtime/dsl/strict/shell_quoting.hpp"
+
+#include "runtime/base/text.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace tutti::dsl::strict {
+
+namespace {
+
+class quoting_scanner {
+public:
+  explicit quoting_scanner(std::string_view script) : script_(script) {}
+
+  std::vector<quoting> scan() && {
+    while (out_.size() < script_.size())
+      advance(script_.substr(out_.size()));
+    return std::move(out_);
+  }
+
+private:
+  void mark(std::size_t count, quoting state) {
+    out_.insert(out_.end(), std::min(count, script_.size() - out_.size()), state);
+  }
+
+  void advance(std::string_view rest) {
+    const auto in_quotes = !open_.empty() && open_.back() == '"';
+    const auto state = in_quotes ? quoting::double_quotes : quoting::none;
+    const auto c = rest.front();
+    if (c == '\\')
+      return mark(2, quoting::escaped);
+    if (rest.starts_with("$(")) {
+      open_ += '(';
+      return mark(2, state);
+    }
+    if (c == '"' || c == '`') {
+      if (open_.ends_with(c))
+        open_.pop_back();
+      else
+        open_ += c;
+    } else if (!in_quotes && advance_unquoted(rest)) {
+      return;
+    }
+    mark(1, state);
+  }
+
+  /// Whether it has marked something.
+  bool advance_unquoted(std::string_view rest) {
+    const auto before = out_.size();
+    const auto c = rest.front();
+    if (c == '\'')
+      mark(std::min(rest.find('\'', 1), rest.size()) + 1, quoting::single_quotes);
+    else if (c == '#' && (before == 0 || trimmed(script_.substr(before - 1, 1), " \t\n;").empty()))
+      mark(rest.find('\n'), quoting::comment);
+    else if (rest.starts_with("<<<"))
+      mark(3, quoting::none);
+    else if (rest.starts_with("<<") && !open_.ends_with("(("))
+      open_here_document(rest);
+    else if (c == '\n')
+      read_here_documents();
+    else if (c == '(')
+      open_ += c;
+    else if (c == ')' && open_.ends_with('('))
+      open_.pop_back();
+    return out_.size() > before;
+  }
+
+  void open_here_document(std::string_view rest) {
+    const auto begin = std::min(rest.find_first_not_of("<- \t"), rest.size());
+    const auto end = std::min(rest.find_first_of(" \t\n;|&<>)", begin), rest.size());
+    const auto written = rest.substr(begin, end - begin);
+    pending_.push_back(written);
+    mark(end, quoting::none);
+  }
+
+  void read_here_documents() {
+    mark(1, quoting::none);
+    for (const auto written : std::exchange(pending_, {})) {
+      const auto delimiter = trimmed(written, "\"'\\");
+      for (auto done = false; !done && out_.size() < script_.size();) {
+        const auto rest = script_.substr(out_.size());
+        const auto line = rest.substr(0, rest.find('\n'));
+        done = trimmed(line) == delimiter;
+        mark(line.size() + 1,
+             delimiter == written ? quoting::here_document : quoting::quoted_here_document);
+      }
+    }
+  }
+
+  std::string_view script_;
+  std::vector<quoting> out_;
+  std::string open_;                      ///< the quotes and parentheses that are not closed
+  std::vector<std::string_view> pending_; ///< delimiters of here-documents on this line
+};
+
+} // namespace
+
+std::vector<quoting> quoting_of(std::string_view script) {
+  return quoting_scanner{script}.scan();
+}
+
+} // namespace tutti::dsl::strict

@@ -1,0 +1,52 @@
+"""Runs every YAML example of the manual on a real node, and compares the result with manual_cases.py.
+
+An example that cannot run has a comment with the reason above it: `<!-- not run: REASON -->`. The node still validates it.
+"""
+
+import concurrent.futures
+import contextlib
+import re
+
+import pytest
+from manual_blocks import all_blocks
+from manual_cases import CASES
+from manual_trial import Case, Trial
+from manual_world import World
+from markdown_pages import all_pages, code_blocks
+
+BLOCKS = all_blocks()
+MAESTRO_PAGES = {"docs/reference/maestro-yaml.md", "docs/migrate/maestro.md"}
+CONCURRENT_EXAMPLES = 6
+
+
+@pytest.fixture(scope="module")
+def results(request, tmp_path_factory):
+    """Starts all selected examples."""
+    selected = [item.callspec.params["block"] for item in request.session.items if "results" in item.fixturenames and item.module is request.module]
+    with contextlib.ExitStack() as stack:
+        world = World(tmp_path_factory.mktemp("manual"), stack)
+        pool = concurrent.futures.ThreadPoolExecutor(CONCURRENT_EXAMPLES)
+        stack.callback(pool.shutdown, cancel_futures=True)
+        yield {block: pool.submit(Trial(world, block, CASES.get(block.key, Case()), number).run) for number, block in enumerate(selected)}
+
+
+@pytest.mark.parametrize("block", BLOCKS, ids=lambda block: block.key)
+def test_an_example_runs(results, block):
+    print(block.place)
+    results[block].result()
+
+
+def test_each_case_has_an_example_that_runs():
+    assert CASES.keys() - {block.key for block in BLOCKS if not block.reason_not_to_run} == set()
+
+
+def is_in_maestros_format(language, text):
+    """Also finds a workflow inside a shell command. Any other part of such a workflow is rejected when it runs."""
+    is_workflow = re.search(r"^workflow:.*\bjobs:", text, re.MULTILINE | re.DOTALL)
+    return (is_workflow and not re.search(r"^tutti: 1\b", text, re.MULTILINE)) or (language == "yaml" and re.search(r"\$\$[\w({]", text))
+
+
+def test_only_maestros_pages_show_its_format():
+    found = {f"{page}:{line}": page for page in all_pages() for line, language, text in code_blocks(page) if is_in_maestros_format(language, text)}
+    assert "docs/reference/maestro-yaml.md" in found.values()
+    assert [place for place, page in found.items() if page not in MAESTRO_PAGES] == []

@@ -1,0 +1,26 @@
+#include "test/scenario/support/world.hpp"
+
+#include <boost/json/serialize.hpp>
+
+/// What a step is told when it reads an output that does not exist.
+namespace tutti::scenario {
+
+TEST_CASE("reading an output of a skipped step names the skip and the default") {
+  world w;
+  w.push(R"yaml(
+    jobs:
+      - job: {id: a, type: shell, command: work, transition: [b, c, d]}
+      - job: {id: b, type: noop, rows: "${rows@a}"}
+      - job: {id: c, type: noop, "!rows": "params.getFromStep('a', 'rows')"}
+      - job: {id: d, type: noop, "!rows": "params.getFromStepOrDefault('a', 'rows', '0')"})yaml");
+  w.start();
+  w.skip("a");
+  for (const auto* reader : {"b", "c"}) {
+    const auto attempt = boost::json::serialize(w.step_view(reader));
+    CHECK(attempt.find("Step [a] is SKIPPED and has no such output") != std::string::npos);
+    CHECK(attempt.find("add a transition") == std::string::npos);
+  }
+  CHECK(w.step_param("d", "rows") == R"("0")");
+}
+
+} // namespace tutti::scenario

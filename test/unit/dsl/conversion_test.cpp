@@ -1,0 +1,113 @@
+#include "runtime/dsl/conversion/to_strict.hpp"
+#include "test/unit/dsl/reading.hpp"
+
+#include <doctest/doctest.h>
+
+using namespace tutti;
+
+namespace {
+
+std::string converted(std::string_view yaml) {
+  const auto got = dsl::convert_to_strict(yaml);
+  return got ? *got : "! " + got.error().message;
+}
+
+/// The script of a job, after a job `load-all`, with the params `x` and `options`.
+std::string converted_script(const std::string& script) {
+  const auto text = converted("workflow:\n  id: w\n  x: 1\n  options: -a \"b c\"\n  jobs:\n"
+                              "  - job: {id: load-all, type: noop}\n"
+                              "  - job:\n      id: b\n      type: shell\n      script: |\n"
+                              + test::indented(script, 8));
+  return text.starts_with('!') ? text : text.substr(text.find("|\n") + 10);
+}
+
+} // namespace
+
+TEST_CASE("a conversion keeps comments and layout") {
+  CHECK(converted(R"(# Sales
+Workflow:
+  id: w
+  # The market
+  region: eu  # or us
+  owner: ana
+  days:
+  - 1
+  - 2
+
+  jobs:
+    - job: {id: a, limit: 3, type: shell, script: 'echo $$HOME', "!n<long>": limit + 1}
+    - foreach:
+        id: f
+        job_concurrency: 2
+        params: {day: $days}
+        jobs:
+          - job:
+              id: b
+              type: noop
+              job_params: {c: 1})")
+        == R"(# Sales
+tutti: 1
+workflow:
+  id: w
+  params:
+    # The market
+    region: eu  # or us
+    days:
+    - 1
+    - 2
+  owner: ana
+
+  jobs:
+    - job: {id: a, params: {limit: 3, "!n<long>": limit + 1}, type: shell, script: 'echo $HOME'}
+    - foreach:
+        id: f
+        concurrency: 2
+        loop_params: {day: $days}
+        jobs:
+          - job:
+              id: b
+              type: noop
+              params: {c: 1})");
+}
+
+TEST_CASE("a conversion keeps line ends, and leaves a strict document alone") {
+  const auto once = converted("workflow:\r\n  id: w\r\n  a: \xC3\xA4\r\n  jobs: []\r\n");
+  CHECK(once
+        == "tutti: 1\r\nworkflow:\r\n  id: w\r\n  params:\r\n    a: \xC3\xA4\r\n  jobs: []\r\n");
+  CHECK(converted(once) == once);
+}
+
+TEST_CASE("a conversion keeps what a key meant") {
+  CHECK(converted("workflow: {id: w, jobs: [], schedule: nightly}")
+        == "tutti: 1\nworkflow: {id: w, jobs: [], params: {schedule: nightly}}");
+  CHECK(converted("workflow: {id: w, jobs: [], schedule: '@daily', timezone: UTC, z: $timezone}")
+        == "tutti: 1\nworkflow: {id: w, jobs: [], schedule: '@daily', params: {timezone: UTC, z: "
+           "$timezone}, timezone: UTC}");
+}
+
+TEST_CASE("params of an anchor are converted there, unless a job would hide them") {
+  const std::string head = "x-a: &a {type: noop, n: 1}\nworkflow: {id: w, jobs: [job: {<<: *a, ";
+  CHECK(converted(head + "id: a}]}").starts_with("tutti: 1\nx-a: &a {type: noop, params: {n: 1}}"));
+  CHECK(converted(head + "id: a, m: 2}]}").starts_with("! cannot convert workflow.steps[0]"));
+}
+
+TEST_CASE("references in shell scripts become variables") {
+  CHECK(converted_script("echo $x \"${x}y\" $$HOME $$$$ $1 $(date)")
+        == "echo $x \"${x}y\" $HOME $$ $1 $(date)\n");
+  CHECK(converted_script("echo ${rows@load-all}") == "echo ${load_all__rows}\n");
+  CHECK(converted_script("echo '$x' 'a $x b' \"it's $x\"")
+        == "echo \"$x\" 'a '\"$x\"' b' \"it's $x\"\n");
+  CHECK(converted_script("echo \"$(echo '$x')\" # it's $x")
+        == "echo \"$(echo \"$x\")\" # it's $x\n");
+  CHECK(converted_script("x=$x; echo \"x=$x\"") == "x=$x; echo \"x=$x\"\n");
+}
+
+TEST_CASE("a conversion names the references that a variable cannot replace") {
+  for (const std::string script :
+       {"cat <<'END'\n$x\nEND", "x=2; echo $x $$x", "for x in 1; do echo $x; done", "run $options",
+        "#!/usr/bin/python3\nprint($x)", "echo ${my-name}", "echo \\$x", "echo $${v_$x} $$$x"})
+    CHECK_MESSAGE(converted_script(script).find("job: cannot convert $") != std::string::npos,
+                  script);
+  CHECK(converted(test::jobs_with("- job: {id: a, type: shell, x: 1, command: [echo, $x]}"))
+          .ends_with("write the command as one string"));
+}

@@ -1,0 +1,54 @@
+#include "runtime/dsl/json_forms/expansion.hpp"
+#include "test/unit/dsl/reading.hpp"
+
+#include <boost/json/value.hpp>
+#include <doctest/doctest.h>
+
+using namespace tutti;
+
+namespace {
+
+/// The workflow of a request, or the error.
+std::string expanded_workflow(const std::string& root, const std::string& workflow,
+                              const std::string& step) {
+  auto request = *model::parse_text("{" + root + R"("workflow": {"id": "w", )" + workflow
+                                    + R"("steps": [{"step": {)" + step
+                                    + R"("id": "a", "type": "NoOp", "params": {}}}]}})");
+  if (const auto expanded = dsl::expand_short_forms(request); !expanded)
+    return "! " + expanded.error().message;
+  auto parsed = model::from_json<model::workflow_create_request>(request);
+  REQUIRE_MESSAGE(parsed, model::to_text(request));
+  CHECK(parsed->extras.empty());
+  if (!parsed->workflow.params)
+    parsed->workflow.params.emplace();
+  return model::json_text(parsed->workflow);
+}
+
+} // namespace
+
+TEST_CASE("short forms mean the same in JSON and in YAML") {
+  const std::string workflow = R"("schedule": ["30 2 * * *", "0 18 L * *", {"every": 60}],
+    "timezone": "Europe/Berlin", "catchup": "latest", "priority": -3, "timeout": "1.5h", )";
+  const std::string step = R"("retry": {"errors": 2, "backoff": {"first": "PT30S"}},
+    "timeout": "1h30", "priority": 7, )";
+  const auto yaml = test::read_good("{tutti: 1, workflow: {id: w, " + workflow + "jobs: [job: {"
+                                    + step + "id: a, type: NoOp}]}}");
+  CHECK(expanded_workflow(R"("tutti": 1, )", workflow, step) == model::json_text(yaml.workflow));
+  CHECK(model::json_text(yaml.workflow).find(R"("timeout":"90min")") != std::string::npos);
+}
+
+TEST_CASE("durations in JSON keep Maestro's meaning without the member tutti") {
+  CHECK(expanded_workflow("", R"("timeout": "1.5h", )", "").find("1.5h") != std::string::npos);
+}
+
+TEST_CASE("an invalid short form in JSON is reported with its path") {
+  const std::string root = R"("tutti": 1, )";
+  CHECK(expanded_workflow(root, R"("timeout": "soon", )", "").starts_with("! workflow.timeout: "));
+  CHECK(expanded_workflow("", R"("schedule": "nightly", )", "").starts_with("! workflow.schedule"));
+  CHECK(expanded_workflow("", R"("timezone": "UTC", )", "").starts_with("! workflow.timezone"));
+  CHECK(expanded_workflow("", R"("priority": 500, )", "").starts_with("! workflow.priority"));
+  CHECK(expanded_workflow("", "", R"("retry": {"erors": 1}, )")
+          .starts_with("! workflow.steps[0].step.retry.erors: unknown key"));
+  CHECK(expanded_workflow("", "", R"("retry": {"errors": 1}, "retry_policy": {}, )")
+          .ends_with("in its long and its short form"));
+}

@@ -1,0 +1,230 @@
+#include "runtime/dsl/script_files.hpp"
+#include "runtime/dsl/strict/schema.hpp"
+#include "test/unit/dsl/reading.hpp"
+
+#include <boost/json/value.hpp>
+#include <doctest/doctest.h>
+
+#include <set>
+
+using namespace tutti;
+
+namespace {
+
+std::string strict_jobs(std::string_view jobs) {
+  return "tutti: 1\n" + test::jobs_with(jobs);
+}
+
+std::string strict_keys(std::string_view keys) {
+  return "tutti: 1\n" + test::workflow_with(keys);
+}
+
+std::string only_mistake(const std::string& yaml) {
+  const auto all = test::mistakes_of(yaml);
+  REQUIRE(all.size() == 1);
+  return all.front();
+}
+
+bool is_rejected_with(const std::string& yaml, std::string_view part) {
+  const auto found = only_mistake(yaml);
+  if (found.find(part) == std::string::npos)
+    MESSAGE(found);
+  return found.find(part) != std::string::npos;
+}
+
+std::string last_job_param(std::string_view jobs, std::string_view name) {
+  const auto request = test::read_good(strict_jobs(jobs));
+  const auto* param = request.workflow.steps.back().params->find(name);
+  return param == nullptr ? "none" : model::to_text(model::to_json(*param).at("value"));
+}
+
+std::string strict_hints(const std::string& yaml) {
+  std::vector<dsl::mistake> hints;
+  REQUIRE(dsl::read_workflow(yaml, {}, &hints));
+  std::string out;
+  for (const auto& hint : hints)
+    out += hint.message;
+  return out;
+}
+
+/// Writes a document for each key of the schema, which has that key and those above it.
+class key_documents {
+public:
+  struct document {
+    std::string before;
+    std::string key;
+    std::string after;
+  };
+
+  std::vector<document> all;
+
+  key_documents() { walk(dsl::strict::document_schema(), {}, {}); }
+
+private:
+  // NOLINTNEXTLINE(misc-no-recursion): each definition is entered once
+  void walk(const boost::json::value& part, const std::string& before, const std::string& after) {
+    const auto* schema = part.if_object();
+    if (schema == nullptr)
+      return;
+    if (const auto* target = schema->if_contains("$ref")) {
+      if (const std::string pointer{target->as_string()}; entered_.insert(pointer).second)
+        walk(dsl::strict::document_schema().at_pointer(pointer.substr(1)), before, after);
+      return;
+    }
+    if (const auto* choices = schema->if_contains("anyOf"))
+      for (const auto& choice : choices->as_array())
+        walk(choice, before, after);
+    if (const auto* items = schema->if_contains("items"))
+      walk(*items, before + "[", "]" + after);
+    if (const auto* values = schema->if_contains("additionalProperties"))
+      walk(*values, before + "{name: ", "}" + after);
+    if (const auto* properties = schema->if_contains("properties"))
+      for (const auto& property : properties->as_object()) {
+        const std::string key = property.key();
+        const auto open = before.empty() && key != "tutti" ? "{tutti: 1, " : before + "{";
+        all.push_back({open, key, ": LONG}" + after});
+        walk(property.value(), open + key + ": ", "}" + after);
+      }
+  }
+
+  std::set<std::string> entered_;
+};
+
+} // namespace
+
+TEST_CASE("the strict format rejects each key of its schema when it is misspelled") {
+  const key_documents documents;
+  CHECK(documents.all.size() > 350);
+  for (const auto& [before, key, after] : documents.all) {
+    const auto complains_of = [&, &head = before, &tail = after](const std::string& word) {
+      const auto found = test::mistakes_of(head + word + tail);
+      return std::ranges::any_of(found, [&](const std::string& text) {
+        return text.find("key \"" + word + "\"") != std::string::npos
+               && text.find("missing") == std::string::npos;
+      });
+    };
+    INFO((before + key + after));
+    CHECK_FALSE(complains_of(key));
+    auto swapped = key;
+    std::swap(swapped[0], swapped[1]);
+    for (const auto& typo : {key + key.back(), key.substr(0, key.size() - 1) + "q", swapped})
+      CHECK_MESSAGE((typo == key || complains_of(typo)), typo);
+  }
+}
+
+TEST_CASE("an unknown key of the strict format comes with a suggestion") {
+  CHECK(only_mistake(strict_keys("timout: 1h"))
+        == "line 5, column 3: workflow.timout: unknown key \"timout\"; did you mean \"timeout\"?");
+  CHECK(is_rejected_with(strict_keys("region: eu"), "parameters belong under \"params\""));
+  CHECK(is_rejected_with(strict_keys("workflow_params: {a: 1}"), "write \"params\""));
+  CHECK(is_rejected_with(strict_keys("on_failure: {mail: a@example.com, cc: b@example.com}"),
+                         "unknown key \"cc\""));
+  CHECK(is_rejected_with(strict_keys("params: {n: {type: LONG, value: 5, validatr: param > 3}}"),
+                         "did you mean \"validator\"?"));
+  CHECK(is_rejected_with(strict_keys("params: {n: {tpye: LONG, value: 5}}"), "\"type\"?"));
+  CHECK(is_rejected_with(strict_jobs("- job: {id: a, type: noop, retries: 3}"), "\"retry\"?"));
+  CHECK(is_rejected_with(strict_jobs("- job: {id: a, type: noop, script: x}"),
+                         "a NoOp job has no setting \"script\""));
+  CHECK(is_rejected_with("tutti: 2\nworkflow: {id: w, jobs: []}", "only version"));
+}
+
+TEST_CASE("a setting that would have no effect is an error in the strict format") {
+  for (const auto* keys :
+       {"schedule: nightly", "{catchup: false, schedule: '@daily'}", "catchup: latest",
+        "timezone: UTC", "defaults: {retry: 3}", "workflow_concurrency: 3", "timeout: 5 fortnights",
+        "priority: 500", "priority: high", "retention: 365d", "params: {priority: 1}", "bundle: .",
+        "due: soon", "on_failure: team@example.com"}) {
+    const std::string_view text = keys;
+    const auto yaml = "{tutti: 1, workflow: {id: w, jobs: [], "
+                      + std::string{text.starts_with('{') ? text.substr(1, text.size() - 2) : text}
+                      + "}}";
+    CHECK_MESSAGE(!dsl::read_workflow(yaml), keys);
+  }
+  for (const std::string keys :
+       {"if: check.ok", "if: 0", "retry: 3", "wait_timeout: 1h", "interpreter: bash",
+        "sandbox: true", "params: {env: prod}", "'!script': a", "'env<map>': {A: b}",
+        "secrets: {A: b}", "bundle: ."})
+    CHECK_MESSAGE(!dsl::read_workflow(
+                    strict_jobs("- job: {id: a, type: shell, command: x, " + keys + "}")),
+                  keys);
+  CHECK(is_rejected_with(
+    strict_jobs("- foreach: {id: f, ranges: {i: {to: 2}}, jobs: [job: {id: a, type: noop, "
+                "on_failure: {mail: a@example.com}}]}"),
+    "cannot have hooks"));
+}
+
+TEST_CASE("a name is a setting or a param by its place alone") {
+  const auto request = test::read_good(strict_keys(R"(schedule: "@daily"
+timezone: Europe/Berlin
+priority: 5
+params: {timezone: Mars, schedule: $timezone, n: {type: LONG, value: 5, validator: param > 3}})"));
+  CHECK(request.workflow.time_triggers->front().timezone == "Europe/Berlin");
+  const auto params = model::to_json(*request.workflow.params);
+  CHECK(params.at_pointer("/timezone/value") == "Mars");
+  CHECK(params.at_pointer("/priority/value") == 5);
+  CHECK(params.at_pointer("/n/validator") == "param > 3");
+  const auto loop = test::read_good(
+    strict_jobs("- foreach: {id: f, params: {a: 1}, loop_params: {b: [1]}, jobs: []}"));
+  CHECK(loop.workflow.steps.front().params->contains("a"));
+}
+
+TEST_CASE("code of the strict format is escaped, and gets the variables that it reads") {
+  CHECK(last_job_param("- job: {id: a, type: shell, script: 'echo $HOME $$'}", "script")
+        == R"("echo $$HOME $$$$")");
+  CHECK(last_job_param("- job: {id: a, type: shell, command: [sleep, 5]}", "command")
+        == R"(["sleep","5"])");
+  const std::string first = "- job: {id: load-all, type: noop}\n";
+  CHECK(last_job_param(
+          first + "- job: {id: b, type: shell, command: 'x $load_all__rows $RUN_DATE'}", "env")
+        == R"({"load_all__rows":"${rows@load-all}"})");
+  CHECK(last_job_param("- job: {id: b, type: shell, script: 'os.environ[\"RUN_DATE_ISO\"]'}", "env")
+        == R"({"RUN_DATE_ISO":"${RUN_DATE_ISO}"})");
+  CHECK(last_job_param(first + "- job: {id: b, type: shell, script: dbt -s load_all__rows}", "env")
+        == "none");
+  CHECK(last_job_param("- job: {id: b, params: {who: x}, kubernetes: {image: i, args: [$(who)]}}",
+                       "kubernetes")
+          .find(R"("env":{"value":{"who":"${who}"})")
+        != std::string::npos);
+}
+
+TEST_CASE("a comment of a shell script reads no variable") {
+  CHECK(last_job_param("- job: {id: a, type: noop}\n"
+                       "- job: {id: b, type: shell, script: 'x # $a__rows ${rows@a}'}",
+                       "env")
+        == "none");
+}
+
+TEST_CASE("a job that reads an output as a variable runs after its producer") {
+  const auto request = test::read_good(
+    strict_jobs("- job: {id: a, type: noop}\n- job: {id: b, type: shell, script: echo $a__rows}"));
+  CHECK(request.workflow.steps.front().transition.successors.contains("b"));
+}
+
+TEST_CASE("a reference in strict code that nothing would replace is reported") {
+  const std::string first = "- job: {id: a, type: noop}\n";
+  CHECK(is_rejected_with(strict_jobs(first + "- job: {id: b, type: shell, script: 'x ${rows@a}'}"),
+                         "variable a__rows"));
+  CHECK(is_rejected_with(strict_jobs("- job: {id: b, type: shell, command: [x, --day=$RUN_DATE]}"),
+                         "as one string"));
+  CHECK(strict_hints(strict_jobs("- job: {id: b, type: shell, command: [sh, -c, x $RUN_DATE]}"))
+          .empty());
+  CHECK(strict_hints(strict_jobs("- job: {id: b, type: shell, params: {region: eu}, command: "
+                                 "'for f in *; do x=1; y $f $x $regoin $HOME; done'}"))
+          .ends_with("did you mean \"region\"?"));
+}
+
+TEST_CASE("a script file of a strict document is escaped once") {
+  const auto inlined = dsl::inline_script_files(
+    strict_jobs("- job: {id: a, type: shell, script: {file: a.sh}}"),
+    [](const std::string&) { return result<std::string>{std::string{"echo $HOME"}}; });
+  REQUIRE(inlined);
+  CHECK(model::json_text(test::read_good(*inlined)).find("\"echo $$HOME\"") != std::string::npos);
+}
+
+TEST_CASE("Maestro's format warns about a hook and an interpreter that it ignores") {
+  CHECK(strict_hints(test::workflow_with("on_failure: {mail: a@example.com, cc: b@example.com}"))
+          .starts_with("the unknown field \"cc\""));
+  CHECK(strict_hints(test::jobs_with("- job: {id: a, type: shell, command: x, interpreter: bash}"))
+          .find("no effect on a command")
+        != std::string::npos);
+}

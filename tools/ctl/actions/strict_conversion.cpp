@@ -1,0 +1,60 @@
+#include "tools/ctl/actions/strict_conversion.hpp"
+
+#include "runtime/dsl/conversion/to_strict.hpp"
+#include "tools/ctl/actions/push.hpp"
+
+#include <filesystem>
+#include <fstream>
+
+namespace tutti::ctl {
+
+namespace {
+
+/// Only a server can tell a job template from a type for workers.
+std::optional<model::step_type> template_unless_built_in(std::string_view name,
+                                                         std::string_view /*version*/) {
+  return model::parse_step_type(name) ? std::nullopt : std::optional{model::step_type::template_};
+}
+
+status replace_definition_file(const std::string& name, const std::string& text) {
+  namespace fs = std::filesystem;
+  std::error_code failure;
+  const auto target = fs::canonical(name, failure);
+  auto partial = target;
+  partial += ".converting";
+  if (!failure)
+    fs::copy_file(target, partial, fs::copy_options::overwrite_existing, failure);
+  if (!failure && !(std::ofstream{partial, std::ios::binary} << text << std::flush))
+    failure = std::make_error_code(std::errc::io_error);
+  if (!failure)
+    fs::rename(partial, target, failure);
+  if (!failure)
+    return unit{};
+  std::error_code ignored;
+  fs::remove(partial, ignored);
+  return bad_request("file '" + name + "' cannot be replaced: " + failure.message());
+}
+
+} // namespace
+
+exit_code convert_to_strict(const invocation& call, const std::string& name, bool replace) {
+  if (replace && name == "-")
+    return report_usage(call, "--write requires a file");
+  const auto file = read_definition_text(name);
+  if (!file)
+    return report_load_error(call, file.error());
+  if (file->json || file->kind() != nullptr || name.ends_with(".py"))
+    return report_usage(call, "--to strict requires a workflow in YAML");
+  const auto converted = dsl::convert_to_strict(file->text, template_unless_built_in);
+  if (!converted)
+    return report_definition_error(call, *file, converted.error());
+  // A misspelled key stays a param, and the strict file would no longer warn about it.
+  print_definition_warnings(call, *file);
+  if (!replace)
+    call.out() << *converted;
+  else if (const auto replaced = replace_definition_file(name, *converted); !replaced)
+    return report_load_error(call, replaced.error());
+  return exit_code::ok;
+}
+
+} // namespace tutti::ctl
