@@ -49,3 +49,26 @@ def test_no_line_is_lost_between_the_pieces_of_a_long_log(node):
     summary(node, instance, status="SUCCEEDED")
     log = node.get(f"{instance}/runs/1/logs?limit=2")
     assert (log["match_count"], [x["text"] for x in log["lines"]]) == (300000, ["299999", "300000"])
+
+
+def test_the_cli_merges_the_logs_of_iterations(node):
+    node.run("""tutti: 1
+workflow:
+  id: loops
+  owner: ana
+  dag: sequential
+  jobs:
+    - job: {id: first, type: shell, command: echo start}
+    - foreach:
+        id: outer
+        loop_params: {x: [a, b]}
+        concurrency: 1
+        jobs:
+          - foreach: {id: inner, loop_params: {n: [1]}, jobs: [job: {id: say, type: shell, command: echo $x$n}]}
+    - foreach: {id: skipped, if: "false", loop_params: {n: [1]}, jobs: [job: {id: never, type: noop}]}
+    - job: {id: last, type: shell, command: echo end}
+""")
+    lines = ["[first] start", "[outer[x=a]/inner[n=1]/say] a1", "[outer[x=b]/inner[n=1]/say] b1", "[last] end"]
+    assert node.tutti("logs", "loops", 1).stdout.splitlines() == lines
+    assert node.tutti("logs", "loops", 1, "--step", "first,last").stdout.splitlines() == [lines[0], lines[3]]
+    assert node.tutti("logs", "loops", 1, "--step", "outer", "--find", "b1").stdout.splitlines() == [lines[2]]

@@ -1,33 +1,147 @@
 #include "tools/ctl/actions/run_log.hpp"
 
+#include "runtime/base/list_text.hpp"
+#include "tools/ctl/api/failed_steps.hpp"
+#include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/output/text.hpp"
+
+#include <algorithm>
+#include <utility>
 
 namespace tutti::ctl {
 
 namespace {
 
-std::string run_log_target(const arguments& flags, const run_name& run) {
-  auto target = run.path() + "/logs?limit=10000";
-  if (flags.has("find"))
-    target += "&find=" + client::percent_encode(flags.text("find"));
-  if (flags.has("stdout") != flags.has("stderr"))
-    target += flags.has("stdout") ? "&stream=stdout" : "&stream=stderr";
-  for (const auto& step : flags.all("step"))
-    target += "&step=" + client::percent_encode(step);
-  return target;
-}
+constexpr std::int64_t merged_lines_max = 10'000;
+constexpr std::int64_t merged_iterations_max = 200;
+
+/// Merges the log of a run with those of its iterations, which the API has as runs of their own.
+class run_log_collector {
+public:
+  run_log_collector(const arguments& flags, const server_link& link) : flags_(flags), link_(link) {}
+
+  /// @param prefix of the ids of its steps: `fit[store=318]/` for an iteration
+  // NOLINTNEXTLINE(misc-no-recursion): the number of iterations is limited
+  status add_run(const run_name& run, const std::string& prefix) {
+    const auto steps = prefix.empty() ? selected_steps() : std::vector<std::string>{};
+    const auto log = link_.get(target_of(run, steps));
+    if (!log)
+      return log.error();
+    add_log(*log, prefix);
+    const auto progress = link_.get(run.path() + "/progress");
+    if (!progress)
+      return progress.error();
+    for (const auto& step : elements_of(*progress, "steps"))
+      if (const auto id = text_of(step, "step_id");
+          is_loop_step(step) && (steps.empty() || std::ranges::count(steps, id) > 0))
+        if (auto added = add_loop(run, id, prefix + id); !added)
+          return added;
+    return unit{};
+  }
+
+  /// In the form of the API's response.
+  json_value take() && {
+    boost::json::array lines;
+    for (auto& line : lines_)
+      lines.push_back(std::move(line.second));
+    return boost::json::object{{"lines", std::move(lines)},
+                               {"match_count", match_count_},
+                               {"truncated_steps", std::move(truncated_)},
+                               {"unavailable_steps", std::move(unavailable_)}};
+  }
+
+private:
+  using timed_line = std::pair<std::int64_t, json_value>;
+
+  std::vector<std::string> selected_steps() const {
+    std::vector<std::string> steps;
+    for (const auto& list : flags_.all("step"))
+      for (auto& step : split_list(list))
+        steps.push_back(std::move(step));
+    return steps;
+  }
+
+  std::string target_of(const run_name& run, const std::vector<std::string>& steps) const {
+    auto target = run.path() + "/logs?limit=" + std::to_string(merged_lines_max);
+    if (flags_.has("find"))
+      target += "&find=" + client::percent_encode(flags_.text("find"));
+    if (flags_.has("stdout") != flags_.has("stderr"))
+      target += flags_.has("stdout") ? "&stream=stdout" : "&stream=stderr";
+    for (const auto& step : steps)
+      target += "&step=" + client::percent_encode(step);
+    return target;
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): the number of iterations is limited
+  status add_loop(const run_name& run, const std::string& id, const std::string& shown) {
+    const auto page = get_list(link_,
+                               run.path() + "/steps/" + client::percent_encode(id) + "/iterations",
+                               std::max<std::int64_t>(iterations_left_, 1));
+    // The loop has not started in this run.
+    if (!page && page.error().code == ec::not_found)
+      return unit{};
+    if (!page)
+      return page.error();
+    auto unread = number_of(*page, "total_count");
+    for (const auto& iteration : elements_of(*page, "elements")) {
+      if (iterations_left_ == 0)
+        break;
+      --iterations_left_;
+      --unread;
+      const run_name own{text_of(iteration, "workflow_id"),
+                         number_of(iteration, "workflow_instance_id"),
+                         number_of(iteration, "workflow_run_id")};
+      const auto prefix = shown + "[" + one_line(text_of(iteration, "name")) + "]/";
+      if (auto added = own.run_id == 0 ? status{unit{}} : add_run(own, prefix);
+          !added && added.error().code != ec::not_found)
+        return added;
+    }
+    if (unread > 0)
+      truncated_.emplace_back(shown);
+    return unit{};
+  }
+
+  void add_log(const json_value& log, const std::string& prefix) {
+    const auto known = std::ssize(lines_);
+    // A line without a time stays after the line before it.
+    std::int64_t time = 0;
+    for (auto line : elements_of(log, "lines")) {
+      time = std::max(time, number_of(line, "time"));
+      if (auto* fields = line.if_object())
+        (*fields)["step_id"] = prefix + text_of(line, "step_id");
+      lines_.emplace_back(time, std::move(line));
+    }
+    std::ranges::inplace_merge(lines_, lines_.begin() + known, {}, &timed_line::first);
+    if (std::ssize(lines_) > merged_lines_max)
+      lines_.erase(lines_.begin(), lines_.end() - merged_lines_max);
+    match_count_ += number_of(log, "match_count");
+    for (const auto& step : strings_of(log, "truncated_steps"))
+      truncated_.emplace_back(prefix + step);
+    for (const auto& step : strings_of(log, "unavailable_steps"))
+      unavailable_.emplace_back(prefix + step);
+  }
+
+  const arguments& flags_;
+  const server_link& link_;
+  std::vector<timed_line> lines_;
+  std::int64_t match_count_ = 0;
+  std::int64_t iterations_left_ = merged_iterations_max;
+  boost::json::array truncated_;
+  boost::json::array unavailable_;
+};
 
 } // namespace
 
 status print_run_log(const invocation& call, const server_link& link, const run_name& run) {
-  const auto log = link.get(run_log_target(call.given, run));
-  if (!log)
-    return log.error();
+  run_log_collector collector{call.given, link};
+  if (auto added = collector.add_run(run, {}); !added)
+    return added;
+  const auto log = std::move(collector).take();
   if (call.json && call.form_named) {
-    print(call, *log, {});
+    print(call, log, {});
     return unit{};
   }
-  const auto& lines = elements_of(*log, "lines");
+  const auto& lines = elements_of(log, "lines");
   for (const auto& line : lines) {
     if (call.given.has("times"))
       call.out() << time_text(number_of(line, "time")) << "  ";
@@ -36,12 +150,12 @@ status print_run_log(const invocation& call, const server_link& link, const run_
       call.out() << " #" << attempt;
     call.out() << "] " << text_of(line, "text") << "\n";
   }
-  if (const auto omitted = number_of(*log, "match_count") - std::ssize(lines); omitted > 0)
+  if (const auto omitted = number_of(log, "match_count") - std::ssize(lines); omitted > 0)
     call.err() << "tutti: omitted " << counted(omitted, "earlier line")
                << "; name a step to print its whole log\n";
-  for (const auto& step : strings_of(*log, "truncated_steps"))
+  for (const auto& step : strings_of(log, "truncated_steps"))
     call.err() << "tutti: read only part of the log of step '" << one_line(step) << "'\n";
-  if (const auto missing = strings_of(*log, "unavailable_steps"); !missing.empty())
+  if (const auto missing = strings_of(log, "unavailable_steps"); !missing.empty())
     return error{ec::unavailable, "cannot read the logs of " + counted(std::ssize(missing), "step")
                                     + ", such as '" + missing.front() + "'"};
   return unit{};

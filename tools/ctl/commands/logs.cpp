@@ -67,7 +67,8 @@ command logs_command() {
     = "  INSTANCE can be 'latest'. You can also write ID INSTANCE STEP as ID/INSTANCE/STEP.\n"
       "  Only steps that run a process, a pod or a worker job have logs. For a step in a loop,\n"
       "  select the iteration with 'LOOP[NAME=VALUE]' STEP.\n"
-      "  Without STEP, prints the last 10,000 lines of all steps, merged by time.\n",
+      "  Without STEP, prints the last 10,000 lines of all steps, merged by time. This\n"
+      "  includes up to 200 iterations of loops, but no subworkflows.\n",
     .examples = "  tutti logs backfill 3 --find timeout\n"
                 "  tutti logs backfill latest load -f\n"
                 "  tutti logs backfill/3/load --stderr --attempt 1\n",
