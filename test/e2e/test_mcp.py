@@ -88,13 +88,16 @@ def test_an_agent_validates_the_files_of_its_project_and_no_others(bob, tmp_path
     good = "import sys, tutti\nsys.stdin.read()\nprint('noise')\n@tutti.step\ndef one() -> int:\n    return 1\n" \
            "@tutti.workflow(id='sales.flow')\ndef flow():\n    one()\n"
     files = {"-my flow.yaml": with_script % "load.sh", "load.sh": "true", "lost.yaml": with_script % "lost.sh", "good.py": good,
-             "bad.py": "import tutti\nundefined_name\n", "../outside.yaml": with_script % "project/load.sh"}
+             "bad.py": "import tutti\nundefined_name\n", "../outside.yaml": with_script % "project/load.sh",
+             "up.yaml": with_script % "../outside.yaml", "linked.yaml": with_script % "link.yaml",
+             "packed.yaml": with_script % "load.sh" + "  bundle: ..\n"}
     for name, text in files.items():
         (project / name).write_text(text)
     (project / "link.yaml").symlink_to("../outside.yaml")
     expected = [("-my flow.yaml", False, '"valid":true'), ("lost.yaml", False, '"line":4'), (f"{project}/good.py:flow", False, '"valid":true'),
                 ("bad.py", False, "undefined_name"), ("load.sh", True, "must name a"), ("absent.yaml", True, "is not a file in"),
-                ("../outside.yaml", True, "is not a file in"), ("link.yaml", True, "is not a file in")]
+                ("../outside.yaml", True, "is not a file in"), ("link.yaml", True, "is not a file in"),
+                *((path, True, "which is not in") for path in ("up.yaml", "linked.yaml", "packed.yaml"))]
     _, results = session(bob, *(("validate_definition", {"path": path}) for path, *_ in expected), flags=["--allow-python"], directory=project)
     for (path, fails, part), (failed, text) in zip(expected, results, strict=True):
         assert (failed, part in text) == (fails, True), f"{path}: {text}"

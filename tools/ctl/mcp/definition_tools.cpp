@@ -1,13 +1,49 @@
 #include "tools/ctl/mcp/definition_tools.hpp"
 
+#include "runtime/dsl/script_files.hpp"
+#include "tools/ctl/definition_file.hpp"
 #include "tools/ctl/mcp/subcommand.hpp"
 #include "tools/ctl/python_export.hpp"
 
 #include <filesystem>
+#include <tuple>
 
 namespace tutti::ctl::mcp {
 
 namespace {
+
+/// Whether the path is at or below the directory of the agent, after its links are followed.
+bool is_in_agent_directory(const std::filesystem::path& path) {
+  std::error_code failure;
+  const auto root = std::filesystem::current_path(failure);
+  const auto relative
+    = std::filesystem::weakly_canonical(root / path, failure).lexically_relative(root);
+  return !failure && !relative.empty() && *relative.begin() != "..";
+}
+
+std::string agent_directory_text() {
+  std::error_code failure;
+  return "'" + std::filesystem::current_path(failure).string()
+         + "', the directory in which 'tutti mcp' was started";
+}
+
+/// A trial would upload the script files and bundles that a definition names, and could print them.
+status check_named_files(const std::string& path) {
+  const auto file = read_definition_text(path);
+  if (!file)
+    return file.error();
+  status allowed = unit{};
+  const auto check = [&](const std::string& name) -> result<std::string> {
+    if (!is_in_agent_directory(std::filesystem::path{path}.parent_path() / name))
+      allowed = bad_request("'" + path + "' names '" + name + "', which is not in "
+                            + agent_directory_text());
+    return std::string{"placeholder"};
+  };
+  // Any other error is left to the command, which reports it with its position.
+  if (const auto inlined = dsl::inline_script_files(file->text, check))
+    std::ignore = dsl::resolve_bundles(*inlined, check);
+  return allowed;
+}
 
 /// The argument `path` as an operand of a command, if the agent may use that file.
 result<std::string> definition_operand(const session& agent, const json_value& arguments) {
@@ -20,13 +56,11 @@ result<std::string> definition_operand(const session& agent, const json_value& a
   if (python && !agent.call.given.has("allow-python"))
     return bad_request("loading a Python file runs it, which requires 'tutti mcp --allow-python'");
   std::error_code failure;
-  const auto root = fs::current_path(failure);
-  const auto file = fs::canonical(python.value_or(path), failure);
-  const auto relative = file.lexically_relative(root);
-  if (failure || relative.empty() || *relative.begin() == ".."
-      || !fs::is_regular_file(file, failure))
-    return bad_request("'" + path + "' is not a file in '" + root.string()
-                       + "', the directory in which 'tutti mcp' was started");
+  const auto file = python.value_or(path);
+  if (!is_in_agent_directory(file) || !fs::is_regular_file(file, failure))
+    return bad_request("'" + path + "' is not a file in " + agent_directory_text());
+  if (const auto allowed = python ? status{unit{}} : check_named_files(path); !allowed)
+    return allowed.error();
   return path.starts_with('-') ? "./" + path : path;
 }
 
