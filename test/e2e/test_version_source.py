@@ -73,6 +73,13 @@ def test_yaml_with_script_files_and_a_bundle_is_stored_as_written(node, tmp_path
     assert (source["text"], source.get("needs_files")) == (whole, None)
 
 
+def test_a_push_warns_if_the_written_source_is_too_large(node, tmp_path):
+    (tmp_path / "load.sh").write_text("true\n")
+    (tmp_path / "flow.yaml").write_text(WITH_FILES.replace("with-files", "large") + "\n#" + "x" * 800_000)
+    assert "exceed 1 MiB" in node.tutti("push", tmp_path / "flow.yaml").stderr
+    assert "needs_files" not in node.get("/workflows/large/versions/active/source")
+
+
 @pytest.mark.parametrize("line", ["see the wiki", "YQ==", "YQ== /w==", "YQ== YQ==\n# more"])
 def test_a_comment_that_resembles_a_source_stays_a_comment(node, line):
     text = f"{YAML.replace('commented', 'resembling')}# tutti-source: {line}\n"

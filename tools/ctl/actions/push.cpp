@@ -43,15 +43,23 @@ void apply_pins(json_value& definition, const definition_file& file,
     }
 }
 
-/// Adds the Python file for the server to store with the version, unless it is too large.
-void add_python_source(json_value& definition, const std::string& argument) {
+void warn_about_source(const invocation& call, const std::string& name, std::string message) {
+  print_diagnostics(call, name, "warning", diagnostics_of({std::move(message)}));
+}
+
+/// Adds the Python file for the server to store with the version.
+void add_python_source(const invocation& call, json_value& definition,
+                       const std::string& argument) {
   const std::filesystem::path path = python_file_of(argument).value_or("");
   std::ifstream in{path, std::ios::binary};
   std::string text(dsl::size_limit + 1, '\0');
   in.read(text.data(), std::ssize(text));
   text.resize(static_cast<std::size_t>(in.gcount()));
-  if (!text.empty() && text.size() <= dsl::size_limit && http::is_utf8(text)
-      && definition.is_object())
+  if (text.size() > dsl::size_limit || !http::is_utf8(text))
+    warn_about_source(call, argument,
+                      "the file is not stored as the source of this version, because it is larger "
+                      "than 1 MiB or is not UTF-8");
+  else if (!text.empty() && definition.is_object())
     definition.as_object()["tutti_source"] = boost::json::object{{"language", "python"},
                                                                  {"name", path.filename().string()},
                                                                  {"text", text}};
@@ -65,7 +73,7 @@ result<json_value> push_traced(const invocation& call, const server_link& link,
   if (!definition)
     return definition;
   apply_pins(*definition, file, earlier);
-  add_python_source(*definition, file.name);
+  add_python_source(call, *definition, file.name);
   auto response = link.send("POST", target, compact(*definition), file.content_type());
   if (response || response.error().reason != error_reason::owner_required
       || !definition->is_object())
@@ -76,12 +84,17 @@ result<json_value> push_traced(const invocation& call, const server_link& link,
   return link.send("POST", target, compact(*definition), file.content_type());
 }
 
-std::string text_with_source(const definition_file& file) {
+std::string text_with_source(const invocation& call, const definition_file& file) {
   if (file.written.empty())
     return file.text;
   const auto name = std::filesystem::path{file.name}.filename().string();
-  return http::with_written_source(file.text, {.name = http::is_utf8(name) ? name : "-",
-                                               .text = file.written});
+  auto text = http::with_written_source(file.text, {.name = http::is_utf8(name) ? name : "-",
+                                                    .text = file.written});
+  if (text.size() == file.text.size())
+    warn_about_source(call, file.name,
+                      "the source of this version is stored with its script files and bundles put "
+                      "in, and without comments, because both forms together exceed 1 MiB");
+  return text;
 }
 
 result<json_value> push_definition(const invocation& call, const server_link& link,
@@ -95,7 +108,7 @@ result<json_value> push_definition(const invocation& call, const server_link& li
                       + (if_changed ? "?if_changed=true" : "");
   return file.traced || file.trial
            ? push_traced(call, link, target, file, earlier)
-           : link.send("POST", target, text_with_source(file), file.content_type());
+           : link.send("POST", target, text_with_source(call, file), file.content_type());
 }
 
 } // namespace
