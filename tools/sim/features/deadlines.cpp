@@ -43,9 +43,11 @@ public:
         jobs: [{{job: {{id: hold, approval: {{prompt: Finish}}}}}}]}})",
       deadlines_workflow, dice(2) == 0 ? "parallel" : "sequential", second / 3600, second / 60 % 60,
       second % 60, has_schedule_ ? "schedule: '0 0 1 1 *'," : ""));
-    awaits_missing_alert_ = !has_schedule_ && dice(2) == 0;
+    // A failure gets an alert only if the run ends before the deadline, so nothing may delay it.
+    const auto fails_early = dice(4) == 0;
+    awaits_missing_alert_ = !fails_early && !has_schedule_ && dice(2) == 0;
     for (std::int64_t instance = 1; instance <= deadline_instances; ++instance)
-      if (dice(3) != 0)
+      if (!fails_early && dice(3) != 0)
         held_.insert(instance);
     fails_last_run_ = !held_.contains(deadline_instances);
   }
