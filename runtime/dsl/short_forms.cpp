@@ -113,11 +113,26 @@ void finish_trigger(json::object& trigger, const node& x, const path& where,
       "in this form the hour 12 is midnight, as in Maestro; write it like 2026-12-24 12:00");
 }
 
+/// In Maestro's format, a `schedule` that cannot be read may be a param, and must stay one.
+std::string usual_cron_text(const node& written, const path& where, const reading& in) {
+  auto text = cron_text(written.text);
+  if (!in.strict)
+    return text;
+  auto usual = cron::with_crontab_spellings(text);
+  if (usual.has_misleading_step)
+    in.out.hint(written.at, where,
+                "as in cron, a step that is larger than its field leaves only the first value, so "
+                "this means "
+                  + quoted(usual.text)
+                  + "; for an interval, write a schedule such as {every: 90min}");
+  return std::move(usual.text);
+}
+
 void check_cron(json::object& trigger, const node& text, const node& x, const path& where,
                 const form_context& ctx) {
   const auto* zone = x.find("timezone") ? x.find("timezone") : ctx.map.find("timezone");
   cron::trigger asked;
-  asked.cron = cron::with_common_forms(cron_text(text.text));
+  asked.cron = cron::with_common_forms(usual_cron_text(text, where, ctx.in));
   if (zone)
     asked.timezone = zone->value.text;
   const auto predefined = asked.cron->starts_with('@');
@@ -185,9 +200,12 @@ json::value seconds_member(const entry& item, const path& where, report& out) {
   const auto ms = model::whole_duration_ms(item.value.text);
   if (!ms)
     return time_member(item, where, out);
+  const auto seconds = *ms / 1000 + (*ms % 1000 == 0 ? 0 : 1);
   if (*ms % 1000 != 0)
-    member_reader{item, where, out}.wrong("a whole number of seconds");
-  return *ms / 1000;
+    out.hint(item.at(), where,
+             "a retry delay is whole seconds, so " + shortened(item.value.text)
+               + " is rounded up to " + std::to_string(seconds) + "s");
+  return seconds;
 }
 
 void set_for_all_failures(json::object& backoff, word ending, const json::value& x) {

@@ -45,13 +45,16 @@ def test_a_workflow_neither_retries_nor_catches_up(convert):
     assert files[4].name == "cron-backup.yaml"
     text = files[4].read_text()
     assert text.startswith("tutti: 1\n")
-    for part in ("15 2 * * SUN", "timezone: Asia/Tokyo", "catchup: none", "PARALLEL", "retry: {errors: 0, platform: 0, timeouts: 0}",
+    for part in ("15 2 * * Sunday", "timezone: Asia/Tokyo", "catchup: none", "PARALLEL", "retry: {errors: 0, platform: 0, timeouts: 0}",
                  "workflow_concurrency: 20", "step_concurrency: 20", "mail: ", "Copy it"):
         assert part in text
 
 
-def test_a_step_as_large_as_its_field_leaves_the_first_value(convert):
-    assert "0 0 * * *" in written(convert("*/60 */24 * * * report\n"))[1].read_text()
+def test_the_server_gives_a_schedule_its_meaning(node, convert):
+    done = convert("*/90 */24 */1 * sun-tue report\n")
+    assert "larger than its field" in done.stderr
+    assert "*/90 */24 */1 * sun-tue" in written(done)[1].read_text()
+    assert json.loads(node.tutti("convert", written(done)[1]).stdout)["workflow"]["time_triggers"][0]["cron"] == "0 0 */1 * 0-TUE"
 
 
 @pytest.mark.parametrize("user", ["root", "ubuntu", "daemon"])

@@ -75,7 +75,8 @@ def dump(document, script_style, is_flow):
 def test_generated_scripts_print_the_same_after_a_conversion(node):
     rng = random.Random(56)
     jobs = [{"job": {"id": "first-job", "type": "shell", "script": """echo '{"rows": 12}' > $$TUTTI_OUTPUT"""}}]
-    jobs += [{"job": {"id": f"j{i}", "type": "shell", "count": i, "script": "\n".join(["set -e", "own=mine", *(random_line(rng).rstrip() for _ in range(8))])}}
+    jobs += [{"job": {"id": f"j{i}", "type": "shell", "count": i,
+                      "script": "\n".join(["set -e", "own=mine", *(random_line(rng).rstrip() for _ in range(8))])}}
              for i in range(12)]
     document = {"workflow": {"id": "generated", "owner": "ana", "word": "two  words", "dag": "sequential", "jobs": jobs}}
     for instance, (style, is_flow) in enumerate([("|", False), ("'", False), ('"', True)]):
@@ -98,6 +99,27 @@ def test_a_file_that_cannot_be_converted_is_left_alone(node):
     assert ":5:" in done.stderr
     assert "read the environment variable x" in done.stderr
     assert path.read_text() == text
+
+
+@pytest.mark.parametrize("setting", ["output_files: [/tmp/out.csv]", "input_files: {in.csv: frist/out.csv}", "input_files: [first/out.csv]"])
+def test_an_invalid_file_setting_is_an_error_only_in_the_strict_format(node, setting):
+    text = f"""workflow:
+  id: file-settings
+  owner: ana
+  dag: sequential
+  jobs:
+    - job: {{id: first, type: shell, command: x, output_files: out.csv}}
+    - job: {{id: second, type: shell, command: x, {setting}}}
+"""
+    assert "ordinary param" in node.tutti("validate", node.file(text)).stderr
+    assert "cannot convert step [second]" in node.tutti("convert", "--to", "strict", node.file(text), code=4).stderr
+    for command in ("validate", "push"):
+        assert ":8:" in node.tutti(command, node.file("tutti: 1\n" + text), code=4).stderr
+
+
+def test_a_conversion_does_not_warn_about_a_bundle(node):
+    path = node.file("workflow: {id: w, jobs: [job: {id: a, type: shell, command: x, bundle: ./dbt}]}")
+    assert node.tutti("convert", "--to", "strict", path).stderr == ""
 
 
 EVERYTHING = """tutti: 1

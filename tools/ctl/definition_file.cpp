@@ -2,6 +2,7 @@
 
 #include "actors/api/api_parts.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
+#include "actors/api/workflows/yaml_definition.hpp"
 #include "actors/executors/files/bundle_packing.hpp"
 #include "actors/executors/scheduler/process_language.hpp"
 #include "config/options/node_options.hpp"
@@ -49,11 +50,11 @@ result<model::workflow_create_request> read(const definition_file& file,
   if (file.incomplete)
     return *file.incomplete;
   if (!file.json)
-    return dsl::read_workflow(file.text, templates, hints);
+    return http::read_yaml_definition(file.text, templates, hints);
   auto request = model::parse_text(file.text);
   if (!request)
     return request.error();
-  if (const auto expanded = dsl::expand_short_forms(*request); !expanded)
+  if (const auto expanded = dsl::expand_short_forms(*request, hints); !expanded)
     return expanded.error();
   return model::from_json<model::workflow_create_request>(*request);
 }

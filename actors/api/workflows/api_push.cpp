@@ -6,6 +6,7 @@
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/editor.hpp"
 #include "actors/api/workflows/risky_settings.hpp"
+#include "actors/api/workflows/yaml_definition.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/md5.hpp"
@@ -34,7 +35,7 @@ result<workflow_create_request> from_yaml(const api_deps& deps, const request& a
   auto find = engine::views::templates_of(deps.rows);
   // A template that cannot be read must not pass for a type of workers.
   std::optional<error> unreadable;
-  auto read = dsl::read_workflow(
+  auto read = read_yaml_definition(
     asked.body,
     [&](std::string_view job_type, std::string_view version) {
       auto found = find(job_type, version);
@@ -49,11 +50,12 @@ result<workflow_create_request> from_yaml(const api_deps& deps, const request& a
   return read;
 }
 
-result<workflow_create_request> from_json_body(const request& sent) {
+result<workflow_create_request> from_json_body(const request& sent,
+                                               std::vector<dsl::mistake>& hints) {
   auto body = read_json_body(sent, "WorkflowCreateRequest");
   if (!body)
     return body.error();
-  if (const auto expanded = dsl::expand_short_forms(*body); !expanded)
+  if (const auto expanded = dsl::expand_short_forms(*body, &hints); !expanded)
     return expanded.error();
   auto parsed = model::from_json<workflow_create_request>(*body);
   if (!parsed)
@@ -135,7 +137,7 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   if (read.refusal())
     return x->to(*read.refusal());
   auto written = x->yaml ? take_written_source(x->asked.body) : std::nullopt;
-  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints) : from_json_body(x->asked);
+  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints) : from_json_body(x->asked, x->hints);
   if (!body)
     return then(*x, {.invalid = body.error(), .unfit = {}});
   x->readable = true;

@@ -14,11 +14,6 @@
 
 namespace tutti::dsl {
 
-namespace conversion {
-
-namespace {
-
-/// The document as a server would get it, with placeholders for its files.
 result<std::string> with_placeholder_files(std::string_view yaml) {
   const auto inlined = inline_script_files(yaml, [](const std::string&) {
     return result<std::string>{std::string{"placeholder"}};
@@ -29,6 +24,10 @@ result<std::string> with_placeholder_files(std::string_view yaml) {
     return result<std::string>{std::string(64, '0')};
   });
 }
+
+namespace conversion {
+
+namespace {
 
 result<model::workflow_create_request> read_without_files(std::string_view yaml,
                                                           const template_lookup& find_template) {

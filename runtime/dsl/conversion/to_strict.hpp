@@ -13,4 +13,7 @@ namespace tutti::dsl {
 result<std::string> convert_to_strict(std::string_view yaml,
                                       const template_lookup& find_template = {});
 
+/// The document as a server would get it, with placeholders for its script files and bundles.
+result<std::string> with_placeholder_files(std::string_view yaml);
+
 } // namespace tutti::dsl

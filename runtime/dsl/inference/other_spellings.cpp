@@ -127,10 +127,10 @@ void respell_schedule(node& workflow, reading& in) {
   if (!is_schedule(trial))
     return;
   report found;
-  reading aside{found, in.find_template};
+  reading aside{.out = found, .find_template = in.find_template, .strict = in.strict};
   const model::param_map no_params;
   read_schedule(trial, path{"schedule"}, {.in = aside, .map = workflow, .params = no_params});
-  if (found.empty() && found.hints().empty())
+  if (found.empty() && (in.strict || found.hints().empty()))
     respell(item->value, in.out);
 }
 

@@ -53,7 +53,7 @@ class form_expander {
 public:
   form_expander(bool whole_durations, report& out)
     : whole_durations_(whole_durations),
-      in_{.out = out, .find_template = no_templates_} {}
+      in_{.out = out, .find_template = no_templates_, .strict = true} {}
 
   void expand_request(boost::json::object& request) {
     auto* properties = object_member(request, "properties");
@@ -223,7 +223,7 @@ private:
 
 } // namespace
 
-status expand_short_forms(boost::json::value& request) {
+status expand_short_forms(boost::json::value& request, std::vector<mistake>* hints) {
   auto* members = request.if_object();
   if (members == nullptr)
     return unit{};
@@ -234,6 +234,8 @@ status expand_short_forms(boost::json::value& request) {
     members->erase(strict::version_key);
   report out;
   form_expander{whole_durations, out}.expand_request(*members);
+  if (hints != nullptr)
+    *hints = out.hints();
   return out.empty() ? status{unit{}} : out.to_error();
 }
 

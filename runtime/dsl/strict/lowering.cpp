@@ -9,6 +9,7 @@
 #include "runtime/model/blob.hpp"
 
 #include <algorithm>
+#include <span>
 
 namespace tutti::dsl::strict {
 
@@ -34,9 +35,11 @@ void check_settings(const param_owner& owner, report& out) {
   const auto* params = owner.map.find("params");
   if (params == nullptr)
     return;
-  const auto reserved = owner.kind == model::step_kind::step && owner.type != nullptr
-                          ? own
-                          : settings_of(model::step_kind::foreach, nullptr);
+  // A type that only a server knows is one for workers, unless it is a job template.
+  const auto reserved = settings_of(owner.kind.value_or(model::step_kind::foreach),
+                                    owner.type != nullptr
+                                      ? owner.type
+                                      : model::step_types::find(model::step_type::worker));
   const path params_path{owner.where, "params"};
   for (const auto& item : params->value.entries)
     if (const auto name = name_in_key(item.key.text); find_setting(reserved, name) != nullptr)
@@ -63,12 +66,23 @@ void declare_trigger_params(param_owner& workflow) {
       workflow.params.emplace(name, &start_on->value);
 }
 
+/// Code can read a setting such as `priority`, because it is stored as a param.
+void declare_settings(const node* map, const setting_list& settings, param_owner& owner) {
+  for (const auto& item : map == nullptr ? std::span<const entry>{} : std::span{map->entries})
+    if (const auto* setting = find_setting(settings, name_in_key(item.key.text));
+        setting != nullptr && accepts_expression(*setting) && setting->name != "env")
+      owner.params.emplace(setting->name, &item.value);
+}
+
 void declare_params(param_owner& owner) {
   // Some step types evaluate params in order, and their settings must see all of them.
   auto& entries = owner.map.entries;
   std::ranges::stable_partition(entries, [](const entry& x) { return x.key.text == "params"; });
   for (const auto* key : {"loop_params", "loop_rows", "ranges", "params"})
     owner.declare_all(owner.map.find(key));
+  declare_settings(&owner.map, settings_of(owner.kind, owner.type), owner);
+  if (const auto* defaults = child_of(&owner.map, "defaults"))
+    declare_settings(defaults, all_settings(model::step_kind::step), owner);
   if (!owner.kind)
     declare_trigger_params(owner);
 }

@@ -31,12 +31,12 @@ std::set<std::string_view> explicit_variables(const param_owner& job) {
   return names;
 }
 
-/// A variable in a comment must not make the job depend on an output.
-std::string without_comments(const code_string& code) {
+/// The code with spaces in place of the parts that a shell reads in one of these ways.
+std::string without_parts(const code_string& code, std::initializer_list<quoting> parts) {
   auto text = code.value->text;
   const auto states = quoting_of(code.is_shell_code ? text : std::string_view{});
   for (std::size_t i = 0; i < states.size(); ++i)
-    if (states[i] == quoting::comment)
+    if (std::ranges::count(parts, states[i]) > 0)
       text[i] = ' ';
   return text;
 }
@@ -57,12 +57,14 @@ void script_lowering::lower(const param_owner& job) {
   const auto is_set = explicit_variables(job);
   std::map<std::string, std::string> sources;
   for (const auto& code : all) {
-    const auto active = without_comments(code);
+    // A variable in a comment must not make the job depend on an output.
+    const auto active = without_parts(code, {quoting::comment});
     for (const auto& use : variables_read_by(active)) {
       check_expansion(use, code, job);
       if (const std::string name{use.name}; !is_set.contains(use.name) && !sources.contains(name))
         sources.emplace(name, source_of(use, code, job));
     }
+    warn_about_unset(code, job, is_set);
     code.value->text = with_escaped_dollars(code.value->text);
     code.value->literal_text = true;
   }
@@ -80,10 +82,8 @@ std::string script_lowering::source_of(const variable_use& use, const code_strin
     return is_missing ? "${" + name + "}" : std::string{};
   }
   const auto output = jobs_.find_output(name);
-  if (!output) {
-    warn_if_unset(use, code, job);
+  if (!output)
     return {};
-  }
   if (output->job_ids.size() > 1)
     out_.add(code.value->at, job.where,
              "the variable " + quoted(name) + " can mean the job " + quoted(output->job_ids[0])
@@ -117,11 +117,24 @@ void script_lowering::check_expansion(const variable_use& use, const code_string
                                     : std::string{"the command as one string"}));
 }
 
-/// A shell reads a misspelled variable as an empty string.
-void script_lowering::warn_if_unset(const variable_use& use, const code_string& code,
-                                    const param_owner& job) {
+/// A shell reads a misspelled variable as an empty string. What it does not expand, such as `$i`
+/// in single quotes, is meant for another program.
+void script_lowering::warn_about_unset(const code_string& code, const param_owner& job,
+                                       std::set<std::string_view> known) {
+  if (!code.is_shell_code)
+    return;
+  const auto expanded = without_parts(code, {quoting::comment, quoting::single_quotes,
+                                             quoting::quoted_here_document, quoting::escaped});
+  for (const auto& use : variables_read_by(expanded))
+    if (use.by_shell && known.insert(use.name).second && !is_known_param(use.name, job)
+        && !jobs_.find_output(use.name))
+      warn_if_unassigned(use, code, job);
+}
+
+void script_lowering::warn_if_unassigned(const variable_use& use, const code_string& code,
+                                         const param_owner& job) {
   constexpr std::size_t names_max = 1000;
-  if (!use.by_shell || !code.is_shell_code || searches_left_ == 0)
+  if (searches_left_ == 0)
     return;
   --searches_left_;
   if (assigns_variable(code.value->text, use.name))

@@ -3,6 +3,7 @@
 #include "runtime/dsl/strict/variables.hpp"
 
 #include <map>
+#include <set>
 #include <string>
 
 namespace tutti::dsl::strict {
@@ -19,7 +20,9 @@ private:
   /// The reference that gives a variable its value; empty if it needs none.
   std::string source_of(const variable_use& use, const code_string& code, const param_owner& job);
   void check_expansion(const variable_use& use, const code_string& code, const param_owner& job);
-  void warn_if_unset(const variable_use& use, const code_string& code, const param_owner& job);
+  void warn_about_unset(const code_string& code, const param_owner& job,
+                        std::set<std::string_view> known);
+  void warn_if_unassigned(const variable_use& use, const code_string& code, const param_owner& job);
   void add_variables(const std::map<std::string, std::string>& sources, const param_owner& job);
 
   job_variables jobs_;

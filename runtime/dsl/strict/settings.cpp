@@ -34,6 +34,12 @@ void add_type_settings(setting_list& settings, const model::step_types::descript
       add_setting(settings, spec);
   if (types::accepts_pod(type))
     add_setting(settings, types::kubernetes_param());
+  static const types::param_spec worker_labels{
+    .name = "worker_labels",
+    .type = std::nullopt,
+    .help = "Gives the step only to workers that have all these labels. A map or a list"};
+  if (type.id == model::step_type::worker)
+    add_setting(settings, worker_labels);
 }
 
 } // namespace

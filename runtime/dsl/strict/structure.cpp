@@ -172,7 +172,15 @@ private:
     // `6M` may mean months, and as an age so may `6m`. Their readers say so.
     if (value.text.ends_with('M') || (name == "age" && value.text.ends_with('m')))
       return;
-    if (const auto ms = model::whole_duration_ms(value.text)) {
+    const auto ms = model::whole_duration_ms(value.text);
+    if (ms && name == "age" && value.text.find_first_not_of("0123456789. ") == std::string::npos) {
+      out_.add(value.at, where,
+               "the age " + shortened(value.text) + " has no unit; write "
+                 + (*ms == 0 ? "forever"
+                             : shortened(value.text) + "d for days, or add s, min or h"));
+    } else if (ms && name == "age" && *ms == 0) {
+      value.text = "0s"; // An age cannot be stored in milliseconds.
+    } else if (ms) {
       hint_at_spelling(value, where, out_);
       value.text = model::duration_words(model::whole_duration_ms(plain_text(value)).value_or(*ms));
     } else if (name == "time" && value.text.find('$') == std::string::npos) {

@@ -102,6 +102,14 @@ private:
       "step [{}], [{}]: this is an ordinary param, because {}", step.id.c_str(), key, problem));
   }
 
+  /// For a step that runs a process, the strict format has no param of this name.
+  void warn_or_reject(const model::step& step, std::string_view key, std::string_view problem) {
+    warn(step, key, problem);
+    if (model::step_types::runs_process(step.type))
+      findings_.strict_errors.push_back(
+        fmt::format("step [{}], [{}]: {}", step.id.c_str(), key, problem));
+  }
+
   void check_bundle(const model::step& step) {
     const auto obstacle = file_obstacle(step);
     if (bundle_of(step).empty()) {
@@ -121,9 +129,9 @@ private:
     if (!param)
       return;
     if (const auto obstacle = file_obstacle(step); !obstacle.empty())
-      warn(step, output_files_param, fmt::format("{} stores no files", obstacle));
+      warn_or_reject(step, output_files_param, fmt::format("{} stores no files", obstacle));
     else if (!param->expression && output_files_of(*step.params).empty())
-      warn(step, output_files_param, "it is not a list of relative paths without ..");
+      warn_or_reject(step, output_files_param, "it is not a list of relative paths without ..");
   }
 
   void check_inputs(const model::step& step) {
@@ -131,10 +139,18 @@ private:
     if (!param || param->expression)
       return;
     const auto inputs = input_files_of(*step.params);
-    if (std::none_of(inputs.begin(), inputs.end(),
-                     [&](const auto& input) { return is_file_source(input.second); }))
-      return warn(step, input_files_param,
-                  "it names no step with output_files, as in {in.csv: extract/out.csv}");
+    const auto has_source = [&](const auto& test) {
+      return std::any_of(inputs.begin(), inputs.end(),
+                         [&](const auto& input) { return test(input.second); });
+    };
+    if (!has_source([&](std::string_view source) { return is_file_source(source); })) {
+      constexpr auto problem
+        = "it names no step with output_files, as in {in.csv: extract/out.csv}";
+      // A reference may still name one in a run.
+      if (has_source([](std::string_view source) { return has_reference(take_component(source)); }))
+        return warn(step, input_files_param, problem);
+      return warn_or_reject(step, input_files_param, problem);
+    }
     findings_.receives_files = true;
     if (const auto obstacle = file_obstacle(step); !obstacle.empty())
       return reject(step, input_files_param, fmt::format("{} cannot have input files", obstacle));

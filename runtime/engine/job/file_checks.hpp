@@ -11,6 +11,8 @@ struct file_findings {
   std::vector<std::string> errors{};
   /// About values that look like file settings, but are ordinary params.
   std::vector<std::string> warnings{};
+  /// The warnings about keys that are always settings in the strict format, worded as errors.
+  std::vector<std::string> strict_errors{};
   /// Some step has a bundle or input files, which nodes of older versions would ignore.
   bool receives_files = false;
 };

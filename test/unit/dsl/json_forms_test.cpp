@@ -52,3 +52,21 @@ TEST_CASE("an invalid short form in JSON is reported with its path") {
   CHECK(expanded_workflow("", "", R"("retry": {"errors": 1}, "retry_policy": {}, )")
           .ends_with("in its long and its short form"));
 }
+
+TEST_CASE("a retry delay is rounded up to whole seconds, with a warning") {
+  auto request
+    = *model::parse_text(R"({"workflow": {"steps": [{"step": {"retry": {"backoff": "1s1ms"}}}]}})");
+  std::vector<dsl::mistake> hints;
+  REQUIRE(dsl::expand_short_forms(request, &hints));
+  CHECK(
+    request.at_pointer("/workflow/steps/0/step/retry_policy/backoff/error_retry_backoff_in_secs")
+    == 2);
+  CHECK(hints.size() == 1);
+}
+
+TEST_CASE("an age in JSON requires a unit only with the member tutti") {
+  const std::string properties = R"("properties": {"retention": {"max_age": 30}}, )";
+  CHECK(expanded_workflow(R"("tutti": 1, )" + properties, "", "").find("has no unit")
+        != std::string::npos);
+  CHECK_FALSE(expanded_workflow(properties, "", "").starts_with('!'));
+}

@@ -228,3 +228,52 @@ TEST_CASE("Maestro's format warns about a hook and an interpreter that it ignore
           .find("no effect on a command")
         != std::string::npos);
 }
+
+TEST_CASE("an age of the strict format requires a unit") {
+  for (const std::string age : {"30", "'30'", "1.5", "0", "1_000", "0x10"})
+    CHECK_MESSAGE(!dsl::read_workflow(strict_keys("retention: {keep_failed: " + age + "}")), age);
+  CHECK(is_rejected_with(strict_keys("retention: {max_age: 30}"), "write 30d"));
+  CHECK(dsl::read_workflow(strict_keys("retention: {max_age: 30s, max_runs: 30}")));
+}
+
+TEST_CASE("worker_labels is a setting of worker steps") {
+  CHECK(last_job_param("- job: {id: a, type: train, worker_labels: [gpu]}", "worker_labels")
+        == R"(["gpu"])");
+  CHECK(is_rejected_with(strict_jobs("- job: {id: a, type: train, params: {worker_labels: gpu}}"),
+                         "is a setting here"));
+  CHECK(is_rejected_with(strict_jobs("- job: {id: a, type: shell, script: x, worker_labels: gpu}"),
+                         "has no setting"));
+}
+
+TEST_CASE("only a variable that the shell expands and nothing sets gets a warning") {
+  const auto hints_for = [](const std::string& script) {
+    return strict_hints(strict_jobs("- job:\n    id: a\n    type: shell\n    job_memory_mb: 64\n"
+                                    "    '!priority<long>': 1 + 1\n    script: |\n"
+                                    + test::indented(script, 6)));
+  };
+  for (const std::string script : {"awk '{print $i}'", R"(perl -e "print \$x")",
+                                   "cat <<'END'\n$x\nEND", "x $priority $job_memory_mb"})
+    CHECK_MESSAGE(hints_for(script).empty(), script);
+  for (const std::string script : {"awk '{print $i}' $i", "echo \"it's $i\"", "cat <<END\n$i\nEND"})
+    CHECK_MESSAGE(hints_for(script).starts_with("no parameter or output is named \"i\""), script);
+}
+
+TEST_CASE("a strict schedule has the spellings of crontabs, and Maestro's format has not") {
+  const std::pair<std::string, std::string> spellings[] = {
+    {"0 6 * January-march Monday,TUES", "0 6 * JAN-MAR MON,TUE"},
+    {"0 6 * * Sunday-Thu", "0 6 * * 0-THU"},
+    {"*/60 */24 * * Sunday-Sunday", "0 0 * * SUN-SUN"},
+    {"0 9 * * Monday#2", "0 0 9 ? * MON#2"},
+  };
+  for (const auto& [written, stored] : spellings) {
+    const auto keys = "schedule: '" + written + "'";
+    CHECK(test::read_good(strict_keys(keys)).workflow.time_triggers->front().cron == stored);
+    CHECK(strict_hints(strict_keys(keys)).empty());
+    CHECK_FALSE(
+      test::read_good(test::workflow_with(keys + "\nx: $schedule")).workflow.time_triggers);
+  }
+  CHECK(strict_hints(strict_keys("schedule: '*/90 * * * *'")).find("\"0 * * * *\"")
+        != std::string::npos);
+  CHECK(dsl::read_workflow(strict_keys("schedule: '@Daily'")));
+  CHECK_FALSE(dsl::read_workflow(strict_keys("schedule: 0 6 * * MONTHLY")));
+}

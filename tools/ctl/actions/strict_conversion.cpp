@@ -1,6 +1,7 @@
 #include "tools/ctl/actions/strict_conversion.hpp"
 
 #include "runtime/dsl/conversion/to_strict.hpp"
+#include "runtime/engine/job/file_checks.hpp"
 #include "tools/ctl/actions/push.hpp"
 
 #include <filesystem>
@@ -14,6 +15,21 @@ namespace {
 std::optional<model::step_type> template_unless_built_in(std::string_view name,
                                                          std::string_view /*version*/) {
   return model::parse_step_type(name) ? std::nullopt : std::optional{model::step_type::template_};
+}
+
+/// A conversion reads no script files and packs no bundles.
+definition_file without_files(definition_file file, const std::string& yaml) {
+  const auto whole = dsl::with_placeholder_files(yaml);
+  file.text = whole ? *whole : yaml;
+  return file;
+}
+
+/// What only the strict format rejects about `input_files` and `output_files`.
+status check_converted_files(const definition_file& converted) {
+  const auto request = dsl::read_workflow(converted.text, template_unless_built_in);
+  const auto errors = request ? engine::check_file_params(request->workflow).strict_errors
+                              : std::vector<std::string>{};
+  return errors.empty() ? status{unit{}} : bad_request("cannot convert " + errors.front());
 }
 
 status replace_definition_file(const std::string& name, const std::string& text) {
@@ -48,8 +64,11 @@ exit_code convert_to_strict(const invocation& call, const std::string& name, boo
   const auto converted = dsl::convert_to_strict(file->text, template_unless_built_in);
   if (!converted)
     return report_definition_error(call, *file, converted.error());
+  const auto original = without_files(*file, file->text);
+  if (const auto valid = check_converted_files(without_files(*file, *converted)); !valid)
+    return report_definition_error(call, original, valid.error());
   // A misspelled key stays a param, and the strict file would no longer warn about it.
-  print_definition_warnings(call, *file);
+  print_definition_warnings(call, original);
   if (!replace)
     call.out() << *converted;
   else if (const auto replaced = replace_definition_file(name, *converted); !replaced)

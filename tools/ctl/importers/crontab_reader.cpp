@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 namespace tutti::ctl {
@@ -50,33 +49,14 @@ bool read_crontab_variable(std::string_view line, ordered_map<std::string>& vari
   return true;
 }
 
-/// Cron reads only three letters of a name, and lets Sunday start a range.
-std::string normalized_cron_field(std::string_view field) {
-  std::string out;
-  std::size_t letters = 0;
-  for (const auto c : upper(field)) {
-    letters = c >= 'A' && c <= 'Z' ? letters + 1 : 0;
-    if (letters <= 3)
-      out += c;
-  }
-  if (const auto at = out.find("SUN-"); at != std::string::npos)
-    out.replace(at, 3, "0");
-  return out == "*/1" ? "*" : out;
-}
-
-/// In cron, a step that is as large as the field, as in `*/60`, leaves the first value.
-void replace_oversized_step(std::string& field, int values) {
-  int step = 0;
-  const auto* const end = field.data() + field.size();
-  if (field.starts_with("*/") && std::from_chars(field.data() + 2, end, step).ptr == end
-      && step >= values)
-    field = "0";
+bool is_every_day(std::string_view field) {
+  return field == "*" || field == "*/1";
 }
 
 result<std::string> take_crontab_schedule(std::string_view& rest) {
   if (rest.starts_with('@')) {
-    auto word = lower(take_crontab_field(rest));
-    if (word == "@reboot")
+    std::string word{take_crontab_field(rest)};
+    if (lower(word) == "@reboot")
       return bad_request("@reboot has no equivalent; start the command from a systemd unit");
     return word;
   }
@@ -84,11 +64,10 @@ result<std::string> take_crontab_schedule(std::string_view& rest) {
     return bad_request("expected five time fields and a command, or NAME=VALUE");
   std::array<std::string, 5> fields;
   for (auto& field : fields)
-    field = normalized_cron_field(take_crontab_field(rest));
-  auto& [minute, hour, day, month, weekday] = fields;
-  replace_oversized_step(minute, 60);
-  replace_oversized_step(hour, 24);
-  if (day != "*" && weekday != "*" && (day.starts_with('*') || weekday.starts_with('*')))
+    field = take_crontab_field(rest);
+  const auto& [minute, hour, day, month, weekday] = fields;
+  if (!is_every_day(day) && !is_every_day(weekday)
+      && (day.starts_with('*') || weekday.starts_with('*')))
     return bad_request("cron runs this line only on days that match both [" + day + "] and ["
                        + weekday
                        + "], and a schedule would run on either; keep one of them, and test the "

@@ -14,7 +14,7 @@ namespace tutti::ctl {
 struct crontab_entry {
   std::size_t line = 0;
   std::string comment{};  ///< the comment line directly above
-  std::string schedule{}; ///< five fields or an `@` form, as a workflow takes them
+  std::string schedule{}; ///< five fields or an `@` form, as they are written
   std::string user{};     ///< only in the system format
   std::string command{};
   std::string input{};                  ///< standard input: the text after the first `%`

@@ -1,0 +1,15 @@
+#pragma once
+
+#include "runtime/dsl/dsl.hpp"
+
+#include <string_view>
+#include <vector>
+
+namespace tutti::http {
+
+/// `dsl::read_workflow`, and the checks of the strict format that need the engine's rules.
+result<model::workflow_create_request> read_yaml_definition(std::string_view yaml,
+                                                            const dsl::template_lookup& templates,
+                                                            std::vector<dsl::mistake>* hints);
+
+} // namespace tutti::http
