@@ -260,6 +260,20 @@ model::step hook_step(const entry& hook, node keys, const path& where, reading& 
   return step;
 }
 
+/// A mail has no `headers`, and a webhook or chat has none of the options of a mail.
+void report_unused_options(const node& hook, const path& where, reading& in) {
+  const auto has_call = hook.find("webhook") != nullptr || hook.find("chat") != nullptr;
+  const auto has_mail = hook.find("mail") != nullptr;
+  for (const auto& item : hook.entries) {
+    const auto& key = item.key.text;
+    if (has_mail && !has_call && key == "headers")
+      report_ignored(item, where, "this has no effect without webhook or chat", in);
+    else if (has_call && !has_mail
+             && (key == "subject" || key == "from" || key.starts_with("smtp")))
+      report_ignored(item, where, "this has no effect without mail", in);
+  }
+}
+
 void read_hook(const entry& hook, const node& x, const path& where, reading& in,
                std::vector<model::step>& steps) {
   if (is_bare_job(x))
@@ -269,6 +283,7 @@ void read_hook(const entry& hook, const node& x, const path& where, reading& in,
   const auto only_job = x.find("job") && std::ranges::count_if(x.entries, is_channel) == 1;
   if (!only_job)
     refuse_other_keys(x, hook_words, where, in.out);
+  report_unused_options(x, where, in);
   if (const auto* secrets = x.find("secrets");
       secrets && !only_job && !x.find("webhook") && !x.find("chat"))
     in.out.add(secrets->key.at, where,

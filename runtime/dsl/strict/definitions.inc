@@ -140,6 +140,17 @@ call:
             retry: {$ref: retry}
             timeout: {$ref: time}
 hook:
+  dependencies:
+    message: &withMessage {anyOf: [{required: [webhook]}, {required: [chat]}, {required: [mail]}]}
+    retry: *withMessage
+    timeout: *withMessage
+    headers: &withCall {anyOf: [{required: [webhook]}, {required: [chat]}]}
+    secrets: *withCall
+    subject: [mail]
+    from: [mail]
+    smtp: [mail]
+    smtp_user: [mail]
+    smtp_password: [mail]
   properties:
     webhook: {$ref: call, description: URL that gets the result as JSON}
     chat: {$ref: call, description: "Incoming webhook of Slack, Mattermost or the like"}

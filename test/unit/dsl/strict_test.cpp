@@ -133,7 +133,9 @@ TEST_CASE("a setting that would have no effect is an error in the strict format"
        {"schedule: nightly", "{catchup: false, schedule: '@daily'}", "catchup: latest",
         "timezone: UTC", "defaults: {retry: 3}", "workflow_concurrency: 3", "timeout: 5 fortnights",
         "priority: 500", "priority: high", "retention: 365d", "params: {priority: 1}", "bundle: .",
-        "due: soon", "on_failure: team@example.com"}) {
+        "due: soon", "on_failure: team@example.com",
+        "on_failure: {mail: a@example.com, headers: {A: b}}",
+        "on_failure: {chat: 'https://example.com', subject: s}"}) {
     const std::string_view text = keys;
     const auto yaml = "{tutti: 1, workflow: {id: w, jobs: [], "
                       + std::string{text.starts_with('{') ? text.substr(1, text.size() - 2) : text}
