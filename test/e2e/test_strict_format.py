@@ -16,6 +16,7 @@ def test_code_is_not_changed_and_reads_values_from_the_environment(node):
 workflow:
   id: as-written
   owner: ana
+  defaults: {retry: {errors: 0}}
   params: {region: eu}
   jobs:
     - job:
@@ -48,7 +49,7 @@ def test_a_script_file_and_a_bundle_of_a_strict_file(node):
     (project / "data.txt").write_text("shipped")
     (project / "run.sh").write_text('set -e\necho "$who $(cat "$TUTTI_BUNDLE/data.txt") $${x}" | sed "s/ [0-9]*{/ pid{/"\n')
     (project / "flow.yaml").write_text("""tutti: 1
-workflow: {id: files, owner: ana, bundle: ., params: {who: ana}, jobs: [job: {id: a, type: shell, script: {file: run.sh}}]}
+workflow: {id: files, owner: ana, bundle: ., params: {who: ana}, jobs: [job: {id: a, type: shell, script: {file: run.sh}, retry: {errors: 0}}]}
 """)
     node.tutti("run", project / "flow.yaml")
     assert node.tutti("logs", "files", "1", "a").stdout == "ana shipped pid{x}\n"
@@ -78,7 +79,8 @@ def test_generated_scripts_print_the_same_after_a_conversion(node):
     jobs += [{"job": {"id": f"j{i}", "type": "shell", "count": i,
                       "script": "\n".join(["set -e", "own=mine", *(random_line(rng).rstrip() for _ in range(8))])}}
              for i in range(12)]
-    document = {"workflow": {"id": "generated", "owner": "ana", "word": "two  words", "dag": "sequential", "jobs": jobs}}
+    document = {"workflow": {"id": "generated", "owner": "ana", "word": "two  words", "dag": "sequential",
+                             "defaults": {"retry": {"errors": 0}}, "jobs": jobs}}
     for instance, (style, is_flow) in enumerate([("|", False), ("'", False), ('"', True)]):
         path = node.file("# Generated\n" + dump(document, style, is_flow))
         node.tutti("run", path, "-p", "RUN_DATE=20260105")
