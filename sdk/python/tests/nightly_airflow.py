@@ -38,10 +38,10 @@ def tutti(node, python, tmp_path):
 def test_bash_dags_run_as_they_did_in_airflow(tutti, tmp_path):
     files = json.loads(tutti("import", "airflow", DAGS / "complete.py"))
     assert [(file["dag"], file["todo"]) for file in files] == [(name, []) for name in ("delta", "intervals", "manual", "orders", "preset")]
-    tutti("validate", "workflows")
+    assert "warning" not in tutti("validate", "workflows", "-o", "text")
     orders = (tmp_path / "workflows/orders.yaml").read_text()
     for line in ("catchup: latest", "timezone: Europe/Berlin", "timeout: 2h", "retry: {errors: 2, platform: 2, timeouts: 2, backoff: 1s}",
-                 "transition: [done]"):
+                 "transition: [done]", "tutti: 1", "${RUN_DATE} ${ds_minus_7} ${ts} extract"):
         assert line in orders
     tutti("push", "workflows")
     tutti("backfill", "orders", "--from", "2026-01-09", "--to", "2026-01-09", "--wait")

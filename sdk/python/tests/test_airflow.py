@@ -2,14 +2,18 @@
 
 import datetime as dt
 import json
+import random
+import string
 import subprocess
 from types import SimpleNamespace
 
 import pytest
 from harness import BIN
 
+from tutti._airflow.commands import convert_command
 from tutti._airflow.names import unique_ids
 from tutti._airflow.tasks import convert_task
+from tutti._airflow.templates import Reference
 from tutti._airflow.workflow import convert_dag
 from tutti._airflow.yaml_text import block
 
@@ -22,10 +26,36 @@ def tutti(*words):
 
 @pytest.mark.parametrize("text", TEXTS)
 def test_a_text_is_read_back_unchanged(text, tmp_path):
-    workflow = {"id": "texts", "owner": "ana", "x": 1, "text": text, "texts": [text], "jobs": [{"job": {"id": "a", "type": "NoOp"}}]}
-    (tmp_path / "texts.yaml").write_text("\n".join(block({"workflow": workflow})) + "\n")
+    workflow = {"id": "texts", "owner": "ana", "params": {"x": 1, "text": text, "texts": [text]}, "jobs": [{"job": {"id": "a", "type": "noop"}}]}
+    (tmp_path / "texts.yaml").write_text("\n".join(block({"tutti": 1, "workflow": workflow})) + "\n")
     params = json.loads(tutti("convert", tmp_path / "texts.yaml").stdout)["workflow"]["params"]
     assert (params["text"]["value"], params["texts"]["value"]) == (text, [text])
+
+
+# `@` stands for a template.
+COMMANDS = ["echo @", "echo a@b '@' \"x @\"", "echo 'it'\\''s @' \"it's @\"", "echo $(echo '@') \"$(echo '@')\"", "echo \"`echo @`\"",
+            "# it's\necho @", "cat <<'END'\n@ $x\nEND", "cat <<END\n'@'\nEND", "echo {1..@}", "echo $x@ ${x}@", "echo \\@", "echo $'\\'@'",
+            "n=1", "for n in 1; do :; done", "bash -c 'echo @'", "echo --n=@ a#'@'", "echo \"${y:-'@'}\"",
+            "cat <<< '@'", "echo '$x \\@' ''"]
+
+
+def bash(command, **variables):
+    done = subprocess.run(["bash", "-c", command], env={"PATH": "/usr/bin:/bin", "x": "X"} | variables, capture_output=True, text=True, check=False)
+    return done.stdout, done.returncode
+
+
+def test_a_command_prints_what_it_does_with_pasted_values():
+    generator, evaluated = random.Random(1), 0
+    cases = [(command, "3") for command in COMMANDS]
+    cases += [("\n".join(generator.sample(COMMANDS, 2)), generator.choice(["3", "", "2026-01-09", "$x  b"])) for _ in range(100)]
+    for text, value in cases:
+        parts = [part for piece in text.split("@") for part in (Reference("n", value), piece)][1:]
+        env = {}
+        command = convert_command(parts, env)
+        evaluated += bool(env)
+        variables = {name: string.Template(written).substitute(n=value) for name, written in env.items()}
+        assert bash(command, n=value, **variables) == bash(text.replace("@", value)), command
+    assert len(cases) - evaluated > 10
 
 
 def test_a_valid_name_keeps_its_id():
@@ -48,6 +78,7 @@ def test_a_workflow_states_its_retries_catchup_and_concurrency(catchup, stored, 
                           end_date=None, description=None, tags=(), max_active_tasks=16, max_active_runs=1, dagrun_timeout=dt.timedelta(hours=1.5),
                           tasks=[task()])
     (tmp_path / "dag.yaml").write_text(convert_dag(dag, "dag", "ana").text)
+    assert "\ntutti: 1\n" in "\n" + (tmp_path / "dag.yaml").read_text()
     definition = json.loads(tutti("convert", tmp_path / "dag.yaml").stdout)
     properties, workflow = definition["properties"], definition["workflow"]
     assert (properties["run_strategy"]["rule"], properties["step_concurrency"], workflow["timeout"]) == ("SEQUENTIAL", 16, "90min")

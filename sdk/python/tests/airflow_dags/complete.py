@@ -13,7 +13,7 @@ START = pendulum.datetime(2026, 1, 1, tz="Europe/Berlin")
 RETRIES = {"retries": 2, "retry_delay": timedelta(seconds=1)}
 
 with DAG("orders", schedule="30 6 * * *", start_date=START, max_active_runs=1, default_args=RETRIES, params={"table": "a$b", "env": "prod", "n": 3}):
-    extract = BashOperator(task_id="extract", bash_command="echo {{ ds }} {{ds_nodash}} {{ macros.ds_add(ds, -7) }} {{ ts }} {{ task.task_id }}")
+    extract = BashOperator(task_id="extract", bash_command="echo '{{ ds }}' {{ds_nodash}} {{ macros.ds_add(ds, -7) }} {{ ts }} {{ task.task_id }}")
     with TaskGroup("load"):
         shell = BashOperator(
             task_id="shell__features",

@@ -9,8 +9,9 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any
 
+from tutti._airflow.commands import convert_command
 from tutti._airflow.names import duration, literal, valid_id
-from tutti._airflow.templates import Templates
+from tutti._airflow.templates import Templates, with_references
 from tutti._airflow.yaml_text import Inline
 
 _RETRIES_MAX = 99
@@ -62,7 +63,7 @@ def convert_task(task: Any, ids: dict[str, str], templates: Templates) -> Job:
     if getattr(task, "_pre_execute_hook", None) or getattr(task, "_post_execute_hook", None):
         job.blockers.append("add pre_execute and post_execute to the command")
     if job.blockers:
-        message = literal(shlex.quote("TODO: " + "; ".join(job.blockers)))
+        message = shlex.quote("TODO: " + "; ".join(job.blockers))
         job.keys |= {"type": "shell", "command": f"echo {message} >&2; exit 1\n{job.keys.get('command', '')}".rstrip()}
     _add_settings(job, task)
     if task.downstream_task_ids:
@@ -80,7 +81,7 @@ def _add_work(job: Job, task: Any, templates: Templates) -> None:
     if kind.endswith("MappedOperator") or task.get_closest_mapped_task_group():
         job.blockers.append(f"replace the mapped {task.operator_name} with a foreach")
     elif kind in ("EmptyOperator", "DummyOperator"):
-        job.keys["type"] = "NoOp"
+        job.keys["type"] = "noop"
     elif kind == "BashOperator" and isinstance(task.bash_command, str) and isinstance(task.env or {}, dict):
         _add_bash(job, task, templates)
     else:
@@ -91,11 +92,13 @@ def _add_work(job: Job, task: Any, templates: Templates) -> None:
 
 def _add_bash(job: Job, task: Any, templates: Templates) -> None:
     source = task.bash_command
-    job.keys |= {"type": "shell", "command": templates.convert(_without_indentation(source), task, job.blockers)}
-    if task.env:
-        job.keys["env"] = {name: templates.convert(str(value), task, job.blockers) for name, value in task.env.items()}
+    command = templates.convert(_without_indentation(source), task, job.blockers)
+    env = {name: with_references(templates.convert(str(value), task, job.blockers)) for name, value in (task.env or {}).items()}
+    job.keys |= {"type": "shell", "command": convert_command(command, env)}
+    if env:
+        job.keys["env"] = env
     if task.cwd:
-        job.keys["working_dir"] = templates.convert(str(task.cwd), task, job.blockers)
+        job.keys["working_dir"] = with_references(templates.convert(str(task.cwd), task, job.blockers))
     if task.run_as_user:
         job.keys["run_as"] = literal(task.run_as_user)
     if "AIRFLOW_" in source:

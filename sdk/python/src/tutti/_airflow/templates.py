@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from typing import Any
 
 from tutti._airflow.names import literal
@@ -15,6 +16,22 @@ _RESERVED = {"command", "script", "interpreter", "working_dir", "run_as", "sandb
 _FORMATS = {"ds": "yyyy-MM-dd", "ds_nodash": "yyyyMMdd", "ts": "yyyy-MM-dd'T'HH:mm:ssZZ", "ts_nodash": "yyyyMMdd'T'HHmmss"}
 
 
+@dataclass(frozen=True)
+class Reference:
+    name: str
+    default: str = ""
+
+    def __str__(self) -> str:
+        return "${" + self.name + "}"
+
+
+Part = str | Reference
+
+
+def with_references(parts: list[Part]) -> str:
+    return "".join(literal(part) if isinstance(part, str) else str(part) for part in parts)
+
+
 class Templates:
     """The templates of one DAG. Airflow renders all dates in UTC."""
 
@@ -25,10 +42,10 @@ class Templates:
         self._end = "DATA_INTERVAL_END_TS" if has_interval else "RUN_TS"
         self._start = "DATA_INTERVAL_START_TS" if has_interval else "RUN_TS"
 
-    def convert(self, text: str, task: Any, todo: list[str]) -> str:
+    def convert(self, text: str, task: Any, todo: list[str]) -> list[Part]:
         """Leaves what it cannot convert as it is, and adds that to `todo`."""
         parts = _JINJA.split(text)
-        converted = [literal(part) for part in parts]
+        converted: list[Part] = list(parts)
         for index in range(1, len(parts), 2):
             part = parts[index]
             replacement = self._expression("".join(part[2:-2].split()), task) if part.startswith("{{") else None
@@ -36,21 +53,21 @@ class Templates:
                 converted[index] = replacement
             elif (message := f"replace the template {' '.join(part.split())}") not in todo:
                 todo.append(message)
-        return "".join(converted)
+        return converted
 
-    def _expression(self, source: str, task: Any) -> str | None:
+    def _expression(self, source: str, task: Any) -> Part | None:
         overridden = {*(self._dag.user_defined_macros or ()), *(self._dag.user_defined_filters or ())}
         if overridden & set(re.findall(r"\w+", source)):
             return None
         if source in ("dag.dag_id", "ti.dag_id"):
-            return literal(self._dag.dag_id)
+            return str(self._dag.dag_id)
         if source in ("task.task_id", "ti.task_id"):
-            return literal(task.task_id)
+            return str(task.task_id)
         if match := _PARAM.fullmatch(source):
             return self._param(match[1] or match[2], task)
         return self._date(source)
 
-    def _date(self, source: str) -> str | None:
+    def _date(self, source: str) -> Reference | None:
         if match := _DS_ADD.fullmatch(source):
             days = int(match[1])
             word = "minus" if days < 0 else "plus"
@@ -61,24 +78,24 @@ class Templates:
         if value == "data_interval_end":
             return self._define_date(f"end_{style}", self._end, style)
         if self._start == "RUN_TS" and style in ("ds", "ds_nodash"):
-            return "${RUN_DATE_ISO}" if style == "ds" else "${RUN_DATE}"
+            return Reference("RUN_DATE_ISO" if style == "ds" else "RUN_DATE")
         return self._define_date(style, self._start, style)
 
-    def _define_date(self, name: str, time: str, style: str, shift: str = "") -> str | None:
+    def _define_date(self, name: str, time: str, style: str, shift: str = "") -> Reference | None:
         if name in self._dag.params:
             return None
         self.params[f"!{name}"] = f'new DateTime({time}).withZone(DateTimeZone.UTC){shift}.toString("{_FORMATS[style]}")'
-        return "${" + name + "}"
+        return Reference(name)
 
-    def _param(self, name: str, task: Any) -> str | None:
+    def _param(self, name: str, task: Any) -> Part | None:
         own, shared = task.params.dump().get(name), self._dag.params.dump().get(name)
         value = shared if own is None else own
         if type(value) not in (str, int):  # Python and Tutti print other types differently
             return None
         if value != shared:
-            return literal(str(value))
-        name = "param_env" if name == "env" else name  # a common name, and a key of every shell job
+            return str(value)
+        name = f"param_{name}" if name in ("env", "priority") else name  # common names, and settings of every shell job
         if name in _RESERVED or not _PARAM_NAME.fullmatch(name):
             return None
         self.params[name] = literal(value) if isinstance(value, str) else value
-        return "${" + name + "}"
+        return Reference(name, str(value))

@@ -26,12 +26,12 @@ def convert_dag(dag: Any, workflow_id: str, owner: str) -> Conversion:
     ids = unique_ids(task.task_id for task in dag.tasks)
     jobs = [convert_task(task, ids, templates) for task in dag.tasks]
     if not jobs:
-        jobs = [Job({"id": "empty", "type": "NoOp"}, notes=["the DAG has no tasks"])]
+        jobs = [Job({"id": "empty", "type": "noop"}, notes=["the DAG has no tasks"])]
     keys = {"id": workflow_id, "description": dag.description, "owner": owner, "tags": sorted({valid_id(tag) for tag in dag.tags or ()})}
-    keys |= schedule.keys | _limits(dag) | {"defaults": Inline(shell="bash"), "workflow_params": templates.params}
+    keys |= schedule.keys | _limits(dag) | {"defaults": Inline(shell="bash"), "params": templates.params}
     todo = schedule.todo + unconverted_settings(dag)
     lines = [f"# TODO: {item}" for item in todo]
-    lines += [*block({"workflow": {key: value for key, value in keys.items() if value}}), "  jobs:"]
+    lines += [*block({"tutti": 1, "workflow": {key: value for key, value in keys.items() if value}}), "  jobs:"]
     for job in jobs:
         lines += [f"    # TODO: {item}" for item in job.blockers + job.notes]
         lines += ["    - job:", *block(job.keys, " " * 8)]
