@@ -104,6 +104,9 @@ def test_released_retry_options(node):
      [{"type": "CRON", "cron": "0 3 1 1 *"}], None),
     ({"schedule": {"cron": "0 0 6 L * ?", "timezone": "Asia/Tokyo"}, "timezone": "Europe/Berlin", "catchup": None},
      [{"type": "CRON", "cron": "0 0 6 L * ?", "timezone": "Asia/Tokyo"}], None),
+    ({"schedule": [{"cron": "0 6 1 1 *", "timezone": "Asia/Tokyo"}, "0 7 1 1 *"], "timezone": "Europe/Berlin", "due": "11:00"},
+     [{"type": "CRON", "cron": "0 6 1 1 *", "timezone": "Asia/Tokyo"}, {"type": "CRON", "cron": "0 7 1 1 *", "timezone": "Europe/Berlin"}], "11:00"),
+    ({"schedule": dt.timedelta(days=7), "timezone": "Asia/Tokyo", "due": "11:00"}, [{"type": "INTERVAL", "interval": "7d"}], "11:00 Asia/Tokyo"),
 ])
 def test_released_schedule_options(node, options, triggers, due):
     node.push(workflow("released", **options))

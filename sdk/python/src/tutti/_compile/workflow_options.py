@@ -62,7 +62,11 @@ def _schedule_fields(options: WorkflowOptions, schemas: Mapping[str, Schema]) ->
     # An empty list is no schedule, and `extra` replaces what the options write.
     if "schedule" in options and (not entries or "time_triggers" in options.get("extra", {})):
         return {}
-    return without_none(schedule=entries or None, timezone=options.get("timezone"), catchup=_catchup(options.get("catchup")))
+    timezone = options.get("timezone")
+    # `due` has the time zone of the first entry, which the workflow's `timezone` would override.
+    if timezone and entries and "timezone" in entries[0]:
+        entries, timezone = [{"timezone": timezone} | entry for entry in entries], None
+    return without_none(schedule=entries or None, timezone=timezone, catchup=_catchup(options.get("catchup")))
 
 
 def _signals(options: WorkflowOptions) -> dict[str, list[str]]:
