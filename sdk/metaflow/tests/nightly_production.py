@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 
+import pytest
 from isolation_harness import need_namespaces
 from metaflow_harness import AWS, AWS_SECRETS, BOB_UID, PYTHON, errors_of_run, give_to_bob, s3_variables
 from role_harness import grant
@@ -21,19 +22,32 @@ def test_all_flows_with_authentication_and_s3(minio, tmp_path):
     assert any("/end/" in key for key in minio.keys("flows", "metaflow/Shapes/tutti-"))
 
 
-def test_a_step_installs_its_packages_from_s3(node, command, minio, monkeypatch):
+@pytest.fixture(scope="module")
+def micromamba(tmp_path_factory):
+    """The version that Metaflow downloads."""
     if not shutil.which("micromamba"):
         missing_from_conda("micromamba")
-    for name, value in (s3_variables(minio) | {"METAFLOW_ENVIRONMENT": "conda"}).items():
+    root = tmp_path_factory.mktemp("micromamba")
+    subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", root / "program", "--channel", "conda-forge", "micromamba=1.5.7"],
+                   check=True)
+    return {"PATH": f"{root}/program/bin:{os.environ['PATH']}", "MAMBA_ROOT_PREFIX": str(root / "root")}
+
+
+@pytest.mark.parametrize(("flow", "environment", "on_s3", "version"), [
+    ("Packages", "conda", True, "1.16.0"), ("Wheels", "pypi", True, "2.0.0"), ("Wheels", "pypi", False, "2.0.0")])
+def test_a_step_runs_with_its_packages(node, command, micromamba, minio, monkeypatch, flow, environment, on_s3, version):
+    variables = (micromamba if environment == "pypi" else {}) | (s3_variables(minio) if on_s3 else {})
+    for name, value in (variables | {"METAFLOW_ENVIRONMENT": environment}).items():
         monkeypatch.setenv(name, value)
     for name, value in AWS.items():
         node.ok("PUT", f"/secrets?name=aws/{name}", {"value": value})
-    command("packages.py", "create", *(f"--secret={entry}" for entry in AWS_SECRETS))
-    node.tutti("run", "Packages", "--detach")
-    while (status := node.get("/workflows/Packages/instances/1/runs/1/status?wait_ms=30000")["status"]) in ("CREATED", "IN_PROGRESS"):
+    workflow = f"{flow}-{on_s3}"
+    command(f"{flow.lower()}.py", "--name", workflow, "create", *(f"--secret={entry}" for entry in AWS_SECRETS))
+    node.tutti("run", workflow, "--detach")
+    while (status := node.get(f"/workflows/{workflow}/instances/1/runs/1/status?wait_ms=30000")["status"]) in ("CREATED", "IN_PROGRESS"):
         pass
-    log = node.tutti("logs", "Packages", "1", "end", code=None)
-    assert (status, log.stdout) == ("SUCCEEDED", "abc 1.16.0 3 12\n"), log.stderr
+    log = node.tutti("logs", workflow, "1", "end", code=None)
+    assert (status, log.stdout) == ("SUCCEEDED", f"abc {version} 3 12\n"), log.stderr
 
 
 def test_each_missing_part_of_the_setup_is_named(secured, command, datastore, shared):

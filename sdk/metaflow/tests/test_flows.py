@@ -65,10 +65,12 @@ def test_a_project_branch_and_a_config_reach_the_tasks(node, flows):
     assert "project_branch:test.trial" in run.tags
 
 
-def test_each_task_has_its_own_files(node, producer, tmp_path):
+def test_each_task_has_its_own_files(node, flows, producer, tmp_path):
     triggered = producer.trigger(directory=str(tmp_path))
     assert sorted(task.data.read_back for task in finished(node, triggered)["work"]) == [["a"] * 3, ["b"] * 3]
     assert node.tutti("logs", "Producer", triggered.name.rpartition("-")[2], "join").stderr == ""
+    shared = {path.name: path.read_text() for path in node.folder.rglob("lib/*") if path.is_file() and (path.parents[1] / ".mf_code").exists()}
+    assert shared == {"__init__.py": (flows / "lib/__init__.py").read_text()}
 
 
 def test_restarts_never_list_a_task_twice(node, producer, command, tmp_path):

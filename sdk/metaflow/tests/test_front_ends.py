@@ -24,7 +24,7 @@ if __name__ == "__main__":
     {name}()
 """
 # Each deployment takes seconds, so these rows stand for the others: a skipped time, a rewritten expression, and a short distance.
-ROWS = [row for row in TABLE["schedules"] if row["name"] in ("gap", "last_day", "two_minutes")]
+ROWS = [row for row in TABLE["schedules"] if row["name"] in ("gap", "last_day", "every_minute")]
 
 
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row["name"])

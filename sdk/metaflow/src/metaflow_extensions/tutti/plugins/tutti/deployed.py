@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from metaflow import Deployer
+from metaflow.exception import MetaflowException
 from metaflow.runner.deployer import DeployedFlow, TriggeredRun, generate_fake_flow_file_contents
 from metaflow.runner.utils import get_lower_level_group, handle_timeout, temporary_fifo
 
@@ -29,14 +30,16 @@ def _deployment_of(deployer: Any) -> Deployment:
 
 
 class TuttiTriggeredRun(TriggeredRun):  # type: ignore[misc]
-    def __init__(self, deployer: Any, run_id: str) -> None:
+    def __init__(self, deployer: Any, run_id: str, replaced_run_id: str | None = None) -> None:
         super().__init__(deployer, json.dumps({"name": run_id, "metadata": deployer.metadata, "pathspec": f"{deployer.flow_name}/{run_id}"}))
         self._deployment = _deployment_of(deployer)
+        self._replaced_run_id = replaced_run_id
 
     @property
     def run(self) -> Any:
         """The newest Metaflow run of the instance, or None before its first task."""
-        return newest_run(self.deployer.flow_name, first_run_id(self.name), self._run_number())
+        run = newest_run(self.deployer.flow_name, first_run_id(self.name), self._run_number())
+        return None if run is None or run.id == self._replaced_run_id else run
 
     def _run_number(self) -> int:
         try:
@@ -114,6 +117,16 @@ class TuttiDeployedFlow(DeployedFlow):  # type: ignore[misc]
             attributes = json.loads(handle_timeout(descriptor, process, deployer.file_read_timeout))
             process.sync_wait()
         return TuttiTriggeredRun(deployer, attributes["pathspec"].partition("/")[2])
+
+    def resume(self, origin_run_id: str, step_to_rerun: str | None = None, **parameters: Any) -> TuttiTriggeredRun:
+        """Runs the tasks that did not succeed with the newest deployment, and also `step_to_rerun` and its downstream steps."""
+        if parameters:
+            raise MetaflowException(f"A resumed run keeps its parameters, because its finished tasks have used them. To change "
+                                    f"*{min(parameters)}*, trigger a new run.")
+        origin = TuttiTriggeredRun(self.deployer, origin_run_id).run
+        _deployment_of(self.deployer).resume(origin_run_id, step_to_rerun)
+        is_replaced = step_to_rerun and origin is not None and origin.successful
+        return TuttiTriggeredRun(self.deployer, first_run_id(origin_run_id), origin.id if is_replaced else None)
 
     def delete(self) -> bool:
         _deployment_of(self.deployer).delete()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import uuid
 from collections.abc import Iterator
 from typing import Any
 
@@ -38,6 +39,11 @@ def read_info(client: tutti.Client, workflow_id: str) -> dict[str, Any] | None:
     return dict(metadata["metaflow"])
 
 
+def _step_ids(step: dict[str, Any]) -> list[str]:
+    """Those in the body of a loop, or else the step's own."""
+    return [name for entry in step.get("steps", ()) for inner in entry.values() for name in _step_ids(inner)] or [step["id"]]
+
+
 class Deployment:
     def __init__(self, client: tutti.Client, workflow_id: str) -> None:
         info = read_info(client, workflow_id)
@@ -60,6 +66,27 @@ class Deployment:
 
     def trigger(self, params: dict[str, str]) -> str:
         return f"{self.info['run_prefix']}{self._client.submit(self.workflow_id, params).instance_id}"
+
+    def resume(self, run_id: str, step: str | None) -> None:
+        """Restarts a finished run with the newest deployment. `step` and its downstream steps run again even if they succeeded."""
+        run = self.run(run_id)
+        if (status := self.status(run_id)) in UNFINISHED:
+            raise MetaflowException(f"The run *{run_id}* is still in progress. Terminate it before you resume it.")
+        if step:
+            path = f"workflows/{self.workflow_id}/instances/{run.instance_id}/steps/{self._top_level_step(step)}/actions/restart"
+            self._client.request("POST", path, {"request_id": str(uuid.uuid4()), "restart_policy": "RESTART_FROM_BEGINNING", "version": "latest"})
+        elif status != "SUCCEEDED":
+            run.restart(version="latest")
+
+    def _top_level_step(self, name: str) -> str:
+        """The ID of the step, or of the loop that starts with it."""
+        for entry in self._client.get(f"workflows/{self.workflow_id}/versions/latest")["workflow"]["steps"]:
+            [step] = entry.values()
+            if name == step["id"] or name == (inner := _step_ids(step))[0]:
+                return str(step["id"])
+            if name in inner:
+                raise MetaflowException(f"The step *{name}* is inside a foreach, which can only run again from its first step, *{inner[0]}*.")
+        raise MetaflowException(f"*{self.workflow_id}* has no step *{name}*.")
 
     def runs(self, limit: int) -> list[tuple[str, str]]:
         """The ID and status of the newest runs."""
