@@ -73,6 +73,14 @@ def test_each_entry_of_the_shared_exclusion_list_is_left_out(node, tmp_path):
     assert packed_names(node, tmp_path) == set(kept)
 
 
+def test_a_push_names_what_it_leaves_out_and_how_to_include_it(node, tmp_path):
+    left_out = [".config/app.toml", ".docker/Dockerfile", ".gnupg/a", ".kube/config", "conda/conda-meta/history"]
+    write(tmp_path / "code", dict.fromkeys([*left_out, "main.py"], "x"))
+    assert ": .config, .docker, .gnupg, .kube, conda. To include one, add the line !NAME to .tuttiignore" in push_project(node, tmp_path).stderr
+    write(tmp_path / "code", {".tuttiignore": "".join(f"!{name.partition('/')[0]}\n" for name in left_out)})
+    assert packed_names(node, tmp_path) == {*left_out, "main.py", ".tuttiignore"}
+
+
 @pytest.mark.parametrize("seed", range(25))
 def test_a_bundle_has_the_files_that_git_does_not_ignore(node, tmp_path, seed):
     chance = random.Random(seed)

@@ -81,10 +81,12 @@ result<std::string> add_bundle(definition_file& file, const std::string& directo
   auto summary = "bundle " + directory + ": "
                  + counted(static_cast<std::int64_t>(packed->file_count), "file") + ", "
                  + size_text(std::ssize(packed->bytes));
-  for (const auto& name : packed->private_files)
-    summary
-      .append(&name == packed->private_files.data() ? "; left out as possible credentials: " : ", ")
-      .append(name);
+  if (!packed->left_out.empty())
+    summary += "; left out as possible credentials or environments: ";
+  for (const auto& name : packed->left_out)
+    summary.append(name).append(&name == &packed->left_out.back()
+                                  ? ". To include one, add the line !NAME to .tuttiignore"
+                                  : ", ");
   file.bundles.push_back({packed->sha256, std::move(packed->bytes), std::move(summary)});
   return packed->sha256;
 }

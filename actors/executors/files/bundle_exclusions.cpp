@@ -28,14 +28,17 @@ bundle_exclusions::bundle_exclusions() {
 }
 
 bool bundle_exclusions::is_generated(const std::filesystem::path& path, bool is_directory) const {
+  return generated_.ignores(path.native(), is_directory) == true;
+}
+
+bool bundle_exclusions::is_installation(const std::filesystem::path& directory) const {
   const auto has_all = [&](const std::vector<std::string>& names) {
     return std::ranges::all_of(names, [&](const std::string& name) {
       std::error_code unreadable;
-      return std::filesystem::exists(path / name, unreadable);
+      return std::filesystem::exists(directory / name, unreadable);
     });
   };
-  return generated_.ignores(path.native(), is_directory) == true
-         || (is_directory && std::ranges::any_of(installation_markers_, has_all));
+  return std::ranges::any_of(installation_markers_, has_all);
 }
 
 bool bundle_exclusions::may_hold_credentials(const std::filesystem::path& path,

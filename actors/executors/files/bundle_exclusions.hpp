@@ -13,8 +13,11 @@ class bundle_exclusions {
 public:
   bundle_exclusions();
 
-  /// Version control data, a cache or an installation. Paths are absolute.
+  /// Version control data or a cache. Paths are absolute.
   bool is_generated(const std::filesystem::path& path, bool is_directory) const;
+
+  /// A Python environment or the data directory of a node.
+  bool is_installation(const std::filesystem::path& directory) const;
 
   bool may_hold_credentials(const std::filesystem::path& path, bool is_directory) const;
 

@@ -71,7 +71,7 @@ public:
       return too_large(fmt::format("{} MiB compressed", model::bundle_max_bytes >> 20U), {});
     auto digest = blobs::sha256_hex(*bytes);
     return packed_bundle{std::move(*bytes), std::move(digest), entries_.size(),
-                         std::move(private_files_)};
+                         std::move(left_out_)};
   }
 
 private:
@@ -89,9 +89,10 @@ private:
     if (git_.ignores(path.native(), is_directory) == true
         || exclusions_.is_generated(path, is_directory))
       return true;
-    if (!exclusions_.may_hold_credentials(path, is_directory))
+    if (!exclusions_.may_hold_credentials(path, is_directory)
+        && !(is_directory && exclusions_.is_installation(path)))
       return false;
-    private_files_.push_back(name);
+    left_out_.push_back(name);
     return true;
   }
 
@@ -150,7 +151,7 @@ private:
   ignore_rules own_;
   bundle_exclusions exclusions_;
   std::vector<archive_entry> entries_;
-  std::vector<std::string> private_files_;
+  std::vector<std::string> left_out_;
   std::int64_t bytes_left_ = bundle_unpacked_max_bytes;
 };
 

@@ -13,8 +13,8 @@ struct packed_bundle {
   std::string bytes{};
   std::string sha256{};
   std::size_t file_count = 0;
-  /// Left out because they usually hold credentials, although no ignore file names them.
-  std::vector<std::string> private_files{};
+  /// Possible credentials and installations that no ignore file names.
+  std::vector<std::string> left_out{};
 };
 
 /// Packs a project directory as a zip archive that depends only on the names, contents and

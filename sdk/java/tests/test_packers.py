@@ -15,7 +15,7 @@ from tutti._project.bundle import build_bundle
 KEPT = ["main.sh", "größe ü.txt", "keep.log", "sub/top", "sub/b.log", "ca.pem", "small.csv", "keys.txt", "format/a", "env/settings", "logs/x"]
 KEPT_HIDDEN = [".env.example", ".editorconfig", ".gitignore", ".tuttiignore", "sub/.gitignore"]
 LEFT_OUT = ["id_rsa", "sub/id_ed25519.bak", "server.key", "prod.env", ".env", ".env.local", "sub/key.pem", "store.jks", ".ssh/config", ".aws/config",
-            "__pycache__/a.pyc", ".tox/a", "venv/pyvenv.cfg", "venv/bin/python", "conda/conda-meta/history", "node/format", "node/store/a",
+            "__pycache__/a.pyc", ".mypy_cache/a", "venv/pyvenv.cfg", "venv/bin/python", "conda/conda-meta/history", "node/format", "node/store/a",
             "node/runs/a", "a.log", "top", "build/a", "sub/own", "big.csv", "notes.md", "outer.tmp", "excluded", "logs/1"]
 IGNORE_FILES = {".gitignore": "\ufeff*.log\r\n!keep.log\r\n/top\r\nbuild/ \r\n!prod.env\r\n*.csv\r\nlogs/[[:digit:]]",
                 "sub/.gitignore": "own\n!b.log", ".tuttiignore": "!ca.pem\n!small.csv\n*.md\n",

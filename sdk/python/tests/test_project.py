@@ -77,7 +77,30 @@ def test_only_tuttiignore_can_include_a_file_that_looks_private(tmp_path):
                      **dict.fromkeys([".env", "ca.pem", "key.pem", "small.csv", "big.csv"], "")})
     files = list_files(str(tmp_path))
     assert list(map(os.path.basename, files.included)) == [".gitignore", ".tuttiignore", "ca.pem", "small.csv"]
-    assert list(map(os.path.basename, files.private)) == [".env", "key.pem"]
+    assert list(map(os.path.basename, files.left_out)) == [".env", "key.pem"]
+
+
+def test_a_push_from_the_client_names_what_it_leaves_out(node, tmp_path):
+    left_out = [".svn/entries", "id_rsa.pub", "local.cfg"]
+    write(tmp_path, {".git/info/exclude": "*.cfg\n", ".gitignore": "!shared.cfg\n*.log", "flow.py": """\
+import tutti
+
+@tutti.step
+def count() -> int:
+    return 1
+
+@tutti.workflow(id="left-out", owner="ana")
+def flow() -> None:
+    count()
+
+if __name__ == "__main__":
+    tutti.Client().push(flow)
+""", **dict.fromkeys([*left_out, "shared.cfg", "a.log"], "")})
+    done = subprocess.run([sys.executable, "flow.py"], cwd=tmp_path, env=os.environ | {"TUTTI_SERVER": node.url}, capture_output=True, text=True,
+                          check=False)
+    assert ": .svn, id_rsa.pub, local.cfg. To include one, add the line !NAME to .tuttiignore" in done.stderr
+    write(tmp_path, {".tuttiignore": "!.svn\n!id_rsa.pub\n!local.cfg"})
+    assert {*left_out, "shared.cfg"} < set(bundle_of(export(tmp_path, "flow.py")).namelist())
 
 
 def test_only_a_rule_with_its_name_includes_a_generated_directory(tmp_path):

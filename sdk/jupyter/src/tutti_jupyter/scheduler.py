@@ -87,6 +87,8 @@ class TuttiScheduler(BaseScheduler):  # type: ignore[misc]
                 raise InputUriError(input_uri)
             path = os.path.abspath(os.path.join(self.root_dir, input_uri))
             bundle = pack(path, form)
+            for notice in bundle.notices():
+                self.log.warning("%s: %s", input_uri, notice)
             archive, form = bundle.data, form | {"bundle": bundle.sha256, "input_filename": os.path.basename(path)}
         self._client.push_definition(definition(self._prefix + key, {"create_time": round(time.time() * 1000)} | form), archive)
 

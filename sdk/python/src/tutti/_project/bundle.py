@@ -18,6 +18,7 @@ LIBRARY_DIRECTORY = ".tutti/lib"
 _BYTES_MAX = 16 << 20
 _UNPACKED_BYTES_MAX = 256 << 20
 _FILES_MAX = 20_000
+_NAMED_MAX = 100
 
 
 @dataclass(frozen=True)
@@ -25,11 +26,17 @@ class Bundle:
     data: bytes
     sha256: str
     file_count: int
-    private_files: list[str]
+    left_out: list[str]
 
     def summary(self) -> str:
-        left_out = f"; left out as credentials: {', '.join(self.private_files)}" if self.private_files else ""
-        return f"Bundled {self.file_count} {'file' if self.file_count == 1 else 'files'} ({len(self.data) // 1024} KiB){left_out}"
+        return f"Bundled {self.file_count} {'file' if self.file_count == 1 else 'files'} ({len(self.data) // 1024} KiB)"
+
+    def notices(self) -> list[str]:
+        if not self.left_out:
+            return []
+        more = len(self.left_out) - _NAMED_MAX
+        names = ", ".join(self.left_out[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
+        return [f"Left out as possible credentials, or by .git/info/exclude: {names}. To include one, add the line !NAME to .tuttiignore"]
 
 
 def _package_files() -> dict[str, str]:
@@ -49,8 +56,10 @@ def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
 
 
 def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, bytes], whole_project: bool,
-                 outside: Mapping[str, str] | None = None) -> Bundle:
-    """`required` files are included even if they are ignored. `outside` are files from outside `root`, by their names in the bundle."""
+                 outside: Mapping[str, str] | None = None, left_out: Iterable[str] = ()) -> Bundle:
+    """`required` files are included even if they are ignored. `outside` are files from outside `root`, by their names in the bundle.
+
+    `left_out` is what the caller's own listings have left out."""
     listed = list_files(root) if whole_project else ProjectFiles()
     project = {os.path.relpath(path, root): path for path in (*listed.included, *required)} | dict(outside or {})
     for name in (LOCK_NAME, "uv.lock"):  # Only the exported lock decides about the environment.
@@ -74,4 +83,5 @@ def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, byt
     data = buffer.getvalue()
     if len(data) > _BYTES_MAX:
         raise _too_large(root, project, f"exceed {_BYTES_MAX >> 20} MiB when compressed")
-    return Bundle(data, hashlib.sha256(data).hexdigest(), len(project), [os.path.relpath(path, root) for path in listed.private])
+    missing = {*listed.left_out, *left_out} - {*project.values()}
+    return Bundle(data, hashlib.sha256(data).hexdigest(), len(project), sorted(os.path.relpath(path, root) for path in missing))

@@ -80,15 +80,24 @@ def _import_paths(root: str, path: str | None, files: set[str]) -> str:
     return "\n".join(os.path.relpath(directory, root) for directory in directories)
 
 
-def _workspace_files(workspace: Workspace, imported: set[str], lock: Lock | None) -> dict[str, str]:
+def _files_at(path: str, left_out: list[str]) -> list[str]:
+    """The file, or the files of the directory. Adds to `left_out`."""
+    if not os.path.isdir(path):
+        return [path]
+    listed = list_files(path)
+    left_out += listed.left_out
+    return listed.included
+
+
+def _workspace_files(workspace: Workspace, imported: set[str], lock: Lock | None, left_out: list[str]) -> dict[str, str]:
     """What a member needs from the rest of its workspace, by the names in the bundle."""
     def own_files(member: str) -> list[str]:
         nested = tuple(os.path.join(other, "") for other in workspace.members if other.startswith(os.path.join(member, "")))
-        return [path for path in list_files(member).included if not path.startswith(nested)]
+        return [path for path in _files_at(member, left_out) if not path.startswith(nested)]
 
     packages = lock.local_packages.values() if lock else ()
     paths = [*imported, *(path for member in workspace.siblings for path in own_files(member)),
-             *(path for package in packages for path in (list_files(package).included if os.path.isdir(package) else [package]))]
+             *(path for package in packages for path in _files_at(package, left_out))]
     return {workspace.bundled_name(path): path for path in paths}
 
 
@@ -127,9 +136,10 @@ class _Bundler:
         imports = scan_imports(modules + cell_modules, roots, code.kinds, cell_libraries)
         files = {file for file in imports.files if file.startswith(os.path.join(root, ""))}
         packages = {module_of_file(file)[1].partition(".")[0] for file in imports.files if os.path.basename(file) == "__init__.py"}
+        left_out: list[str] = []
         for _, file in code.file_params:
             _check_inside(file, root, workflow)
-            files.update(list_files(file).included if os.path.isdir(file) else [file])
+            files.update(_files_at(file, left_out))
         library = (pickled_files(objects) if objects else {}) | metadata_files(roots, packages)
         generated = {f"{LIBRARY_DIRECTORY}/{name}": content for name, content in library.items()}
         siblings = [workspace.bundled_name(source_directory(member)) for member in workspace.siblings] if workspace else []
@@ -137,14 +147,14 @@ class _Bundler:
         lock, lock_warnings = self._lock(root, path, workspace)
         if lock:
             generated[LOCK_NAME] = lock.content
-        outside = _workspace_files(workspace, imports.files - files, lock) if workspace else {}
+        outside = _workspace_files(workspace, imports.files - files, lock, left_out) if workspace else {}
         # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
-        bundle = build_bundle(root, files, generated, whole_project=path is not None, outside=outside)
+        bundle = build_bundle(root, files, generated, whole_project=path is not None, outside=outside, left_out=left_out)
         code.link(root, bundle.sha256, imports.preload)
         if not code.python_settings:
-            return Exported(compiled, bundle, [f"warning: {warning}" for warning in lock_warnings])
+            return Exported(compiled, bundle, [*bundle.notices(), *(f"warning: {warning}" for warning in lock_warnings)])
         environment, warnings = describe_environment(lock, imports.required, roots, _images(compiled))
-        return Exported(compiled, bundle, [environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)])
+        return Exported(compiled, bundle, [*bundle.notices(), environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)])
 
 
 def export(workflows: list[Workflow[..., Any]]) -> list[Exported]:

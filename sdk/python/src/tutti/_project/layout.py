@@ -61,10 +61,16 @@ def _outer_rules(root: str) -> _Rules:
     above = list(_ancestors(root))
     if not os.path.exists(os.path.join(above[-1], ".git")):
         return _Rules()
-    rules = _Rules(git=IgnoreRules().extended(above[-1], _lines(above[-1], ".git/info/exclude")))
+    rules = _Rules()
     for directory in reversed(above[1:]):
         rules = _with_ignore_files(rules, directory)
     return rules
+
+
+def _local_rules(root: str) -> IgnoreRules:
+    """Those of this clone of the repository. Any rule of a .gitignore file overrides them."""
+    *_, top = _ancestors(root)
+    return IgnoreRules().extended(top, _lines(top, ".git/info/exclude"))
 
 
 def _is_generated(path: str, is_directory: bool) -> bool:
@@ -76,12 +82,13 @@ def _is_generated(path: str, is_directory: bool) -> bool:
 @dataclass
 class ProjectFiles:
     included: list[str] = field(default_factory=list)
-    private: list[str] = field(default_factory=list)  # Left out because they look like credentials.
+    left_out: list[str] = field(default_factory=list)  # Possible credentials, and what only .git/info/exclude names.
 
 
 def list_files(root: str) -> ProjectFiles:
     """Links to files are followed. Links to directories are followed unless they lead to a directory that is being listed."""
     files = ProjectFiles()
+    local = _local_rules(root)
 
     def visit(directory: str, rules: _Rules, enclosing: tuple[str, ...]) -> None:
         rules = _with_ignore_files(rules, directory)
@@ -89,12 +96,12 @@ def list_files(root: str) -> ProjectFiles:
             path = os.path.join(directory, name)
             is_directory = os.path.isdir(path)
             own = rules.own.last_match(path, is_directory)
-            is_ignored = not own.is_negated if own else rules.git.ignores(path, is_directory)
+            rule = own or rules.git.last_match(path, is_directory)
             # A rule such as `!*/` does not ask for the virtual environment.
-            if is_ignored or (not (own and own.is_name) and _is_generated(path, is_directory)):
+            if (rule and not rule.is_negated) or (not (own and own.is_name) and _is_generated(path, is_directory)):
                 continue
-            if not own and _PRIVATE.ignores(path, is_directory):
-                files.private.append(path)
+            if (not rule and local.ignores(path, is_directory)) or (not own and _PRIVATE.ignores(path, is_directory)):
+                files.left_out.append(path)
             elif os.path.isfile(path):
                 files.included.append(path)
             elif is_directory:

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 final class BundleFiles {
   private static final System.Logger LOG = System.getLogger("tutti.bundle");
   private static final Exclusions EXCLUSIONS = readExclusions();
+  private static final int NAMED_MAX = 100;
 
   /** A class path consists of what a build generates, so only .tuttiignore and the list of credentials apply to it. */
   enum Use { FILES, CLASS_PATH }
@@ -24,14 +25,16 @@ final class BundleFiles {
   /** The resource is a copy of config/bundle_exclusions.json. */
   private record Exclusions(List<String> generated, List<String> credentials, List<List<String>> installationMarkers) {}
 
+  private final Path root;
   private final Use use;
   private final IgnoreRules generated;
   private final IgnoreRules credentials;
   private final List<Path> included = new ArrayList<>();
-  private final List<Path> privateFiles = new ArrayList<>();
+  private final List<String> leftOut = new ArrayList<>();
   private boolean hasIgnored;
 
   private BundleFiles(Path root, Use use) {
+    this.root = root;
     this.use = use;
     generated = IgnoreRules.NONE.with(root, EXCLUSIONS.generated);
     credentials = IgnoreRules.NONE.with(root, EXCLUSIONS.credentials);
@@ -49,8 +52,11 @@ final class BundleFiles {
   static List<Path> list(Path root, Use use) throws IOException {
     var files = new BundleFiles(root, use);
     files.visit(root, repositoryRules(root), IgnoreRules.NONE);
-    if (!files.privateFiles.isEmpty()) {
-      LOG.log(System.Logger.Level.WARNING, "left out of the bundle as credentials: " + files.privateFiles);
+    if (!files.leftOut.isEmpty()) {
+      int more = files.leftOut.size() - NAMED_MAX;
+      LOG.log(System.Logger.Level.WARNING, "left out of the bundle of " + root + " as possible credentials, or as generated or ignored files: "
+          + String.join(", ", files.leftOut.stream().limit(NAMED_MAX).toList()) + (more > 0 ? " and " + more + " more" : "")
+          + ". To include one, add the line !NAME to a .tuttiignore file in that directory");
     }
     if (files.included.isEmpty() && files.hasIgnored) {
       throw new DefinitionException("cannot bundle " + root + ": all its files are ignored. Pass the files themselves, or add a rule such as "
@@ -99,18 +105,17 @@ final class BundleFiles {
   }
 
   private boolean isLeftOut(Path path, boolean isDirectory, IgnoreRules git) {
-    if (use == Use.FILES && git.ignores(path, isDirectory)) {
-      hasIgnored = true;
+    boolean isIgnored = use == Use.FILES && git.ignores(path, isDirectory);
+    hasIgnored |= isIgnored;
+    if (path.getFileName().toString().startsWith(".")) {
       return true;
     }
-    if (use == Use.FILES && (generated.ignores(path, isDirectory) || isDirectory && isInstallation(path))) {
+    boolean isGenerated = use == Use.FILES && (generated.ignores(path, isDirectory) || isDirectory && isInstallation(path));
+    if (isIgnored || isGenerated || credentials.ignores(path, isDirectory)) {
+      leftOut.add(IgnoreRules.relative(root, path));
       return true;
     }
-    if (credentials.ignores(path, isDirectory)) {
-      privateFiles.add(path);
-      return true;
-    }
-    return path.getFileName().toString().startsWith(".");
+    return false;
   }
 
   private static boolean isInstallation(Path directory) {

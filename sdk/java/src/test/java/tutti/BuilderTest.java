@@ -161,6 +161,23 @@ class BuilderTest {
   }
 
   @Test
+  void bundlesNameWhatTheyLeaveOut(@TempDir Path directory) throws IOException {
+    Files.writeString(directory.resolve(".gitignore"), "*.jar\n");
+    for (String name : List.of("run.sh", "app.jar", "trust.jks")) {
+      Files.writeString(directory.resolve(name), "");
+    }
+    var messages = new ArrayList<String>();
+    var logger = java.util.logging.Logger.getLogger("tutti.bundle");
+    logger.setFilter(entry -> messages.add(entry.getMessage()));
+    assertEquals(1, BundleFiles.list(directory, Use.FILES).size());
+    Files.writeString(directory.resolve(".tuttiignore"), "!app.jar\n!trust.jks\n");
+    assertEquals(3, BundleFiles.list(directory, Use.FILES).size());
+    logger.setFilter(null);
+    assertEquals(1, messages.size());
+    assertTrue(messages.get(0).contains(": app.jar, trust.jks. To include one, add the line !NAME"), messages.get(0));
+  }
+
+  @Test
   void gitignoreDoesNotApplyToTheClassPath(@TempDir Path directory) throws IOException {
     Files.createDirectory(directory.resolve(".git"));
     Files.writeString(directory.resolve(".gitignore"), "*.class\ntarget/\n");
