@@ -22,7 +22,8 @@ export default defineConfig({
     screenshot: 'only-on-failure',
   },
   projects: [
-    { name: 'tests', testMatch: '*.spec.ts' },
+    { name: 'tests', testMatch: '*.spec.ts', grepInvert: /@nightly/ },
+    { name: 'nightly', testMatch: '*.spec.ts' },
     { name: 'benchmark', testMatch: '*.bench.ts', timeout: 900_000 },
     { name: 'screenshots', testMatch: 'screenshots.ts', timeout: 900_000 },
   ],

@@ -53,7 +53,7 @@ test('a million iterations take under 200 MB, one stream, and few small events',
   await node.call('PUT', '/workflows/million/actions/stop');
 });
 
-test('a run of 1,000 steps has a whole graph and a list of at most 400 rows, also on a phone', async ({
+test('a run of 1,000 steps has a whole graph and a list of at most 400 rows, also on a phone @nightly', async ({
   page,
   node,
 }) => {

@@ -46,7 +46,7 @@ test('mistakes are marked and mended in place, and the workflow is pushed and ru
   await expect(page.locator('.cm-lintRange-error')).toHaveText('nop');
   await expect(page.locator('.cm-lintRange-warning')).toHaveText('timout');
   await expect(button(page, 'Push and run')).toBeDisabled();
-  await expectAccessible(page);
+  await expectAccessible(page, { always: true });
   await button(page, 'Use NoOp').click();
   await button(page, 'Use timeout').click();
 

@@ -30,7 +30,7 @@ test('home says what needs a person, and its buttons end that', async ({ page, n
   );
   await expect(page.getByRole('region', { name: 'Upcoming runs' })).toContainText('home_waits');
   await expect(page.getByText('at p99')).toBeVisible();
-  await expectAccessible(page);
+  await expectAccessible(page, { always: true });
 
   await attention.hover();
   await node.call('PUT', '/workflows/home_waits/actions/pause');

@@ -64,7 +64,7 @@ test('a cause shows in mosaic and table, and keys lead to its step', async ({ pa
   await expect(rows(page)).toHaveCount(4);
   await expect.poll(() => drawn(page)).toBe('... FFF ..F');
   await expect(page.getByText('All have store=2')).toBeVisible();
-  await expectAccessible(page);
+  await expectAccessible(page, { always: true });
 
   await page.getByRole('link', { name: /^<b>no rows<\/b>/ }).click();
   await expect(rows(page)).toHaveCount(3);
@@ -196,7 +196,7 @@ test('one cause is retried with the mended version, then the rest', async ({ pag
   await expect(page.getByRole('button', { name: 'Succeeded 9' })).toBeVisible();
 });
 
-test('a running loop of a million is followed, scrolled, zoomed and stopped', async ({
+test('a running loop of a million is followed, scrolled, zoomed and stopped @nightly', async ({
   page,
   node,
 }) => {

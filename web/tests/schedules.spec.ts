@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import type { Backfill, VersionSource, WorkflowDefinition } from '../src/api/types';
-import { button, expect, region, test, type Node } from './support';
+import { button, expect, isNightly, region, test, type Node } from './support';
 import { BIN } from './support/node';
 
 interface Row {
@@ -18,6 +18,9 @@ interface Row {
 const table: { schedules: Row[]; invalid: { cron: string[] } } = JSON.parse(
   readFileSync('../test/fixtures/front_ends.json', 'utf8'),
 );
+
+/** A skipped time and a rewritten expression. */
+const samples = table.schedules.filter(({ name }) => ['gap', 'last_day'].includes(name));
 
 async function enter(page: Page, { cron, timezone }: Pick<Row, 'cron' | 'timezone'>) {
   await page.getByLabel('Repeat').selectOption('Cron expression');
@@ -52,7 +55,7 @@ workflow:
     (await node.get<VersionSource>('/workflows/table/versions/active/source')).text;
   await node.push(source);
   await page.goto('/w/table');
-  for (const row of table.schedules) {
+  for (const row of isNightly() ? table.schedules : samples) {
     await button(page, 'Add a schedule').click();
     await enter(page, row);
     await button(page, 'Save schedule').click();
@@ -75,7 +78,7 @@ workflow:
 });
 
 test('the form for a new workflow stores what all front ends store', async ({ page, node }) => {
-  for (const row of table.schedules.filter(({ name }) => ['gap', 'last_day'].includes(name))) {
+  for (const row of samples) {
     await page.goto('/new/Shell?when=schedule');
     await page.getByLabel(/^script/).fill('true');
     await page.getByLabel('Workflow name').fill(row.name);

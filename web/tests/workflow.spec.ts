@@ -16,7 +16,7 @@ test('the start form holds values to their types and validators', async ({ page,
   await page.getByLabel('ids').fill('1, x');
   await button(page, 'Start').click();
   await expect(page.getByRole('alert')).toHaveText([/does not satisfy/, '"x" is not an integer.']);
-  await expectAccessible(page);
+  await expectAccessible(page, { always: true });
 
   await page.getByLabel('days').fill('7');
   await page.getByLabel('model').selectOption('naive');

@@ -43,8 +43,14 @@ export async function setTheme(page: Page, theme: 'light' | 'dark') {
   await expect(page.locator('html')).toHaveAttribute('data-theme', theme);
 }
 
-/** Runs axe in both themes. They differ in colours only, so the dark one gets the colour rules. */
-export async function expectAccessible(page: Page) {
+export const isNightly = () => test.info().project.name === 'nightly';
+
+/**
+ * Runs axe in both themes. They differ in colours only, so the dark one gets the colour rules.
+ * A scan takes seconds of CPU time, so it runs only nightly unless it has `always`.
+ */
+export async function expectAccessible(page: Page, { always = false } = {}) {
+  if (!always && !isNightly()) return;
   for (const theme of ['dark', 'light'] as const) {
     await setTheme(page, theme);
     const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ['violations'] });
