@@ -520,7 +520,13 @@ result<value> evaluation::from_signal(std::string_view signal, std::string_view 
   auto out = ask_host("getFromSignal", {std::string{signal}, std::string{name}});
   if (out)
     return out;
+  const auto* failed = own_ ? own_->find("failed_step") : nullptr;
+  const auto has_failed = failed && failed->literal == value{std::string{signal}};
   const auto advice = !around_.step ? std::string{}
+                      : has_failed
+                        ? ". Step " + bracketed(signal)
+                            + " has failed, so it has no outputs; a hook can read failure_message "
+                              "and failure_log"
                       : upstream_param(signal, "step_id")
                         ? ". " + missing_output_advice(around_.host, signal, name)
                         : ". A step can read only steps that are upstream of it, or of "

@@ -23,4 +23,15 @@ TEST_CASE("reading an output of a skipped step names the skip and the default") 
   CHECK(w.step_param("d", "rows") == R"("0")");
 }
 
+TEST_CASE("a step that its condition has skipped is known to the next one") {
+  world w;
+  w.push(R"yaml(
+    dag: sequential
+    jobs:
+      - job: {id: a, if: "1 > 2", type: shell, command: work}
+      - job: {id: b, type: noop, rows: "${rows@a}"})yaml");
+  w.start();
+  CHECK(boost::json::serialize(w.step_view("b")).find("Step [a] is SKIPPED") != std::string::npos);
+}
+
 } // namespace tutti::scenario

@@ -1,5 +1,6 @@
 #include "runtime/engine/loop/outer_params.hpp"
 
+#include "runtime/model/names/default_functions.hpp"
 #include "runtime/params/limits.hpp"
 #include "runtime/params/references.hpp"
 
@@ -8,6 +9,7 @@ namespace tutti::engine {
 status add_outer_params(model::param_map& own, const step_scope& scope) {
   const auto& run = *scope.run;
   auto references = params::body_references(*scope.definition);
+  const auto has_default = references.contains(std::string{model::step_or_default});
   std::erase_if(references, [](const auto& name) { return name.find("__") == std::string::npos; });
   if (references.empty())
     return unit{};
@@ -19,8 +21,16 @@ status add_outer_params(model::param_map& own, const step_scope& scope) {
   const auto upstream = upstream_steps(run.workflow->dag,
                                        run.workflow->position(scope.definition->id));
   for (const auto& reference : references) {
+    // A default applies only to a step that has completed, and each of those has a `step_id`.
+    const auto step_id = reference.substr(0, reference.find("__"));
+    const auto completion = step_id + "__step_id";
     if (run.loop)
       add(reference, run.loop->spec.outer_params.find(reference));
+    if (run.loop && has_default)
+      add(completion, run.loop->spec.outer_params.find(completion));
+    if (const auto at = run.workflow->position(step_id);
+        has_default && at != compiled_workflow::npos && upstream[at])
+      add(completion, scope.upstream(step_id, "step_id"));
     for (std::size_t at = 0; at < steps.size(); ++at)
       if (const auto name = params::referenced_param(reference, steps[at].id); name && upstream[at])
         add(reference, scope.upstream(steps[at].id, *name));

@@ -102,7 +102,8 @@ status run_processor::on(const step_ended& x) {
 void run_processor::remember_params(const step_ended& x) {
   // Only a complete step is final: any other may be restarted in this run, with other values.
   if (is_complete(x.status)
-      && ((x.params && !x.params->empty()) || mem_.run->workflow->asks_of_steps)) {
+      && ((x.params && !x.params->empty()) || x.status == step_status::skipped
+          || mem_.run->workflow->asks_of_steps)) {
     // Steps that were started hold the old list, so a new one is made.
     auto next = mem_.params ? std::make_shared<step_params>(*mem_.params)
                             : std::make_shared<step_params>();
