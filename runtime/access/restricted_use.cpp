@@ -6,6 +6,7 @@
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 
 #include <algorithm>
 #include <map>
@@ -141,10 +142,15 @@ private:
       else if (marker.find(model::origin::marker::word) != std::string_view::npos)
         variables_.try_emplace(name, model::origin::marker::word);
     };
+    const auto is_strict = model::step_types::find_strict_code(in_.definition) != nullptr;
+    const auto is_hidden = [&](const std::string& name) {
+      return in_.own.contains(name)
+             && !(is_strict && model::step_types::is_hiding_setting(in_.definition.type, name));
+    };
     for (const auto* params : {&in_.workflow_params, &in_.own})
       for (const auto& [name, x] : *params)
         if (x.evaluated_result && model::origin::is_restricted(x.origin)
-            && (params == &in_.own || !in_.own.contains(name)))
+            && (params == &in_.own || !is_hidden(name)))
           add(name, model::origin::marker_for(*x.evaluated_result, x.origin));
     const auto* pod = values_.find("kubernetes");
     const auto pod_entries = pod ? outline_entries(*pod) : model::value_map{};

@@ -3,6 +3,7 @@
 #include "runtime/model/names/default_functions.hpp"
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/settings.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/interpolate.hpp"
 #include "runtime/params/iso_dates.hpp"
 
@@ -88,6 +89,30 @@ void add_map_references(const model::param_map& params, reference_set& out) {
     out.merge(param_references(entry.second));
 }
 
+/// Strict code gets all params as variables, so it may read each one that it names.
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the param
+void add_code_words(const model::param& code, reference_set& out) {
+  const auto add_words = [&](std::string_view text) {
+    for (auto at = text.find_first_of(identifier_chars); at != std::string_view::npos;) {
+      const auto end = std::min(text.find_first_not_of(identifier_chars, at), text.size());
+      // Outputs have references in `env`.
+      if (const auto word = text.substr(at, end - at);
+          word.find(step_separator) == std::string_view::npos)
+        add_name(word, out);
+      at = text.find_first_of(identifier_chars, end);
+    }
+  };
+  if (!code.literal)
+    return;
+  if (const auto* text = code.literal->as<std::string>())
+    add_words(*text);
+  if (const auto* items = code.literal->as<std::vector<std::string>>())
+    std::ranges::for_each(*items, add_words);
+  if (const auto* entries = code.literal->as<model::param_map>())
+    for (const auto& entry : *entries)
+      add_code_words(entry.second, out);
+}
+
 void add_signal_references(const model::step& step, reference_set& out) {
   if (step.signal_dependencies)
     for (const auto& signal : *step.signal_dependencies) {
@@ -132,6 +157,8 @@ reference_set step_references(const model::step& step) {
   reference_set out;
   if (step.params)
     add_map_references(model::step_types::params_with_references(step), out);
+  if (const auto* code = model::step_types::find_strict_code(step))
+    add_code_words(*code, out);
   for (const auto& name : model::step_types::bound_param_names(step))
     add_name(name, out);
   if (step.condition)

@@ -2,9 +2,11 @@
 
 #include "runtime/engine/job/pod_patch.hpp"
 #include "runtime/engine/job/process_spec.hpp"
+#include "runtime/engine/job/variables.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 
 #include <boost/json.hpp>
 
@@ -179,6 +181,54 @@ std::string joined_words(const std::vector<std::string>& words) {
   return out;
 }
 
+/// Keeps each `$(NAME)`, with which an argument reads a variable.
+std::string escape_argument(std::string_view argument) {
+  std::string out;
+  for (std::size_t at = 0; at < argument.size(); ++at)
+    out.append(argument[at] == '$' && !argument.substr(at).starts_with("$(") ? 2 : 1, argument[at]);
+  return out;
+}
+
+/// The kubelet must neither change strict code and its values, nor paste a value into shell code.
+/// Returns the code as it was written.
+std::vector<std::string> protect_strict_code(model::kubernetes_command& pod) {
+  for (auto& variable : *pod.env)
+    variable.second = escape_for_kubelet(variable.second);
+  auto written = pod.command.value_or(std::vector<std::string>{});
+  if (pod.args)
+    written.insert(written.end(), pod.args->begin(), pod.args->end());
+  const auto shells = model::step_types::shells_of_arguments(written);
+  auto shell = shells.begin();
+  for (auto* list : {&pod.command, &pod.args})
+    if (*list)
+      for (auto& argument : **list)
+        argument = (shell++)->empty() ? escape_argument(argument) : escape_for_kubelet(argument);
+  if (pod.entrypoint) {
+    written.push_back(*pod.entrypoint);
+    pod.entrypoint = escape_for_kubelet(*pod.entrypoint);
+  }
+  return written;
+}
+
+status prepare_strict_pod(const step_memory& mem, model::kubernetes_command& pod) {
+  launch_job code;
+  code.argv = protect_strict_code(pod);
+  // Such a type passes its params itself.
+  if (model::step_types::find(mem.definition().type)->make_command)
+    return unit{};
+  std::vector<std::string> unset;
+  for (const auto& [name, value] : param_variables(mem, unset))
+    if (!pod.env->contains(name))
+      pod.env->set(name, escape_for_kubelet(value));
+  for (const auto& name : unset)
+    if (!pod.env->contains(name)
+        && (reads_variable(code, name)
+            || joined_words(code.argv).find("$(" + name + ")") != std::string::npos))
+      return bad_request("step " + to_string(mem.id) + ": param [" + name
+                         + "] is too long for an environment variable");
+  return unit{};
+}
+
 /// Puts the command of a process type into the container. Returns its working directory.
 result<std::string> use_type_command(const step_memory& mem, model::kubernetes_command& pod) {
   const auto* type = model::step_types::find(mem.definition().type);
@@ -218,6 +268,9 @@ result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& u
   auto ok = command ? check(*command) : status{command.error()};
   if (!ok)
     return error{ec::bad_request, "step " + to_string(mem.id) + ": " + ok.error().message};
+  if (model::step_types::find_strict_code(mem.definition()) != nullptr)
+    if (ok = prepare_strict_pod(mem, *command); !ok)
+      return ok.error();
   if (const auto& script = mem.state.pod->script; !script.empty())
     command->entrypoint = escape_for_kubelet(script);
   const auto working_dir = use_type_command(mem, *command);

@@ -10,6 +10,7 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/settings.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
 
@@ -289,6 +290,39 @@ struct builder {
         job.env.erase(name);
         std::erase(too_long, name);
       }
+    if (model::step_types::find_strict_code(mem.definition()) != nullptr)
+      hand_on_hidden_params();
+  }
+
+  /// Settings are stored among the params of a step, where they would hide those of the workflow.
+  void hand_on_hidden_params() {
+    namespace types = model::step_types;
+    if (!mem.params)
+      return;
+    const auto& type = *types::find(mem.definition().type);
+    for (const auto& [name, own] : *mem.params) {
+      if (!types::is_hiding_setting(type.id, name))
+        continue;
+      const auto* shared = result_of(mem.run->params(), name);
+      const auto is_code = name == "script" || name == "command" || name == "env"
+                           || name == "kubernetes" || name == type.map;
+      job.env.erase(name);
+      std::erase(too_long, name);
+      if (shared != nullptr)
+        set_variable(name, *shared);
+      else if (!is_code && own.evaluated_result)
+        set_variable(name, *own.evaluated_result);
+    }
+  }
+
+  void set_variable(const std::string& name, const model::value& x) {
+    const auto* range = x.as<model::int_seq>();
+    const auto is_long = range && range->size() > argument_max_bytes;
+    if (auto text = is_long ? std::string{} : params::to_text(x);
+        !is_long && budget.take(name, text))
+      job.env.set(name, std::move(text));
+    else
+      too_long.push_back(name);
   }
 
   /// No param or `env` can set these variables: a job would attach to, or cancel, other work.
@@ -380,6 +414,13 @@ result<launch_job> make_pod_job(const step_memory& mem, const model::step_types:
   if (auto fits = check_job_size(b.job); !fits)
     return fits.error();
   return std::move(b.job);
+}
+
+model::string_map param_variables(const step_memory& mem, std::vector<std::string>& unset) {
+  builder b{mem, {}, {}};
+  b.hand_on_params();
+  unset = std::move(b.too_long);
+  return std::move(b.job.env);
 }
 
 std::string all_params_json(const launch_job& job) {

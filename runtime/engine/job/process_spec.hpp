@@ -26,6 +26,9 @@ result<launch_job> make_job(const step_memory& memory, const engine_options& opt
 /// @pre `type.make_command`
 result<launch_job> make_pod_job(const step_memory& mem, const model::step_types::descriptor& type);
 
+/// The params of the step and the workflow as variables. `unset` gets those that are too long.
+model::string_map param_variables(const step_memory& mem, std::vector<std::string>& unset);
+
 /// The content of `$TUTTI_PARAMS`: `params_json` with the long ranges written out.
 std::string all_params_json(const launch_job& job);
 

@@ -53,6 +53,16 @@ bool environment_budget::take(std::string_view name, std::string_view value) {
   return true;
 }
 
+void add_default_variables(launch_job& job, const model::string_map& variables) {
+  for (const auto& [name, value] : variables) {
+    if (job.env.contains(name))
+      continue;
+    job.env.set(name, value);
+    if (job.python)
+      job.python->job_variables.push_back(name);
+  }
+}
+
 bool reads_variable(const launch_job& job, std::string_view name) {
   return text_reads_variable(job.script, name)
          || std::any_of(job.argv.begin(), job.argv.end(),

@@ -18,6 +18,9 @@ private:
   std::size_t long_bytes_ = 0;
 };
 
+/// Sets those of the variables that the job does not have yet.
+void add_default_variables(launch_job& job, const model::string_map& variables);
+
 /// Whether the script or command of a job visibly reads an environment variable.
 bool reads_variable(const launch_job& job, std::string_view name);
 

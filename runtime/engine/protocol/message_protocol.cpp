@@ -8,6 +8,7 @@
 #include "runtime/model/names/default_functions.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/interval_dates.hpp"
 #include "runtime/params/references.hpp"
 
@@ -38,10 +39,15 @@ std::uint64_t protocol_of_type(model::step_type id, const std::optional<model::p
                   params ? model::step_types::protocol_of_params(*type, *params) : 1);
 }
 
+/// An older leader would run it without the built-in params.
+std::uint64_t protocol_of_code(const model::step& step) {
+  return model::step_types::find_strict_code(step) != nullptr ? protocol_5 : 1;
+}
+
 std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
   std::uint64_t protocol = 1;
   for (const auto& step : steps)
-    protocol = std::max({protocol, protocol_of_type(step.type, step.params),
+    protocol = std::max({protocol, protocol_of_type(step.type, step.params), protocol_of_code(step),
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }

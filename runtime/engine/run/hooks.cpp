@@ -2,6 +2,7 @@
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/model/hooks/conditions.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/references.hpp"
 
 #include <fmt/format.h>
@@ -191,7 +192,8 @@ void run_processor::start_hook(std::size_t at, run_status result, const result_c
                          {"run_message", quotable_param(name + " " + cause.sentence)}};
   const auto& own = definition_at(at).params;
   // Definitions may have a param of that name.
-  if (params::step_references(definition_at(at)).contains(model::failure_log_param)
+  if ((model::step_types::find_strict_code(hook) != nullptr
+       || params::step_references(hook).contains(model::failure_log_param))
       && !mem_.run->spec.params.contains(model::failure_log_param)
       && !(own && own->contains(model::failure_log_param)))
     request.hook_params.append(model::failure_log_param, quotable_param(cause.log, true));

@@ -1,7 +1,9 @@
 #include "runtime/base/masker.hpp"
+#include "runtime/engine/job/built_in_variables.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/process_spec.hpp"
+#include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/step/executors/pod.hpp"
 #include "runtime/engine/step/executors/process.hpp"
 
@@ -54,6 +56,7 @@ bool process_executor::launch_cancel_job(bool again) {
   auto job = make_job(mem_, *ctx_.options);
   if (!job || !isolate(*job, mem_, ctx_.options->run_as.get()))
     return false;
+  add_default_variables(*job, built_in_variables(mem_, ctx_));
   job->step_uuid = external_id_->cancel_uuid;
   job->env.set("TUTTI_CANCEL", "1");
   job->files.outputs.clear();

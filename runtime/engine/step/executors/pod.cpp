@@ -1,6 +1,7 @@
 #include "runtime/engine/step/executors/pod.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
+#include "runtime/engine/job/built_in_variables.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/job/isolation.hpp"
@@ -82,8 +83,10 @@ void pod_executor::order_pod() {
                                    failure_reason::isolation_unavailable);
     user = std::move(*chosen);
   }
-  auto order = make_pod(mem_, user, ctx_.options->kubernetes_pod_rules.get(),
-                        attempt_.parent_ids());
+  auto default_env = built_in_variables(mem_, ctx_);
+  for (const auto& [name, value] : attempt_.parent_ids())
+    default_env.set(name, value);
+  auto order = make_pod(mem_, user, ctx_.options->kubernetes_pod_rules.get(), default_env);
   if (!order)
     return attempt_.internal_failure(order.error());
   pod_->name = order->name;

@@ -1,6 +1,7 @@
 #include "runtime/engine/step/executors/process.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
+#include "runtime/engine/job/built_in_variables.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/mail.hpp"
@@ -55,7 +56,8 @@ void process_executor::send_launch(bool again, bool first) {
       return attempt_.fail_at_once(unset_variable_note(name));
     attempt_.note(model::log_level::warn, unset_variable_note(name));
   }
-  add_parent_ids(*job);
+  add_default_variables(*job, attempt_.parent_ids());
+  add_default_variables(*job, built_in_variables(mem_, ctx_));
   job->credentials = credentials_of(mem_);
   job->share = attempt_.current_share();
   job->again = again;
@@ -67,16 +69,6 @@ void process_executor::send_launch(bool again, bool first) {
   if (warning && !warning->empty() && first)
     attempt_.note(model::log_level::warn, *warning);
   dispatch(std::move(*job));
-}
-
-void process_executor::add_parent_ids(launch_job& job) const {
-  for (const auto& [name, value] : attempt_.parent_ids()) {
-    if (job.env.contains(name))
-      continue;
-    job.env.set(name, value);
-    if (job.python)
-      job.python->job_variables.push_back(name);
-  }
 }
 
 void process_executor::on(const job_update& x) {

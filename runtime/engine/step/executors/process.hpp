@@ -52,7 +52,6 @@ private:
 
   /// Only the `first` order checks the variables of the job and records warnings.
   void send_launch(bool again, bool first);
-  void add_parent_ids(launch_job& job) const;
   void order_job_again();
   void end_job();
   void take_external_id(const job_update& update);
