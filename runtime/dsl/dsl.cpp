@@ -7,6 +7,7 @@
 #include "runtime/dsl/mentions.hpp"
 #include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/dsl/yaml_tree.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -31,6 +32,10 @@ public:
 
   model::workflow_create_request read(const node& document) {
     read_beside(document);
+    if (const auto* version = root_.value.find(strict::version_key); version && !in_.exact)
+      in_.out.hint(version->key.at, path{where_, strict::version_key},
+                   "here this is an ordinary param, and the file is NOT in the strict format; "
+                   "write it beside workflow, without indentation");
     json_members members{root_.value, std::nullopt, where_, in_};
     for (const auto& item : root_.value.entries)
       if (item.named() && !members.take(item, params_) && !read_member(item) && !read_property(item)
@@ -214,8 +219,10 @@ const entry* root_entry(const node& document, report& out) {
     if (&item == root || !item.named() || (root && beside))
       continue;
     auto why = "found the root key " + quoted(item.key.text) + ", " + std::string{expected};
+    const auto version = hint_for(item.key.text, std::array{strict::version_key});
     if (root)
-      return fail(item.key.at, why + "; indent the keys of the workflow below it");
+      return fail(item.key.at,
+                  why + (version.empty() ? "; indent the keys of the workflow below it" : version));
     auto hint = hint_for(item.key.text, std::span{root_words}.first(1));
     if (hint.empty() && item.key.text == "id")
       hint = "; write workflow: first and indent the other keys below it";
@@ -260,6 +267,8 @@ model::workflow_create_request read_document(node& document, reading& in) {
     const auto respelled = with_usual_spellings(*root, in);
     request = workflow_reader{respelled ? *respelled : *root, in}.read(document);
   }
+  if (in.strict)
+    model::step_types::mark_strict_code(request.workflow.steps);
   return request;
 }
 

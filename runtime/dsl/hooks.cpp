@@ -260,6 +260,18 @@ model::step hook_step(const entry& hook, node keys, const path& where, reading& 
   return step;
 }
 
+/// Whether each channel has its own value for an option of the hook.
+bool is_overridden(const node& hook, word key) {
+  auto found = false;
+  for (const auto& channel : hook.entries)
+    if (is_channel(channel) && channel.key.text != "job") {
+      if (channel.value.find(key) == nullptr)
+        return false;
+      found = true;
+    }
+  return found;
+}
+
 /// A mail has no `headers`, and a webhook or chat has none of the options of a mail.
 void report_unused_options(const node& hook, const path& where, reading& in) {
   const auto has_call = hook.find("webhook") != nullptr || hook.find("chat") != nullptr;
@@ -271,6 +283,8 @@ void report_unused_options(const node& hook, const path& where, reading& in) {
     else if (has_call && !has_mail
              && (key == "subject" || key == "from" || key.starts_with("smtp")))
       report_ignored(item, where, "this has no effect without mail", in);
+    else if (!is_channel(item) && is_overridden(hook, key))
+      report_ignored(item, where, "this is set twice, here and under the channel", in);
   }
 }
 

@@ -15,6 +15,7 @@
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/step_types/approval/approval.hpp"
 
+#include <algorithm>
 #include <span>
 
 namespace tutti::dsl {
@@ -182,6 +183,11 @@ private:
     for (auto& variable : texts.value.entries)
       variable.value.literal_text = variable.value.literal_text
                                     || variable.key.text.find('<') == std::string::npos;
+    // A map of strings would take the key of an expression for a name.
+    if (in_.strict && std::ranges::any_of(texts.value.entries, [](const entry& variable) {
+          return variable.key.text.starts_with('!');
+        }))
+      texts.key.text = "env<pmap>";
     params_.add(texts, where_);
   }
 

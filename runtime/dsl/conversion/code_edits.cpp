@@ -1,10 +1,11 @@
 #include "runtime/dsl/conversion/code_edits.hpp"
 
-#include "runtime/dsl/scalar.hpp"
-#include "runtime/dsl/strict/shell_quoting.hpp"
+#include "runtime/dsl/conversion/shell_positions.hpp"
+#include "runtime/dsl/strict/shell_variables.hpp"
 #include "runtime/params/interpolate.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::dsl::conversion {
 
@@ -16,7 +17,8 @@ using strict::quoting;
 struct pasted_reference {
   std::size_t begin = 0;
   std::string_view written;
-  std::string name; ///< `step__name` for an output
+  std::string name;     ///< `step__name` for an output
+  std::size_t mark = 0; ///< its position in the `pasted_script`
 };
 
 std::optional<pasted_reference> reference_at(std::string_view code, std::size_t at) {
@@ -28,71 +30,102 @@ std::optional<pasted_reference> reference_at(std::string_view code, std::size_t 
   return pasted_reference{at, rest.substr(0, size), std::move(names.front())};
 }
 
-/// Whether a shell reads a part of the value as syntax when it is pasted.
-bool has_shell_syntax(const node& value, quoting state) {
-  // Lists and maps are pasted as JSON.
-  const auto has_quotes = value.kind == node_kind::map
-                          || (!value.items.empty() && value.items[0].kind == node_kind::scalar
-                              && resolve(value.items[0]).kind == scalar_kind::text);
-  const auto text = has_quotes ? std::string_view{"\""} : value.text;
-  const auto has_any = [&](std::string_view characters) {
-    return text.find_first_of(characters) != std::string_view::npos;
-  };
-  if (state == quoting::single_quotes)
-    return has_any("'");
-  if (text.find("$$") != std::string_view::npos || has_any("`\\"))
-    return true;
-  if (state == quoting::double_quotes)
-    return has_any("\"");
-  return state == quoting::none && (has_any("\"';|&<>()\n") || text.starts_with('~'));
-}
-
 class code_converter {
 public:
   code_converter(const strict::code_string& code, const strict::param_owner& job,
-                 const strict::job_variables& jobs)
+                 const strict::job_variables& jobs, report& warnings)
     : code_(code),
       text_(code.value->text),
       job_(job),
       jobs_(jobs),
-      quoting_(strict::quoting_of(text_)) {}
+      warnings_(warnings),
+      script_(find_references()) {}
 
   result<std::vector<text_edit>> edits() && {
-    for (auto at = text_.find('$'); at != std::string_view::npos; at = text_.find('$', at + 1)) {
-      if (text_.substr(at).starts_with("$$")) {
-        edits_.push_back({at, at + 2, "$"});
-        ++at;
-      } else if (const auto reference = reference_at(text_, at)) {
-        if (const auto obstacle = convert(*reference); !obstacle.empty())
-          return bad_request("cannot convert " + std::string{reference->written} + ": " + obstacle);
-      }
-    }
+    // Each one costs a search through the script.
+    constexpr std::size_t references_max = 1000;
+    if (references_.size() > references_max)
+      return bad_request("cannot convert code with more than 1,000 references");
+    if (const auto obstacle = obstacle_in_own_text(); !obstacle.empty())
+      return bad_request("cannot convert " + obstacle);
+    for (const auto& reference : references_)
+      if (const auto obstacle = convert(reference); !obstacle.empty())
+        return bad_request("cannot convert " + std::string{reference.written} + ": " + obstacle);
+    std::sort(edits_.begin(), edits_.end());
     return std::move(edits_);
   }
 
 private:
+  /// Returns the text of the `pasted_script`.
+  std::string find_references() {
+    std::string pasted;
+    for (std::size_t at = 0; at < text_.size(); ++at) {
+      auto reference = text_[at] == '$' ? reference_at(text_, at) : std::nullopt;
+      pasted += reference ? reference_mark : text_[at];
+      if (reference) {
+        reference->mark = pasted.size() - 1;
+        at += reference->written.size() - 1;
+        references_.push_back(*std::move(reference));
+      } else if (text_.substr(at).starts_with("$$")) {
+        edits_.push_back({at, at + 2, "$"});
+        ++at;
+      }
+    }
+    return pasted;
+  }
+
+  /// Finds what is no reference, and gets another meaning all the same.
+  std::string obstacle_in_own_text() const {
+    node pasted;
+    pasted.text = script_.text();
+    auto code = code_;
+    code.value = &pasted;
+    const auto active = strict::without_comments(code);
+    const auto is_set = strict::explicit_variables(job_);
+    for (const auto& use : strict::outputs_read_by(active, code, job_, jobs_))
+      if (!is_set.contains(use.variable))
+        return use.variable + ": the strict format reads this word as an output of the job "
+               + use.job_ids.front() + "; rename one of them";
+    if (!code_.is_pod_argument)
+      return {};
+    if (pasted.text.find("$$") != std::string::npos)
+      return "$$$$: Kubernetes no longer turns it into one dollar sign";
+    for (const auto& use : strict::words_of(pasted.text))
+      if (pasted.text.compare(use.at - std::min<std::size_t>(use.at, 2), 2, "$(") == 0
+          && pasted.text.compare(use.at + use.name.size(), 1, ")") == 0
+          && (code_.is_shell_code()
+                ? is_set.contains(use.name)
+                : !is_set.contains(use.name) && strict::is_known_param(use.name, job_)))
+        return "$(" + std::string{use.name} + "): Kubernetes would treat it differently; write a "
+               + "reference to the parameter";
+    return {};
+  }
+
   /// @returns why it is not possible; empty if it is done
   std::string convert(const pasted_reference& reference) {
-    const auto state = code_.is_shell_code ? quoting_[reference.begin] : quoting::none;
+    const auto state = code_.is_shell_code() ? script_.quoting_at(reference.mark) : quoting::none;
+    const auto values = values_of(reference.name, job_);
     if (state == quoting::comment)
-      return {};
-    const auto variable = strict::output_variable(reference.name, "");
-    const auto name = std::string_view{variable}.substr(0, reference.name.size());
+      return std::string{script_.obstacle_at(reference.mark, values)};
+    const auto name = strict::output_variable(reference.name, "").substr(0, reference.name.size());
     if (auto obstacle = obstacle_of_name(reference, name); !obstacle.empty())
       return obstacle;
     const auto end = reference.begin + reference.written.size();
-    if (!code_.is_shell_code) {
-      if (!code_.is_list_item || !strict::may_run_in_pod(job_))
+    if (!code_.is_shell_code()) {
+      if (!code_.is_list_item || !code_.is_pod_argument)
         return code_.is_list_item
                  ? "no shell expands variables in a list; write the command as one string"
-                 : "this is not a shell script; read the environment variable " + std::string{name};
-      edits_.push_back({reference.begin, end, "$(" + std::string{name} + ")"});
+                 : "this is not a shell script; read the environment variable " + name;
+      edits_.push_back({reference.begin, end, "$(" + name + ")"});
       return {};
     }
-    if (auto obstacle = obstacle_in_shell(reference, name, state); !obstacle.empty())
+    if (auto obstacle = obstacle_in_shell(reference, name, values); !obstacle.empty())
       return obstacle;
-    const auto read = reference.written.starts_with("${") ? "${" + std::string{name} + "}"
-                                                          : "$" + std::string{name};
+    if (!values.is_complete && warned_.insert(name).second)
+      warnings_.hint(code_.value->at, job_.where,
+                     "the file does not show the value of " + std::string{reference.written}
+                       + "; quotes or other shell syntax in it were code, and are now text");
+    const auto read = reference.written.starts_with("${") ? "${" + name + "}" : "$" + name;
     if (state == quoting::single_quotes)
       leave_single_quotes(reference.begin, end, read);
     else if (read != reference.written)
@@ -100,37 +133,53 @@ private:
     return {};
   }
 
-  std::string obstacle_of_name(const pasted_reference& reference, std::string_view name) const {
+  std::string obstacle_of_name(const pasted_reference& reference, const std::string& name) const {
     const auto is_output = jobs_.find_output(name).has_value();
-    const auto is_param = strict::is_known_param(reference.name, job_);
     const auto output = reference.name.substr(std::min(reference.name.find("__"), name.size()));
-    if (is_output ? !name.ends_with(output) || name.find('/') != std::string_view::npos
-                  : name != reference.name || !output.empty())
+    if (name.find('/') != std::string::npos
+        || (is_output ? !name.ends_with(output) : name != reference.name || !output.empty()))
       return "it has no environment variable; give its value to a parameter with a plain name";
-    if (!is_output && !is_param && strict::may_run_in_pod(job_))
-      return "a pod gets only declared parameters; declare it";
-    for (const auto* map : {strict::child_of(&job_.map, "env"),
-                            strict::child_of(strict::child_of(&job_.map, "kubernetes"), "env"),
-                            strict::child_of(&job_.map, "secrets")})
-      if (const auto* own = map == nullptr ? nullptr : map->find(name);
-          own != nullptr && own->value.text != "$" + reference.name
-          && own->value.text != "${" + reference.name + "}")
-        return "the job sets a variable of this name to another value; rename one of them";
+    if (const auto* variable = strict::find_variable(job_, name))
+      return strict::is_reference_to(variable->value, reference.name)
+               ? ""
+               : "env or secrets set a variable of this name to another value; rename one of them";
+    if (strict::find_setting(strict::settings_of(job_.kind, job_.type), name) != nullptr
+        && is_hidden_setting(name))
+      return "it is also a setting of the job; give its value to a parameter with another name";
+    if (!is_output && !strict::is_known_param(name, job_) && !is_own_setting(name))
+      return "no parameter has this name, and a missing variable would not fail the step; declare "
+             "it, or give the job env: {"
+             + name + ": $" + name + "}";
     return {};
   }
 
-  std::string obstacle_in_shell(const pasted_reference& reference, std::string_view name,
-                                quoting state) const {
-    const auto before = text_.substr(0, reference.begin);
-    if (state == quoting::quoted_here_document)
-      return "a here-document with a quoted delimiter expands no variables";
-    if (state == quoting::escaped || before.ends_with('$') || before.ends_with("${"))
-      return "its value is a part of the shell's syntax";
+  bool is_own_setting(const std::string& name) const {
+    return name != "script" && name != "command" && job_.map.find(name) != nullptr;
+  }
+
+  /// A reference got the setting or a param of the same name, depending on their order.
+  bool is_hidden_setting(const std::string& name) const {
+    auto is_set = is_own_setting(name);
+    for (const auto* owner = job_.parent; owner != nullptr && name != "env"; owner = owner->parent)
+      is_set = is_set || strict::child_of(strict::child_of(&owner->map, "defaults"), name);
+    return is_set && name != "priority" && name != "run_as"
+           && (job_.find_param(name) != nullptr || name == "env" || name == "kubernetes"
+               || name == "notebook");
+  }
+
+  std::string obstacle_in_shell(const pasted_reference& reference, const std::string& name,
+                                const pasted_values& values) const {
+    if (code_.shell == "zsh" || code_.shell == "ksh")
+      return code_.shell + " has its own rules for variables; read the environment variable";
+    if (const auto obstacle = script_.obstacle_at(reference.mark, values); !obstacle.empty())
+      return std::string{obstacle};
+    if (strict::is_set_by_system(name))
+      return "the shell or Tutti sets a variable of this name; rename the parameter";
     if (strict::assigns_variable(text_, name))
       return "the script has a variable of the same name; rename one of them";
-    const auto* value = job_.find_param(reference.name);
-    if (value != nullptr && has_shell_syntax(*value, state))
-      return "its value has quotes or other shell syntax, which a variable keeps as text";
+    if (script_.runs_other_code())
+      return "source, . or eval could change a variable of this name; if they do not, write $$"
+             + name;
     return {};
   }
 
@@ -146,16 +195,20 @@ private:
   std::string_view text_;
   const strict::param_owner& job_;
   const strict::job_variables& jobs_;
-  std::vector<quoting> quoting_;
+  report& warnings_;
+  std::vector<pasted_reference> references_;
   std::vector<text_edit> edits_;
+  pasted_script script_; ///< after the members that `find_references` fills
+  std::set<std::string> warned_;
 };
 
 } // namespace
 
 result<std::vector<text_edit>> strict_code_edits(const strict::code_string& code,
                                                  const strict::param_owner& job,
-                                                 const strict::job_variables& jobs) {
-  return code_converter{code, job, jobs}.edits();
+                                                 const strict::job_variables& jobs,
+                                                 report& warnings) {
+  return code_converter{code, job, jobs, warnings}.edits();
 }
 
 } // namespace tutti::dsl::conversion

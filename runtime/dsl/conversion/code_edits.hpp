@@ -9,12 +9,13 @@
 namespace tutti::dsl::conversion {
 
 /// The edits that make code of Maestro's format do the same in the strict format: `$$` becomes
-/// `$`, and references become variables. Fails if a variable could have another effect than the
-/// pasted value.
+/// `$`, and references become variables. Fails unless each variable is known to have the effect of
+/// the pasted value. `warnings` gets the references whose values the file does not show.
 ///
-/// @pre the params of the job and its parents are declared
+/// @pre `value_declarations` has declared the params of the job and its parents
 result<std::vector<text_edit>> strict_code_edits(const strict::code_string& code,
                                                  const strict::param_owner& job,
-                                                 const strict::job_variables& jobs);
+                                                 const strict::job_variables& jobs,
+                                                 report& warnings);
 
 } // namespace tutti::dsl::conversion

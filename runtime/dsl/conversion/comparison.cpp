@@ -2,6 +2,7 @@
 
 #include "runtime/model/durations.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -61,6 +62,8 @@ difference compare_member(const boost::json::value* before, const boost::json::v
     };
     return std::ranges::all_of(entries_of(before), is_kept) ? difference{} : path;
   }
+  if (before == nullptr && name == model::step_types::strict_code_field)
+    return std::nullopt;
   if (before == nullptr || after == nullptr)
     return path;
   if (is_code_param(path))

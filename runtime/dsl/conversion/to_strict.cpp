@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/conversion/code_edits.hpp"
 #include "runtime/dsl/conversion/comparison.hpp"
+#include "runtime/dsl/conversion/pasted_values.hpp"
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/script_files.hpp"
@@ -71,6 +72,8 @@ public:
     return editor_.result();
   }
 
+  std::vector<mistake> warnings() const { return warnings_.hints(); }
+
 private:
   void rename(const entry& item, std::string_view name) {
     if (item.key.text != name)
@@ -81,19 +84,37 @@ private:
     const auto settings = strict::settings_of(owner.kind, owner.type);
     for (const auto& item : owner.map.entries)
       classify(item, owner, settings);
+    for (const auto* key : {"loop_params", "params", "loop_rows", "ranges"})
+      if (const auto* item = owner.map.find(key);
+          item != nullptr && is_fixed_key(key, owner.kind) && !settings_.contains(item->key.at))
+        for (const auto& param : item->value.entries)
+          values_.declare_loop_param(param, item->key.text == "ranges", owner);
+    if (!owner.kind)
+      values_.declare_triggers(owner);
     if (owner.kind != model::step_kind::step)
       return;
+    check_pod_variables(owner);
     if (const auto* script = strict::child_of(&owner.map, "script");
         script != nullptr && script->find("references") != nullptr)
       in_.out.add(script->at, path{owner.where, "script"},
                   "cannot convert references in a file; let it read environment variables");
     for (const auto& code : strict::code_of(owner)) {
-      const auto edits = strict_code_edits(code, owner, jobs);
+      const auto edits = strict_code_edits(code, owner, jobs, warnings_);
       if (!edits)
         in_.out.add(code.value->at, owner.where, edits.error().message);
       else if (!editor_.edit_scalar(*code.value, *edits))
         in_.out.add(code.value->at, owner.where, "cannot convert code with these escapes");
     }
+  }
+
+  /// The kubelet no longer changes these values.
+  void check_pod_variables(const strict::param_owner& job) const {
+    if (const auto* env = strict::child_of(strict::child_of(&job.map, "kubernetes"), "env"))
+      for (const auto& variable : env->entries)
+        if (const auto& text = variable.value.text;
+            text.find("$(") != std::string::npos || text.find("$$$") != std::string::npos)
+          in_.out.add(variable.value.at, job.where,
+                      "cannot convert a variable that Kubernetes expands; write a reference");
   }
 
   void classify(const entry& item, strict::param_owner& owner,
@@ -107,13 +128,15 @@ private:
     if (is_stored_setting(item, owner, settings)) {
       if (!key.starts_with('!'))
         rename(item, strict::name_in_key(key));
+      if (const auto name = strict::name_in_key(key); name == "priority" || name == "run_as")
+        values_.declare_param(item, owner);
       return;
     }
     if (key == "schedule" && is_setting)
       rename_time_zones(item.value);
     if (is_setting && !in_.mentioned.contains(key))
       return;
-    owner.params.emplace(strict::name_in_key(key), key.starts_with('!') ? &no_value_ : &item.value);
+    values_.declare_param(item, owner);
     moved_[item.key.at] = {.stays = is_setting};
   }
 
@@ -136,7 +159,8 @@ private:
         in_.out.add(param.key.at, path{owner.where, item.key.text},
                     "cannot convert the setting " + quoted(param.key.text)
                       + " among params; write it as a key beside " + item.key.text);
-    owner.declare_all(&item);
+    for (const auto& param : item.value.entries)
+      values_.declare_param(param, owner);
     moved_[item.key.at] = {.is_open = true};
   }
 
@@ -145,10 +169,6 @@ private:
     for (const auto& known : owner.kind ? keys_of(*owner.kind) : workflow_keys())
       if (known.name == key && !known.same_as.empty())
         rename(item, known.same_as);
-    // The items of a loop param are its values, and not the list.
-    if (key == "loop_params" || key == "params" || key == "loop_rows" || key == "ranges")
-      for (const auto& param : item.value.entries)
-        owner.params.emplace(strict::name_in_key(param.key.text), &no_value_);
     if (key == "jobs")
       for (const auto& job : item.value.items)
         for (const auto& kind : job.entries)
@@ -193,7 +213,8 @@ private:
   reading in_;
   std::set<place> settings_;
   std::map<place, source_editor::moved_entry> moved_; ///< by the place of the key
-  node no_value_;
+  value_declarations values_;
+  report warnings_;
 };
 
 std::string with_line_ends(std::string_view text, std::string_view from, std::string_view to) {
@@ -228,7 +249,7 @@ void verify(std::string_view yaml, const model::workflow_create_request& origina
 
 } // namespace conversion
 
-result<std::string> convert_to_strict(std::string_view yaml, const template_lookup& find_template) {
+result<std::string> convert_to_strict(std::string_view yaml, const template_lookup& find_template, std::vector<mistake>* warnings) {
   const auto original = conversion::read_without_files(yaml, find_template);
   if (!original)
     return original.error();
@@ -240,8 +261,10 @@ result<std::string> convert_to_strict(std::string_view yaml, const template_look
     return out.to_error();
   if (strict::is_strict(*document))
     return std::string{yaml};
-  const auto converted
-    = conversion::document_converter{lines, *std::move(document), find_template, out}.convert();
+  conversion::document_converter converter{lines, *std::move(document), find_template, out};
+  const auto converted = converter.convert();
+  if (warnings != nullptr)
+    *warnings = converter.warnings();
   if (!converted && out.empty())
     out.add({0, 0}, "cannot convert an anchor that its aliases use in different ways");
   if (out.empty())

@@ -28,7 +28,10 @@ status read_document(std::string_view text, std::string_view key,
   }
   for (const auto& item : root->entries)
     if (&item != top)
-      out.add(item.key.at, "a " + kind + " file has no other root key; is this line indented?");
+      out.add(item.key.at, "a " + kind + " file has no other root key; "
+                             + (item.key.text == "tutti"
+                                  ? "only workflows have a format version, so remove this line"
+                                  : "is this line indented?"));
   read(*top, out);
   return out.empty() ? status{unit{}} : out.to_error();
 }

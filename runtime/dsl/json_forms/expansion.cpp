@@ -60,6 +60,7 @@ public:
     if (properties != nullptr && whole_durations_ && present_member(*properties, "retention"))
       expand_retention(properties->at("retention"));
     if (auto* workflow = object_member(request, "workflow")) {
+      expand_trigger_durations(*workflow);
       expand_times(*workflow, properties);
       expand_owner(*workflow, path{"workflow"});
     }
@@ -114,11 +115,12 @@ private:
       }
     }
     if (const auto* catchup = present_member(workflow, "catchup")) {
-      auto tree = checked(*catchup, "catchup", path{root, "catchup"}).value_or(node{});
-      if (schedule == nullptr || !find_shaped_key("catchup", std::nullopt)->fits(tree))
+      auto tree = checked(*catchup, "catchup", path{root, "catchup"});
+      if (tree && (schedule == nullptr || !find_shaped_key("catchup", std::nullopt)->fits(*tree)))
         in_.out.add(unknown_place, path{root, "catchup"},
                     "expected all, latest, none or a duration, together with schedule");
-      add_entry(owner, "catchup", std::move(tree));
+      if (tree)
+        add_entry(owner, "catchup", *std::move(tree));
     }
     if (schedule != nullptr)
       add_triggers(read_triggers(*schedule, std::move(owner)), workflow);
@@ -182,9 +184,35 @@ private:
 
   void expand_durations(boost::json::object& owner, const path& where) const {
     for (const auto* name : {"timeout", "wait_timeout"})
-      if (auto* value = whole_durations_ ? present_member(owner, name) : nullptr)
-        if (const auto tree = checked(*value, "time", path{where, name}))
-          *value = time_member({.key = *tree, .value = *tree}, path{where, name}, in_.out);
+      if (auto* value = present_member(owner, name))
+        expand_duration(*value, path{where, name});
+    auto* policy = object_member(owner, "retry_policy");
+    auto* backoff = policy == nullptr ? nullptr : object_member(*policy, "backoff");
+    if (backoff == nullptr)
+      return;
+    const path policy_path{where, "retry_policy"};
+    const path backoff_path{policy_path, "backoff"};
+    for (auto& member : *backoff)
+      if (member.key().ends_with("_in_secs") && member.value().is_string())
+        expand_duration(member.value(), path{backoff_path, member.key()});
+  }
+
+  void expand_trigger_durations(boost::json::object& workflow) const {
+    auto* all = workflow.if_contains("time_triggers");
+    const path root{"workflow"};
+    const path list{root, "time_triggers"};
+    for (std::size_t i = 0; all && all->is_array() && i < all->get_array().size(); ++i) {
+      const path item{list, i};
+      auto* trigger = all->get_array()[i].if_object();
+      for (const auto* name : {"interval", "fuzzy_max_delay"})
+        if (auto* value = trigger ? trigger->if_contains(name) : nullptr; value && value->is_string())
+          expand_duration(*value, path{item, name});
+    }
+  }
+
+  void expand_duration(boost::json::value& value, const path& where) const {
+    if (const auto tree = whole_durations_ ? checked(value, "time", where) : std::nullopt)
+      value = time_member({.key = *tree, .value = *tree}, where, in_.out);
   }
 
   void expand_retry(boost::json::object& step, const path& where) {
@@ -230,9 +258,13 @@ status expand_short_forms(boost::json::value& request, std::vector<mistake>* hin
   // With any other value, the member is free-form metadata.
   const auto* version = members->if_contains(strict::version_key);
   const auto whole_durations = version != nullptr && *version == 1;
+  report out;
   if (whole_durations)
     members->erase(strict::version_key);
-  report out;
+  else if (version != nullptr)
+    out.hint(unknown_place, path{strict::version_key},
+             "only the number 1 is a version of the format; with this value the field is metadata, "
+             "and durations are read as in Maestro");
   form_expander{whole_durations, out}.expand_request(*members);
   if (hints != nullptr)
     *hints = out.hints();

@@ -1,5 +1,6 @@
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 
+#include "runtime/base/text.hpp"
 #include "runtime/dsl/inference/util_calls.hpp"
 #include "runtime/model/durations.hpp"
 
@@ -38,6 +39,10 @@ bool is_bare_name(const node& value) {
 
 boost::json::value read_condition(const node& value, const path& where, const form_context& ctx) {
   const auto text = plain_text(value);
+  if (is_assignment(text) && ctx.in.strict)
+    ctx.in.out.add(value.at, where, std::string{assignment_message});
+  else if (is_assignment(text))
+    ctx.in.out.hint(value.at, where, std::string{assignment_message});
   std::string expression;
   for (std::size_t at = 0; at < text.size();) {
     const auto brace = text.compare(at, 2, "${") == 0 ? text.find('}', at) : std::string::npos;
@@ -56,6 +61,19 @@ boost::json::value read_condition(const node& value, const path& where, const fo
                       "without the quotes");
   }
   return boost::json::value(qualify_util_calls(expression));
+}
+
+bool is_assignment(std::string_view condition) {
+  const auto text = trimmed(condition, " \t\r\n;");
+  auto assigns = false;
+  for (std::size_t at = 0; at < text.size(); at = expression_token_end(text, at)) {
+    if (text[at] == ';')
+      return false;
+    assigns = assigns
+              || (text[at] == '=' && at > 0 && text.find_last_of("=!<>", at - 1) != at - 1
+                  && !text.substr(at).starts_with("=="));
+  }
+  return assigns;
 }
 
 bool is_wait_timeout(const node& value) {

@@ -19,4 +19,10 @@ boost::json::value read_wait_timeout(const node& value, const path& where, const
 /// Whether the job has a key whose wait `wait_timeout` can limit.
 bool waits_before_start(const node& job);
 
+/// Whether a condition of one statement has `=` in place of `==`. Its result is the assigned value.
+bool is_assignment(std::string_view condition);
+
+inline constexpr std::string_view assignment_message
+  = "= assigns a value, so this condition does not compare; write ==";
+
 } // namespace tutti::dsl

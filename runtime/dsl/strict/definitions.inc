@@ -23,8 +23,13 @@ tags:
       - *text
       - properties: {name: *text, namespace: *text, permit: *integer, attributes: {type: object}}
 params: {type: object, description: Values by name}
-declaredParams: {type: object, description: Parameters, additionalProperties: {$ref: declaredParam}}
+declaredParams:
+  type: object
+  description: Parameters
+  propertyNames: {not: {pattern: "^!?(priority|run_as)($|[<(])"}}
+  additionalProperties: {$ref: declaredParam}
 declaredParam:
+  not: {type: "null"}
   if: {type: object, required: [type], properties: {type: {$ref: paramType}}}
   then: {$ref: longParam}
 longParam:
@@ -40,6 +45,9 @@ file: &file {required: [file], properties: {file: {type: string, description: A 
 script: {anyOf: [*text, *file]}
 query: {anyOf: [*text, *file, {type: array, items: {anyOf: [*text, *file]}}]}
 command: {anyOf: [*text, *texts]}
+env: {type: object, additionalProperties: *textOrSecret}
+job_memory_mb: *integer
+node_labels: {anyOf: [*texts, {type: object, additionalProperties: *text}]}
 bundle: {anyOf: [{type: string}, {required: [dir], properties: {dir: {type: string}}}]}
 pre_stop: {properties: {exec: {properties: {command: *texts}}}}
 inputs:
@@ -54,7 +62,9 @@ retention: {properties: {max_age: {$ref: age}, keep_failed: {$ref: age}, max_run
 scheduleItem:
   anyOf:
     - type: string
-    - properties:
+    - oneOf: [{required: [cron], not: {required: [start]}}, {required: [every], not: {required: [run_in_gap]}}]
+      not: {required: [cron, every]}
+      properties:
         cron: {type: string, description: "Minute, hour, day, month, weekday; or @daily and the like"}
         every: {$ref: time}
         params: {$ref: params}
@@ -65,13 +75,18 @@ scheduleItem:
           catchup: {$ref: catchup}
           run_in_gap: {type: boolean, description: Also run on the day whose clock skips the time}
           every_minute: {type: boolean, description: Allow runs that are one minute apart}
-schedule: {anyOf: [{$ref: scheduleItem}, {type: array, items: {$ref: scheduleItem}}]}
+schedule: {anyOf: [{$ref: scheduleItem}, {type: array, minItems: 1, items: {$ref: scheduleItem}}]}
 time_triggers:
   type: array
   items:
     required: [type]
+    not: {required: [cron, interval]}
     properties: {type: *text, cron: *text, expression: *text, interval: {$ref: time}, params: {$ref: longParams}, <<: *trigger}
-signalMap: {type: object, additionalProperties: {type: [object, "null"]}}
+signalMap:
+  type: object
+  additionalProperties:
+    type: [object, "null"]
+    additionalProperties: {propertyNames: {enum: ["=", ">", ">=", "<", "<="]}}
 signals: {anyOf: [{$ref: signalMap}, {type: array, items: {$ref: signalMap}}]}
 signal_triggers:
   type: array
@@ -95,6 +110,7 @@ signal_dependencies:
       match_params: {type: object, additionalProperties: {properties: {param: {$ref: longParam}, operator: *text}}}
 signal_outputs: {type: array, items: {properties: {name: *text, params: {$ref: longParams}, payload: {$ref: longParams}}}}
 retry:
+  minProperties: 1
   properties:
     errors: {<<: *count, description: Retries after failures of the job itself}
     platform: {<<: *count, description: Retries after its process was lost}
@@ -109,6 +125,8 @@ retry_policy:
     platform_retry_limit: *count
     timeout_retry_limit: *count
     backoff:
+      if: {required: [type], properties: {type: {const: FIXED_BACKOFF}}}
+      then: {propertyNames: {pattern: "^type$|_backoff_in_secs$"}}
       properties:
         type: {type: string, examples: [FIXED_BACKOFF, EXPONENTIAL_BACKOFF]}
         error_retry_backoff_in_secs: {$ref: time}
@@ -129,7 +147,8 @@ defaults:
 call:
   anyOf:
     - *text
-    - properties:
+    - dependencies: {secret: {maxProperties: 1}}
+      properties:
         url: *textOrSecret
         secret: *text
         <<: &callOptions
@@ -171,7 +190,10 @@ hook:
                 smtp_password: *secret
     job: {$ref: hookJob, description: A job that runs last and does not change the result}
     <<: [*callOptions, *mailOptions]
-hooks: {anyOf: [{$ref: hook}, {type: array, items: {$ref: hook}}]}
+hooks: {anyOf: [{$ref: hook}, {type: array, minItems: 1, items: {$ref: hook}}]}
+loopBody:
+  items: {additionalProperties: {$ref: withoutHooks}}
+withoutHooks: {propertyNames: {not: {pattern: "^on_(failure|success|stop|exit)$"}}}
 slack: &slack {properties: {users: *texts, channels: *texts, mention_users: *texts}}
 alerting:
   properties:

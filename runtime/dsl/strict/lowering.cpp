@@ -4,6 +4,7 @@
 #include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/mentions.hpp"
 #include "runtime/dsl/short_forms.hpp"
+#include "runtime/dsl/strict/effects.hpp"
 #include "runtime/dsl/strict/scripts.hpp"
 #include "runtime/dsl/strict/structure.hpp"
 #include "runtime/model/blob.hpp"
@@ -31,7 +32,9 @@ void check_settings(const param_owner& owner, report& out) {
         find_setting(all, name) != nullptr && find_setting(own, name) == nullptr)
       out.add(item.key.at, path{owner.where, item.key.text},
               "a " + std::string{owner.type->name} + " job has no setting " + quoted(name)
-                + advice);
+                + (name == "env" && owner.map.find("kubernetes") != nullptr
+                     ? R"(; write it under "kubernetes")"
+                     : advice));
   const auto* params = owner.map.find("params");
   if (params == nullptr)
     return;
@@ -100,11 +103,13 @@ void lower_document(node& document, reading& in) {
     in.out.add(version.key.at, R"(missing required key "workflow")");
   if (!in.out.empty())
     return;
+  check_extra_info(document, in.out);
   script_lowering scripts{*workflow, in};
   for_each_owner(*workflow, in, {.visit = [&](param_owner& owner) {
     check_settings(owner, in.out);
     check_client_settings(owner, in.out);
     declare_params(owner);
+    check_effects(owner, in);
     if (owner.kind == model::step_kind::step)
       scripts.lower(owner);
   }});

@@ -13,7 +13,7 @@ inline bool is_strict(const node& document) {
 }
 
 /// Reports what the strict format does not allow. If there is nothing, rewrites the document for
-/// the readers: code is escaped, and the variables that it reads are added to `env`.
+/// the readers: code is escaped, and the outputs that it names are added to `env`.
 void lower_document(node& document, reading& in);
 
 /// Reads the key `params` of the workflow or a job.

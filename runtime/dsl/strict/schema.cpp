@@ -90,6 +90,8 @@ public:
     }
     definitions_["hookJob"] = owner(model::step_kind::step);
     definitions_["hookJob"].as_object().erase("required");
+    definitions_["hookJob"].at("allOf").as_array().push_back(
+      reference("#/definitions/withoutHooks"));
     definitions_["jobItem"]
       = json_object{{"minProperties", 1}, {"maxProperties", 1}, {"properties", kinds}};
     for (auto& definition : definitions_)
@@ -122,6 +124,8 @@ private:
     for (const auto& key : shaped_keys())
       if (key.belongs_to(kind) && !key.help.empty())
         properties[key.name] = shaped(key);
+    if (kind && properties.contains("jobs"))
+      properties["jobs"].as_object()["allOf"] = list_of_one(reference("#/definitions/loopBody"));
     properties["params"] = reference("declaredParams");
     add_settings(all_settings(kind), schema, properties);
     if (kind == model::step_kind::step)
@@ -179,8 +183,7 @@ private:
 
   // NOLINTNEXTLINE(misc-no-recursion): as deep as the descriptor
   json_object setting(const param_spec& spec) const {
-    constexpr std::array<std::string_view, 7> special{"script",   "query",  "command", "bundle",
-                                                      "pre_stop", "inputs", "priority"};
+    constexpr std::array<std::string_view, 10> special{"script", "query", "command", "bundle", "pre_stop", "inputs", "priority", "env", "job_memory_mb", "node_labels"};
     json_object schema;
     if (spec.name == "notify") {
       schema = reference("hooks");

@@ -8,7 +8,8 @@
 
 namespace tutti::dsl::strict {
 
-/// Makes the code of jobs reach its interpreter as written, with the variables that it reads.
+/// Makes the code of jobs reach its interpreter as written, with the outputs that it names. The
+/// engine passes all params.
 class script_lowering {
 public:
   script_lowering(node& workflow, const reading& in) : jobs_(workflow, in), out_(in.out) {}
@@ -17,13 +18,16 @@ public:
   void lower(const param_owner& job);
 
 private:
-  /// The reference that gives a variable its value; empty if it needs none.
-  std::string source_of(const variable_use& use, const code_string& code, const param_owner& job);
-  void check_expansion(const variable_use& use, const code_string& code, const param_owner& job);
-  void warn_about_unset(const code_string& code, const param_owner& job,
-                        std::set<std::string_view> known);
-  void warn_if_unassigned(const variable_use& use, const code_string& code, const param_owner& job);
-  void add_variables(const std::map<std::string, std::string>& sources, const param_owner& job);
+  /// What gives a variable its value.
+  struct source {
+    std::string reference;
+    std::string expression; ///< with a default; empty unless each use of the variable has one
+  };
+
+  using source_map = std::map<std::string, source>;
+
+  void add_outputs(const code_string& code, const param_owner& job, source_map& sources);
+  void add_variables(const source_map& sources, const param_owner& job);
 
   job_variables jobs_;
   report& out_;

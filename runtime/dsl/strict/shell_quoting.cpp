@@ -1,6 +1,7 @@
 #include "runtime/dsl/strict/shell_quoting.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/dsl/strict/shell_variables.hpp"
 
 #include <algorithm>
 #include <string>
@@ -50,9 +51,15 @@ private:
   bool advance_unquoted(std::string_view rest) {
     const auto before = out_.size();
     const auto c = rest.front();
-    if (c == '\'')
+    if (rest.starts_with("$'"))
+      mark_with_escapes(rest);
+    else if (starts_command(rest, "case "))
+      open_ += 'c'; // Its patterns end with a parenthesis that closes nothing.
+    else if (open_.ends_with('c') && starts_command(rest, "esac"))
+      open_.pop_back();
+    else if (c == '\'')
       mark(std::min(rest.find('\'', 1), rest.size()) + 1, quoting::single_quotes);
-    else if (c == '#' && (before == 0 || trimmed(script_.substr(before - 1, 1), " \t\n;").empty()))
+    else if (c == '#' && (before == 0 || trimmed(script_.substr(before - 1, 1), " \t\n;|&(").empty()))
       mark(rest.find('\n'), quoting::comment);
     else if (rest.starts_with("<<<"))
       mark(3, quoting::none);
@@ -65,6 +72,22 @@ private:
     else if (c == ')' && open_.ends_with('('))
       open_.pop_back();
     return out_.size() > before;
+  }
+
+  bool starts_command(std::string_view rest, std::string_view name) const {
+    if (!rest.starts_with(name))
+      return false;
+    const auto before = script_.substr(0, out_.size());
+    return (before.empty() || variable_letters.find(before.back()) == std::string_view::npos)
+           && last_command_of(before).empty() && !before.ends_with('=');
+  }
+
+  /// The quotes `$'...'` of bash.
+  void mark_with_escapes(std::string_view rest) {
+    std::size_t end = 2;
+    while (end < rest.size() && rest[end] != '\'')
+      end += rest[end] == '\\' ? 2U : 1U;
+    mark(end + 1, quoting::escaped);
   }
 
   void open_here_document(std::string_view rest) {
@@ -91,7 +114,7 @@ private:
 
   std::string_view script_;
   std::vector<quoting> out_;
-  std::string open_;                      ///< the quotes and parentheses that are not closed
+  std::string open_;                      ///< the quotes, parentheses and `case`s that are not closed
   std::vector<std::string_view> pending_; ///< delimiters of here-documents on this line
 };
 

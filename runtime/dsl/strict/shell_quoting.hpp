@@ -12,7 +12,7 @@ enum class quoting : std::uint8_t {
   single_quotes,
   here_document,
   quoted_here_document,
-  escaped, ///< after a backslash
+  escaped, ///< after a backslash, or in `$'...'`
   comment,
 };
 

@@ -1,6 +1,7 @@
 #include "runtime/dsl/strict/structure.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/cron/catchup.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/near_keys.hpp"
 #include "runtime/dsl/scalar.hpp"
@@ -183,6 +184,9 @@ private:
     } else if (ms) {
       hint_at_spelling(value, where, out_);
       value.text = model::duration_words(model::whole_duration_ms(plain_text(value)).value_or(*ms));
+    } else if (name == "catchup" && !cron::parse_catchup(value.text)) {
+      out_.add(value.at, where,
+               "found " + describe(value) + ", expected all, latest, none or a duration such as 6h");
     } else if (name == "time" && value.text.find('$') == std::string::npos) {
       out_.add(value.at, where,
                "found " + describe(value)

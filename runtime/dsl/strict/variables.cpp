@@ -1,8 +1,11 @@
 #include "runtime/dsl/strict/variables.hpp"
 
-#include "runtime/base/command_words.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/dsl/strict/shell_quoting.hpp"
+#include "runtime/dsl/strict/shell_variables.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/defaults.hpp"
+#include "runtime/params/interpolate.hpp"
 #include "runtime/params/interval_dates.hpp"
 #include "runtime/params/iso_dates.hpp"
 
@@ -13,27 +16,10 @@ namespace tutti::dsl::strict {
 
 namespace {
 
-constexpr std::string_view variable_letters
-  = "abcdefghijklmnopqrstuvwxyz_ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 constexpr std::size_t variable_name_max = 512;
 
 bool ends_with_any(std::string_view text, std::initializer_list<std::string_view> endings) {
   return std::ranges::any_of(endings, [&](std::string_view end) { return text.ends_with(end); });
-}
-
-/// Whether `for`, `read` or an assignment can start after this.
-bool is_command_start(std::string_view before) {
-  before = before.substr(0, before.find_last_not_of(" \t") + 1);
-  return before.empty()
-         || ends_with_any(before, {"\n", ";", "&", "|", "(", "{", "export", "local", "readonly",
-                                   "declare", "then", "else", "do", "let"});
-}
-
-bool is_shell_program(std::string_view command_line) {
-  constexpr std::array<std::string_view, 6> shells{"sh", "bash", "dash", "ash", "ksh", "zsh"};
-  return std::ranges::any_of(command_words(std::string{command_line}), [&](std::string_view part) {
-    return std::ranges::count(shells, part.substr(part.rfind('/') + 1)) > 0;
-  });
 }
 
 std::string_view default_shell(const param_owner& job) {
@@ -49,74 +35,96 @@ std::string_view interpreter_of(const param_owner& job, std::string_view script)
   return script.starts_with("#!") ? script.substr(2, script.find('\n') - 2) : default_shell(job);
 }
 
-/// An item is shell code if it follows `sh -c`.
-void add_arguments(std::initializer_list<node*> lists, std::vector<code_string>& out) {
-  auto has_shell = false;
-  auto is_code = false;
+void add_arguments(std::initializer_list<node*> lists, bool in_pod, std::vector<code_string>& out) {
+  const auto first = out.size();
+  std::vector<std::string> arguments;
   for (auto* list : lists)
     for (auto& item : list == nullptr ? std::span<node>{} : std::span{list->items}) {
-      out.push_back({.value = &item, .is_list_item = true, .is_shell_code = is_code});
-      is_code = has_shell && !is_code && item.text.starts_with('-') && item.text.ends_with('c');
-      has_shell = has_shell || is_shell_program(item.text);
+      out.push_back({.value = &item, .is_list_item = true, .is_pod_argument = in_pod});
+      arguments.push_back(item.text);
     }
+  auto shells = model::step_types::shells_of_arguments(arguments);
+  for (std::size_t i = 0; i < shells.size(); ++i)
+    out[first + i].shell = std::move(shells[i]);
+}
+
+/// Whether the word gets a value that does not come from the variable of its name.
+bool is_defined_at(std::string_view text, const variable_use& use, const code_string& code) {
+  const auto before = text.substr(0, use.at);
+  const auto after = text.substr(use.at + use.name.size(), variable_name_max);
+  if (use.by_shell || after.substr(0, after.find_first_of(";\n")).find(use.name) != after.npos)
+    return false;
+  if (code.is_shell_code())
+    return is_assignment_at(text, use.at, use.name.size()) && !after.starts_with('+')
+           && (!ends_in_arithmetic(before) || trimmed(after).starts_with('='));
+  const auto line = before.substr(0, before.find_last_not_of(" \t") + 1);
+  return !code.is_list_item && (line.empty() || line.ends_with('\n'))
+         && trimmed(after).starts_with('=') && !trimmed(after).starts_with("==");
+}
+
+/// In its own job, the prefix means a param of that job, and any other name is the script's own.
+bool is_foreign_or_param(const job_variables::output& output, const param_owner& job) {
+  const auto* id = job.map.find("id");
+  return id == nullptr || output.job_ids != std::vector{id->value.text}
+         || job.params.contains(output.name)
+         || params::find_default(params::step_defaults(), output.name) != nullptr;
+}
+
+const entry* find_in_variables(node* owner, std::string_view name) {
+  for (const auto* key : {"env", "secrets"})
+    if (const auto* map = child_of(owner, key))
+      for (const auto& item : map->entries)
+        if (name_in_key(item.key.text) == name)
+          return &item;
+  return nullptr;
 }
 
 } // namespace
 
-std::vector<variable_use> variables_read_by(std::string_view code) {
+std::vector<variable_use> words_of(std::string_view code) {
   std::vector<variable_use> uses;
   for (auto at = code.find_first_of(variable_letters); at != std::string_view::npos;) {
     const auto end = std::min(code.find_first_not_of(variable_letters, at), code.size());
-    auto before = code.substr(0, at);
+    const auto before = code.substr(0, at);
     variable_use use{.name = code.substr(at, end - at),
+                     .at = at,
                      .by_shell = ends_with_any(before, {"$", "${", "${#"})};
-    if (const auto rest = code.substr(end, variable_name_max);
-        before.ends_with("${") && rest.starts_with('@'))
-      use.step = rest.substr(1, rest.find('}') - 1);
-    before.remove_suffix(ends_with_any(before, {"\"", "'"}) ? 1 : 0);
-    const auto is_read = use.by_shell
-                         || ends_with_any(before, {"$(", "printenv ", "environ[", "environ.get(",
-                                                   "etenv(", "ENV[", "ENV{", "ENVIRON[", "env."});
-    if (is_read && !is_digit(use.name.front()) && use.name.size() <= variable_name_max)
+    if (const auto rest = code.substr(at, variable_name_max); before.ends_with("${"))
+      use.braced = rest.substr(0, rest.find('}'));
+    if (!is_digit(use.name.front()) && use.name.size() <= variable_name_max)
       uses.push_back(use);
     at = code.find_first_of(variable_letters, end);
   }
   return uses;
 }
 
-bool assigns_variable(std::string_view script, std::string_view name) {
-  const auto is_letter = [](char c) { return variable_letters.find(c) != std::string_view::npos; };
-  for (auto at = script.find(name); at != std::string_view::npos; at = script.find(name, at + 1)) {
-    const auto before = script.substr(0, at);
-    const auto after = script.substr(at + name.size());
-    if ((at > 0 && is_letter(before.back())) || (!after.empty() && is_letter(after.front())))
-      continue;
-    if (after.starts_with('=') && is_command_start(before)) {
-      const auto assigned = after.substr(1, after.find_first_of(" \t\n;") - 1);
-      if (trimmed(assigned, "\"'${}") != name || assigned.find('$') == std::string_view::npos)
-        return true;
-    }
-    const auto command = before.substr(before.find_last_of("\n;|<") + 1);
-    if (before.ends_with("for ")
-        || (before.ends_with(' ') && command.find("read ") != std::string_view::npos))
-      return true;
-  }
-  return false;
-}
-
 bool is_derived_date(std::string_view name) {
   return params::date_of_iso_name(name).has_value() || params::is_interval_date(name);
 }
 
-bool is_known_param(std::string_view name, const param_owner& owner) {
+bool is_built_in_param(std::string_view name, const param_owner& owner) {
   constexpr std::array<std::string_view, 5> of_hooks{"run_status", "run_message", "failed_step",
                                                      "failure_message", "failure_log"};
   const auto in_loop = owner.parent != nullptr && owner.parent->kind.has_value();
-  return owner.find_param(name) != nullptr || is_derived_date(name)
-         || params::find_default(params::system_defaults(), name) != nullptr
+  return is_derived_date(name) || params::find_default(params::system_defaults(), name) != nullptr
          || params::find_default(params::step_defaults(), name) != nullptr
          || (in_loop && name == "loop_index")
          || (owner.is_hook && std::ranges::count(of_hooks, name) > 0);
+}
+
+bool is_set_by_system(std::string_view name) {
+  constexpr std::string_view names
+    = " COLUMNS DIRSTACK EPOCHREALTIME EPOCHSECONDS EUID FUNCNAME GROUPS HISTCMD HOME HOSTNAME "
+      "HOSTTYPE IFS LANG LINENO LINES MACHTYPE MAPFILE OLDPWD OPTARG OPTERR OPTIND OSTYPE PATH "
+      "PIPESTATUS PPID PS1 PS2 PS3 PS4 PWD RANDOM REPLY SECONDS SHELL SHELLOPTS SHLVL SRANDOM "
+      "TRACEPARENT TZ UID ";
+  return names.find(" " + std::string{name} + " ") != std::string_view::npos
+         || name.starts_with("BASH") || name.starts_with("TUTTI_")
+         || name.starts_with("MAESTRO_OUTPUT_");
+}
+
+bool is_known_param(std::string_view name, const param_owner& owner) {
+  return owner.find_param(name) != nullptr || is_built_in_param(name, owner);
 }
 
 std::string output_variable(std::string_view job_id, std::string_view output) {
@@ -153,26 +161,118 @@ std::vector<code_string> code_of(const param_owner& job) {
   const auto setting = [&](std::string_view name) {
     return find_setting(settings, name) != nullptr ? child_of(&job.map, name) : nullptr;
   };
-  const auto add = [&](node* value, bool is_shell_code) {
+  const auto add = [&](node* value, std::string_view interpreter, bool in_pod = false) {
     if (value != nullptr && value->kind == node_kind::scalar)
-      code.push_back({.value = value, .is_shell_code = is_shell_code});
+      code.push_back({.value = value,
+                      .is_pod_argument = in_pod,
+                      .shell = model::step_types::shell_named_in(interpreter)});
   };
   if (auto* script = setting("script"))
-    add(script, is_shell_program(interpreter_of(job, script->text)));
-  add(setting("command"), is_shell_program(default_shell(job)));
-  add_arguments({setting("command")}, code);
+    add(script, interpreter_of(job, script->text));
+  add(setting("command"), default_shell(job));
+  add_arguments({setting("command")}, false, code);
   auto* pod = setting("kubernetes");
-  add(child_of(pod, "entrypoint"), true);
-  add(child_of(pod, "command"), false);
-  add(child_of(pod, "args"), false);
-  add_arguments({child_of(pod, "command"), child_of(pod, "args")}, code);
-  add_arguments({child_of(child_of(child_of(pod, "pre_stop"), "exec"), "command")}, code);
-  add(child_of(setting("notebook"), "init_command"), true);
+  add(child_of(pod, "entrypoint"), "sh", true);
+  add(child_of(pod, "command"), "", true);
+  add(child_of(pod, "args"), "", true);
+  add_arguments({child_of(pod, "command"), child_of(pod, "args")}, true, code);
+  add_arguments({child_of(child_of(child_of(pod, "pre_stop"), "exec"), "command")}, false, code);
+  add(child_of(setting("notebook"), "init_command"), "sh");
   return code;
+}
+
+std::string without_comments(const code_string& code) {
+  auto text = code.value->text;
+  if (code.is_shell_code()) {
+    const auto states = quoting_of(text);
+    for (std::size_t at = 0; at < text.size(); ++at)
+      text[at] = states[at] == quoting::comment ? ' ' : text[at];
+    return text;
+  }
+  // Of other languages, only whole lines are known to be comments.
+  for (std::size_t at = 0; at < text.size() && !code.is_list_item;) {
+    const auto size = std::min(text.find('\n', at), text.size()) - at;
+    if (trimmed(std::string_view{text}.substr(at, size)).starts_with("# "))
+      text.replace(at, size, size, ' ');
+    at += size + 1;
+  }
+  return text;
+}
+
+std::vector<output_use> outputs_read_by(std::string_view text, const code_string& code,
+                                        const param_owner& job, const job_variables& jobs) {
+  std::map<std::string_view, output_use> uses;
+  std::set<std::string_view> assigned;
+  for (const auto& use : words_of(text)) {
+    const auto output = jobs.find_output(use.name);
+    if (!output || is_known_param(use.name, job) || !is_foreign_or_param(*output, job))
+      continue;
+    if (!uses.contains(use.name) && is_defined_at(text, use, code))
+      assigned.insert(use.name);
+    // Other languages keep the environment apart from their own variables.
+    const auto names_environment = !code.is_shell_code()
+                                   && ends_with_any(text.substr(0, use.at), {"'", "\"", "."});
+    if (assigned.contains(use.name) && !names_environment)
+      continue;
+    auto& found = uses[use.name];
+    found.variable = use.name;
+    found.job_ids = output->job_ids;
+    found.name = output->name;
+    const auto operation = use.braced.substr(std::min(use.name.size(), use.braced.size()), 2);
+    found.has_default = found.has_default && code.is_shell_code()
+                        && (operation == ":-" || operation == ":=" || operation == ":+");
+  }
+  std::vector<output_use> out;
+  out.reserve(uses.size());
+  for (auto& use : uses)
+    out.push_back(std::move(use.second));
+  return out;
 }
 
 bool may_run_in_pod(const param_owner& job) {
   return job.map.find("kubernetes") != nullptr || job.map.find("notebook") != nullptr;
+}
+
+node& environment_owner(const param_owner& job) {
+  auto* pod = child_of(&job.map, "kubernetes");
+  const auto is_pod = job.type == nullptr || job.type->id == model::step_type::kubernetes;
+  return pod != nullptr && is_pod ? *pod : job.map;
+}
+
+std::set<std::string_view> explicit_variables(const param_owner& job) {
+  std::vector<node*> maps{child_of(&environment_owner(job), "env"), child_of(&job.map, "secrets")};
+  for (const auto* owner = job.parent; owner != nullptr; owner = owner->parent)
+    for (const auto* key : {"env", "secrets"})
+      if (&environment_owner(job) == &job.map)
+        maps.push_back(child_of(child_of(&owner->map, "defaults"), key));
+  std::set<std::string_view> names;
+  for (const auto* map : maps)
+    for (const auto& item : map == nullptr ? std::span<const entry>{} : std::span{map->entries})
+      names.insert(name_in_key(item.key.text));
+  return names;
+}
+
+const entry* find_variable(const param_owner& job, std::string_view name) {
+  for (auto* owner : {&job.map, child_of(&job.map, "kubernetes")})
+    if (const auto* found = find_in_variables(owner, name))
+      return found;
+  return job.parent != nullptr && &environment_owner(job) == &job.map
+           ? find_default_variable(*job.parent, name)
+           : nullptr;
+}
+
+const entry* find_default_variable(const param_owner& owner, std::string_view name) {
+  for (const auto* outer = &owner; outer != nullptr; outer = outer->parent)
+    if (const auto* found = find_in_variables(child_of(&outer->map, "defaults"), name))
+      return found;
+  return nullptr;
+}
+
+bool is_reference_to(const node& value, std::string_view name) {
+  const std::string_view text = value.text;
+  const auto is_whole = text.starts_with("${") ? text.find('}') == text.size() - 1
+                                               : text.size() == name.size() + 1;
+  return is_whole && params::references_in(text) == std::vector{std::string{name}};
 }
 
 } // namespace tutti::dsl::strict

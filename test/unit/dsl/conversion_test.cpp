@@ -111,3 +111,62 @@ TEST_CASE("a conversion names the references that a variable cannot replace") {
   CHECK(converted(test::jobs_with("- job: {id: a, type: shell, x: 1, command: [echo, $x]}"))
           .ends_with("write the command as one string"));
 }
+
+TEST_CASE("a conversion accepts only values and positions in which a variable does the same") {
+  const auto convert = [](const std::string& keys, const std::string& script) {
+    return converted("workflow:\n  id: w\n" + test::indented(keys, 2)
+                     + "  jobs:\n  - job: {id: a, type: noop}\n"
+                       "  - job:\n      id: b\n      type: shell\n      script: |\n"
+                     + test::indented(script, 8));
+  };
+  const std::pair<std::string, std::string> unsafe[] = {
+    {"v: a\ndefaults: {env: {v: b}}", "x $v"},
+    {"v: 3", "x {1..$v}"},
+    {"base: \"'a b'\"\nv: --path $base", "x $v"},
+    {"v: a\nschedule: {cron: '@daily', params: {v: 'a; b'}}", "x $v"},
+    {"v: a{1,2}", "x $v"},
+    {"v: 'x #y'", "x $v"},
+    {"v: A=1", "$v x"},
+    {"v: if", "$v x"},
+    {"v: a", "$v=1"},
+    {"v: a b", "y=$v"},
+    {"v: a b", "x > $v"},
+    {"v: a:b c", "IFS=:; x $v"},
+    {"v: 2", "x $v>f"},
+    {"v: ana", "x ~$v"},
+    {"v: a", "x \"$$y$v\""},
+    {"v: a", ". ./conf\nx $v"},
+    {"v: a", "f() { local v; x $v; }"},
+    {"v: 1", "((v++)); x $v"},
+    {"v: a", "x $$'\\t$v'"},
+    {"v: a", "cat <<END\n\\$v\nEND"},
+    {"v: a", "cat <<END\n$$(echo '$v')\nEND"},
+    {"v: a", "#!/bin/zsh\nx $v"},
+    {"PWD: a", "x $PWD"},
+    {"v: a", "x $undeclared"},
+    {"v: a", "${program@a} x"},
+    {"v: a", "x $$a__rows"},
+  };
+  for (const auto& [keys, script] : unsafe) {
+    INFO((keys + "\n" + script));
+    CHECK(convert(keys, script).find("job: cannot convert") != std::string::npos);
+  }
+  for (const std::string script :
+       {"x $v --day=$RUN_DATE > /d/$v.csv", "y=$v; $v -u x", "x $$(($n + ${rows@a}))", "x $words",
+        "[ $n -gt 0 ] && x \"$words\" v", "for y in $words; do x $$y; done", "x . $v"})
+    CHECK_MESSAGE(convert("v: a\nn: 1\nwords: a b*", script).starts_with("tutti: 1"), script);
+  CHECK(convert("v: a", "x \"$$(case a in a) x '$v';; esac)\"").ends_with("x \"$v\";; esac)\"\n"));
+}
+
+TEST_CASE("a conversion checks the values of a loop, and warns about values that it cannot see") {
+  const auto loop = [](const std::string& values) {
+    return test::jobs_with("- foreach: {id: f, loop_params: {q: " + values
+                           + "}, jobs: [job: {id: a, type: shell, script: x $q}]}");
+  };
+  CHECK(converted(loop("[a, \"'b c'\"]")).starts_with('!'));
+  std::vector<dsl::mistake> warnings;
+  CHECK(dsl::convert_to_strict(loop("[a, b]"), {}, &warnings));
+  CHECK(warnings.empty());
+  CHECK(dsl::convert_to_strict(loop("'${names@list}'"), {}, &warnings));
+  CHECK(warnings.size() == 1);
+}

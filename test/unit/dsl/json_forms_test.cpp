@@ -70,3 +70,15 @@ TEST_CASE("an age in JSON requires a unit only with the member tutti") {
         != std::string::npos);
   CHECK_FALSE(expanded_workflow(properties, "", "").starts_with('!'));
 }
+
+TEST_CASE("the member tutti also applies to the durations of long forms") {
+  const auto workflow = expanded_workflow(
+    R"("tutti": 1, )", R"("time_triggers": [{"type": "INTERVAL", "interval": "1.5h"}], )",
+    R"("retry_policy": {"backoff": {"type": "FIXED_BACKOFF", "error_retry_backoff_in_secs": "2.5min"}}, )");
+  CHECK(workflow.find(R"("interval":"90min")") != std::string::npos);
+  CHECK(workflow.find(R"("150s")") != std::string::npos);
+  auto request = *model::parse_text(R"({"tutti": "1"})");
+  std::vector<dsl::mistake> hints;
+  CHECK(dsl::expand_short_forms(request, &hints));
+  CHECK(hints.size() == 1);
+}

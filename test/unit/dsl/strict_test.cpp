@@ -181,12 +181,25 @@ TEST_CASE("code of the strict format is escaped, and gets the variables that it 
         == R"({"load_all__rows":"${rows@load-all}"})");
   CHECK(last_job_param("- job: {id: b, type: shell, script: 'os.environ[\"RUN_DATE_ISO\"]'}", "env")
         == R"({"RUN_DATE_ISO":"${RUN_DATE_ISO}"})");
-  CHECK(last_job_param(first + "- job: {id: b, type: shell, script: dbt -s load_all__rows}", "env")
-        == "none");
-  CHECK(last_job_param("- job: {id: b, params: {who: x}, kubernetes: {image: i, args: [$(who)]}}",
-                       "kubernetes")
-          .find(R"("env":{"value":{"who":"${who}"})")
-        != std::string::npos);
+}
+
+TEST_CASE("each whole word that names an output is a use, unless the code assigns it") {
+  const auto env_of = [](const std::string& script) {
+    return last_job_param("- job: {id: ex, type: noop}\n- job:\n    id: b\n    type: shell\n"
+                          "    script: |\n"
+                            + test::indented(script, 6),
+                          "env");
+  };
+  for (const std::string script :
+       {"echo $((ex__rows + 1))", "if (( ex__rows > 0 )); then x; fi", "[[ ex__rows -gt 0 ]]",
+        "ex__rows=$((ex__rows + 1))", "x $ex__rows; ex__rows=1", "x ${ex__rows:-0} $ex__rows",
+        "#!/bin/python\nos.environ.get(\n  'ex__rows', 0)",
+        "#!/bin/python\nex__rows = int(\n  env['ex__rows'])"})
+    CHECK_MESSAGE(env_of(script) == R"({"ex__rows":"${rows@ex}"})", script);
+  for (const std::string script :
+       {"ex__rows=1; x $ex__rows", "export ex__A=1", "read -r a ex__b; x $ex__b", "x $b__own",
+        "x my_ex__rows", "#!/bin/python\n# was ex__old\nex__n = 1\nprint(ex__n)"})
+    CHECK_MESSAGE(env_of(script) == "none", script);
 }
 
 TEST_CASE("a comment of a shell script reads no variable") {
@@ -278,4 +291,63 @@ TEST_CASE("a strict schedule has the spellings of crontabs, and Maestro's format
         != std::string::npos);
   CHECK(dsl::read_workflow(strict_keys("schedule: '@Daily'")));
   CHECK_FALSE(dsl::read_workflow(strict_keys("schedule: 0 6 * * MONTHLY")));
+}
+
+TEST_CASE("a strict key that would not do what it seems to do is an error") {
+  const std::string body = ", jobs: [job: {id: a, type: noop}]}";
+  const std::pair<std::string, std::string> jobs[] = {
+    {"job: {id: a, type: noop, if: ok = true}", "write =="},
+    {"job: {id: a, type: noop, transition: [IF a=1 THEN a]}", "write =="},
+    {"while: {id: w, loop_params: {}, condition: n = 1" + body, "write =="},
+    {"foreach: {id: f, params: {n: [1, 2]}" + body, "needs loop_params"},
+    {"foreach: {id: f, loop_params: {n: [7]}, ranges: {n: {to: 2}}" + body, "defined twice"},
+    {"job: {id: a, type: noop, params: {n: {type: long, value: 3}}}", "upper case"},
+    {"job: {id: a, type: noop, params: {n: {value: 3, validator: param > 1}}}", "needs a type"},
+    {"job: {id: a, type: noop, params: {n: {secret: db/pw}}}", "cannot be a secret"},
+    {"job: {id: a, type: noop, depends_on_past: false, wait_timeout: 1h}", "no effect"},
+    {"job: {id: a, type: shell, command: x, type_version: v2}", "job template"},
+    {"job: {id: a, type: shell, command: x, sub_type_version: v2}", "without sub_type"},
+    {"job: {id: a, type: noop, run_as: etl}", "process or a pod"},
+    {"job: {id: a, type: shell, command: x, '!interpreter': a}", "only to a script"},
+    {"job: {id: a, type: shell, command: x, job_memory_mb: 2GB}", "megabytes"},
+    {"job: {id: a, type: shell, command: x, node_labels: {a: {b: c}}}", "a single value"},
+    {"job: {id: a, type: shell, command: x, env: prod}", "a map"},
+    {"job: {id: a, kubernetes: {image: i}, env: {A: b}}", "under \"kubernetes\""},
+    {"subworkflow: {id: a, workflow_id: b, params: {subworkflow_id: c}}", "write workflow_id"},
+    {"job: {id: a, http: {url: u}, state_expr: \"x('${word}')\"}", "no value is pasted"},
+    {"job: {id: a, type: shell, script: x, interpreter: 'sh -c $code'}", "no value is pasted"},
+    {"job: {id: a, type: shell, command: [x, $(RUN_DATE)]}", "as one string"},
+    {"job: {id: a, type: shell, script: 'x ${row-count@a}'}", "no variable name"},
+    {"job: {id: a, type: shell, script: 'x ${my-name}', params: {my-name: 1}}", "no variable name"},
+    {"foreach: {id: f, ranges: {i: {to: 2}}, defaults: {env: {r: x}}, jobs: [job: {id: a, "
+     "type: shell, command: x, params: {r: us}}]}",
+     "hides this parameter"},
+    {"job: {id: a, type: noop, on_exit: {chat: {url: $u, message: a}, message: b}}", "set twice"},
+  };
+  for (const auto& [job, message] : jobs) {
+    INFO((std::string{job}));
+    CHECK(is_rejected_with(strict_jobs("- " + job), message));
+  }
+  CHECK(is_rejected_with(strict_keys("") + "extra_info: {is_active: false}", "field of the"));
+  CHECK(is_rejected_with(strict_keys("schedule: {cron: '@daily', catchup: false}"), "all, latest"));
+  CHECK(is_rejected_with("Tutti: 1\n" + test::workflow_with(""), "did you mean \"tutti\"?"));
+  CHECK(strict_hints(test::workflow_with("tutti: 1")).find("NOT in the strict") != std::string::npos);
+  CHECK(dsl::read_workflow(strict_jobs(
+    "- job: {id: a, type: noop, if: \"a == '=' && b <= 1\", params: {n<pmap>: {secret: x}}}")));
+}
+
+TEST_CASE("a variable that will be empty by mistake gets a warning, and a script's own does not") {
+  const auto hints_for = [](const std::string& script) {
+    return strict_hints(strict_jobs("- job: {id: ex, type: noop}\n- job:\n    id: a\n    type: shell"
+                                    "\n    params: {region: eu, home: h}\n    script: |\n"
+                                    + test::indented(script, 6)));
+  };
+  for (const std::string script :
+       {"x $REGION", "x $EX__ROWS", "echo '$region'", "cat <<'END'\n$region\nEND"})
+    CHECK_MESSAGE(!hints_for(script).empty(), script);
+  for (const std::string script :
+       {"jq '{rows: $n}'", "mapfile -t all < f; x ${all[@]}", "getopts a: opt; x $opt", "x $HOME",
+        "declare -a xs=(1); declare -i k=3; x $k $xs", "sh -c 'x $region'", "a=1 b=2; x $b",
+        "for ((i = 0; i < 2; i++)); do x $i; done", "jq --arg region \"$region\" '$region'"})
+    CHECK_MESSAGE(hints_for(script).empty(), script);
 }

@@ -61,7 +61,8 @@ exit_code convert_to_strict(const invocation& call, const std::string& name, boo
     return report_load_error(call, file.error());
   if (file->json || file->kind() != nullptr || name.ends_with(".py"))
     return report_usage(call, "--to strict requires a workflow in YAML");
-  const auto converted = dsl::convert_to_strict(file->text, template_unless_built_in);
+  std::vector<dsl::mistake> warnings;
+  const auto converted = dsl::convert_to_strict(file->text, template_unless_built_in, &warnings);
   if (!converted)
     return report_definition_error(call, *file, converted.error());
   const auto original = without_files(*file, file->text);
@@ -69,6 +70,7 @@ exit_code convert_to_strict(const invocation& call, const std::string& name, boo
     return report_definition_error(call, original, valid.error());
   // A misspelled key stays a param, and the strict file would no longer warn about it.
   print_definition_warnings(call, original);
+  print_diagnostics(call, file->name, "warning", warnings);
   if (!replace)
     call.out() << *converted;
   else if (const auto replaced = replace_definition_file(name, *converted); !replaced)

@@ -1,0 +1,212 @@
+#include "runtime/dsl/strict/effects.hpp"
+
+#include "runtime/base/command_words.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/dsl/keys.hpp"
+#include "runtime/dsl/pipelines/start_conditions.hpp"
+#include "runtime/dsl/scalar.hpp"
+#include "runtime/dsl/short_forms.hpp"
+#include "runtime/dsl/strict/variables.hpp"
+#include "runtime/params/interpolate.hpp"
+
+#include <algorithm>
+#include <span>
+
+namespace tutti::dsl::strict {
+
+namespace {
+
+std::span<const entry> entries_under(const node& map, std::string_view key) {
+  const auto* found = map.find(key);
+  return found == nullptr ? std::span<const entry>{} : std::span{found->value.entries};
+}
+
+/// Also finds the setting if it is an expression.
+const entry* find_by_name(const node& map, std::string_view name) {
+  const auto found = std::ranges::find_if(map.entries, [&](const entry& item) {
+    return name_in_key(item.key.text) == name;
+  });
+  return found == map.entries.end() ? nullptr : &*found;
+}
+
+/// What a map under `params` was meant to be; empty if it is data.
+std::string_view advice_for_map(const entry& param) {
+  const auto& map = param.value;
+  const auto has_only = [&](std::initializer_list<std::string_view> keys) {
+    return std::ranges::all_of(map.entries, [&](const entry& field) {
+      return std::ranges::count(keys, field.key.text) > 0;
+    });
+  };
+  if (name_in_key(param.key.text) != param.key.text || is_long_param(param))
+    return {};
+  if (map.find("secret") != nullptr && has_only({"secret", "prefix", "mask", "as"}))
+    return "a parameter cannot be a secret; write it under the secrets of a job";
+  const auto* type = map.find("type");
+  const auto names_type = type != nullptr && model::parse_param_type(type->value.text);
+  const auto is_declaration
+    = (map.find("value") != nullptr || map.find("expression") != nullptr)
+      && (names_type || map.find("validator") != nullptr)
+      && has_only({"type", "value", "expression", "validator", "mode", "tags", "meta"});
+  return is_declaration ? "the long form of a parameter needs a type in upper case, such as LONG"
+                        : "";
+}
+
+class effect_checker {
+public:
+  effect_checker(const param_owner& owner, const reading& in)
+    : owner_(owner),
+      map_(owner.map),
+      in_(in) {}
+
+  void check() const {
+    check_params();
+    check_conditions();
+    check_programs();
+    if (owner_.kind == model::step_kind::foreach)
+      check_loop();
+    if (owner_.kind == model::step_kind::step) {
+      check_type_keys();
+      check_hidden_params();
+    }
+    const auto* past = map_.find("depends_on_past");
+    if (const auto* timeout = map_.find("wait_timeout");
+        timeout && past && !resolve(past->value).boolean && !map_.find("wait_for")
+        && !map_.find("signal_dependencies"))
+      reject(*timeout, "this has no effect without wait_for or depends_on_past: true");
+  }
+
+private:
+  void reject(const entry& item, std::string message) const {
+    in_.out.add(item.key.at, path{owner_.where, item.key.text}, std::move(message));
+  }
+
+  void check_params() const {
+    const path where{owner_.where, "params"};
+    for (const auto& param : entries_under(map_, "params")) {
+      const path here{where, param.key.text};
+      const auto name = name_in_key(param.key.text);
+      if (const auto advice = advice_for_map(param); !advice.empty())
+        in_.out.add(param.key.at, here,
+                    std::string{advice} + ". For a map with these keys, write "
+                      + quoted(param.key.text + "<pmap>"));
+      if (owner_.kind == model::step_kind::subworkflow
+          && (name == "subworkflow_id" || name == "subworkflow_version"))
+        in_.out.add(param.key.at, here,
+                    std::string{"this is no parameter; write "}
+                      + (name == "subworkflow_id" ? "workflow_id" : "version")
+                      + R"( beside "params")");
+    }
+  }
+
+  void check_conditions() const {
+    const auto check_one = [&](const node& text, std::string_view key) {
+      if (is_assignment(text.text))
+        in_.out.add(text.at, path{owner_.where, key}, std::string{assignment_message});
+    };
+    if (const auto* condition = map_.find("condition"))
+      check_one(condition->value, "condition");
+    if (const auto* transitions = map_.find("transition"))
+      for (const auto& item : transitions->value.items)
+        check_one(item, "transition");
+    for (const auto& source : entries_under(map_, "dag"))
+      for (const auto& item : source.value.items)
+        check_one(item, "dag");
+  }
+
+  /// No value is pasted into code. A reference can still select the program of an interpreter.
+  void check_programs() const {
+    if (const auto* rule = map_.find("state_expr"))
+      for (const auto& name : params::references_in(rule->value.text))
+        reject(*rule, "no value is pasted into an expression; write " + name
+                        + " without a dollar sign and outside quotes, or $$ for a dollar sign");
+    const auto* defaults = map_.find("defaults");
+    for (const auto* program :
+         {map_.find("interpreter"), defaults ? defaults->value.find("shell") : nullptr}) {
+      const auto words = command_words(program ? program->value.text : "");
+      if (words.size() > 1 && std::any_of(words.begin() + 1, words.end(), [](const auto& part) {
+            return !params::references_in(part).empty();
+          }))
+        reject(*program, "no value is pasted into the options of an interpreter; read the "
+                         "parameter in the script");
+    }
+  }
+
+  void check_loop() const {
+    const auto* values = map_.find("loop_params");
+    if (values == nullptr && map_.find("ranges") == nullptr && map_.find("loop_rows") == nullptr)
+      in_.out.add(map_.at, owner_.where,
+                  "a foreach needs loop_params, loop_rows or ranges; a list under params is passed "
+                  "whole to each iteration");
+    for (const auto& range : entries_under(map_, "ranges"))
+      if (values != nullptr && find_by_name(values->value, range.key.text) != nullptr)
+        in_.out.add(range.key.at, path{owner_.where, "ranges"},
+                    quoted(range.key.text) + " is defined twice, here and in loop_params");
+  }
+
+  bool has_built_in_type() const {
+    const auto* type = map_.find("type");
+    const auto* version = map_.find("type_version");
+    return type == nullptr
+           || (model::parse_step_type(type->value.text)
+               && !(in_.find_template
+                    && in_.find_template(type->value.text,
+                                         version ? version->value.text : "default")));
+  }
+
+  void check_type_keys() const {
+    if (const auto* version = map_.find("type_version"); version && has_built_in_type())
+      reject(*version, "this has no effect unless type names a job template");
+    if (const auto* version = map_.find("sub_type_version");
+        version && !map_.find("sub_type") && has_built_in_type())
+      reject(*version, "this has no effect without sub_type");
+    const auto* type = owner_.type;
+    if (const auto* account = find_by_name(map_, "run_as");
+        account && type && !model::step_types::runs_process(type->id)
+        && !model::step_types::accepts_pod(*type) && type->id != model::step_type::worker)
+      reject(*account, "this applies only to jobs that run a process or a pod");
+    if (const auto* interpreter = find_by_name(map_, "interpreter");
+        interpreter && interpreter->key.text != "interpreter" && map_.find("command"))
+      reject(*interpreter, "this applies only to a script, and has no effect on a command");
+    if (const auto* memory = map_.find("job_memory_mb");
+        memory && resolve(memory->value).kind != scalar_kind::integer)
+      reject(*memory, "found " + describe(memory->value) + ", expected a number of megabytes");
+  }
+
+  /// A default must not override what is written closer to the job.
+  void check_hidden_params() const {
+    if (code_of(owner_).empty() || &environment_owner(owner_) != &map_)
+      return;
+    const auto is_own = [&](std::string_view name) {
+      return std::ranges::any_of(std::array{"env", "secrets"}, [&](const char* key) {
+        return map_.find(key) != nullptr && find_by_name(map_.find(key)->value, name) != nullptr;
+      });
+    };
+    for (const auto* inner = &owner_; inner->parent != nullptr; inner = inner->parent)
+      for (const auto& [name, value] : inner->params)
+        if (const auto* variable = find_default_variable(*inner->parent, name);
+            variable != nullptr && !is_own(name) && !is_reference_to(variable->value, name))
+          in_.out.add(value->at, owner_.where,
+                      "the variable " + quoted(name) + " of defaults on line "
+                        + std::to_string(variable->key.at.line)
+                        + " hides this parameter; rename one of them, or set it in the job's env");
+  }
+
+  const param_owner& owner_;
+  const node& map_;
+  const reading& in_;
+};
+
+} // namespace
+
+void check_effects(const param_owner& owner, const reading& in) {
+  effect_checker{owner, in}.check();
+}
+
+void check_extra_info(const node& document, report& out) {
+  for (const auto& item : entries_under(document, "extra_info"))
+    if (item.key.text == "workflow" || std::ranges::count(request_words, item.key.text) > 0)
+      out.add(item.key.at, path{"extra_info"},
+              quoted(item.key.text) + " is a field of the request, so metadata cannot have this name");
+}
+
+} // namespace tutti::dsl::strict
