@@ -15,6 +15,7 @@
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/locations.hpp"
 #include "runtime/dsl/places.hpp"
+#include "runtime/engine/views/rows.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
 #include <algorithm>
@@ -127,6 +128,20 @@ push_verdict judge(const submission& x, const params::expression_evaluator& lang
   return verdict;
 }
 
+/// A new workflow in the strict format belongs to the caller, unless it names an owner.
+status add_default_owner(submission& x) {
+  auto& properties = x.body.properties;
+  if (!x.yaml || (properties && properties->owner) || x.asked.user.empty()
+      || !is_strict_yaml(x.asked.body))
+    return unit{};
+  const auto state = engine::views::read_workflow(x.deps->rows, x.body.workflow.id);
+  if (!state)
+    return state.error();
+  if (!*state || (*state)->latest_version == 0)
+    (properties ? *properties : properties.emplace()).owner = model::user{x.asked.user, {}, false};
+  return unit{};
+}
+
 /// Its expressions are tried out: where that takes long, on a thread that serves nobody else.
 void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, verdict_use then) {
   auto x = std::make_shared<submission>(submission{
@@ -148,6 +163,8 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
     return x->to(to_response(source.error()));
   x->source = std::move(*source);
   if (auto ok = check_push_rights(x->asked, x->body, x->asked.method != "POST"); !ok)
+    return x->to(to_response(ok.error()));
+  if (auto ok = add_default_owner(*x); !ok)
     return x->to(to_response(ok.error()));
   if (x->details || x->asked.method == "POST") {
     auto stored = engine::views::workflow_definition(deps->rows, x->body.workflow.id, "default");

@@ -5,6 +5,7 @@
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/defaults.hpp"
 
 #include <algorithm>
@@ -113,6 +114,12 @@ std::string date_moved_by_delay(const model::time_trigger& trigger,
   return {};
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
+bool runs_strict_code(const model::step& step) {
+  return model::step_types::find_strict_code(step) != nullptr
+         || (step.steps && std::ranges::any_of(*step.steps, runs_strict_code));
+}
+
 } // namespace
 
 void add_jitter_hints(const model::workflow& definition, std::vector<std::string>& hints) {
@@ -123,6 +130,9 @@ void add_jitter_hints(const model::workflow& definition, std::vector<std::string
   auto names = dates_read_by(definition);
   // Code in a bundle can read the date from its environment.
   names.emplace_back("TARGET_RUN_DATE");
+  // Strict code passes all built-in params to the programs that it calls.
+  if (std::ranges::any_of(definition.steps, runs_strict_code))
+    names.insert(names.end(), {"RUN_DATE", "TARGET_RUN_HOUR"});
   for (std::size_t i = 0; i < std::min(triggers.size(), dsl::hint_limit); ++i)
     if (const auto name = date_moved_by_delay(triggers[i], names); !name.empty())
       hints.push_back("workflow.timeTriggers[" + std::to_string(i) + "].fuzzy_max_delay can change "

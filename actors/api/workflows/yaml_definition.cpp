@@ -15,13 +15,18 @@ result<model::workflow_create_request> read_yaml_definition(std::string_view yam
   if (!request)
     return request;
   auto errors = engine::check_file_params(request->workflow).strict_errors;
-  dsl::report found;
-  const auto document = errors.empty() ? std::nullopt : dsl::load_tree(yaml, found);
-  if (!document || !dsl::strict::is_strict(*document))
+  if (errors.empty() || !is_strict_yaml(yaml))
     return request;
+  dsl::report found;
   for (auto& located : dsl::locate(yaml, std::move(errors)))
     found.add({located.line, located.column}, std::move(located.message));
   return found.to_error();
+}
+
+bool is_strict_yaml(std::string_view yaml) {
+  dsl::report ignored;
+  const auto document = dsl::load_tree(yaml, ignored);
+  return document && dsl::strict::is_strict(*document);
 }
 
 } // namespace tutti::http

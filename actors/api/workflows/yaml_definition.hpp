@@ -12,4 +12,6 @@ result<model::workflow_create_request> read_yaml_definition(std::string_view yam
                                                             const dsl::template_lookup& templates,
                                                             std::vector<dsl::mistake>* hints);
 
+bool is_strict_yaml(std::string_view yaml);
+
 } // namespace tutti::http
