@@ -49,7 +49,7 @@ tutti_test_folder(ctl_test node unit/ctl USES tutti_ctl tutti_actors)
 tutti_test_folder(scenario_test scenario scenario COMPUTES USES tutti_engine_world tutti_codec tutti_engine
   PRECOMPILE <test/scenario/support/world.hpp>)
 tutti_test_folder(cron_test unit unit/cron COMPUTES USES tutti_codec tutti_runtime)
-tutti_test_folder(conformance_test conformance conformance COMPUTES USES tutti_codec tutti_engine)
+tutti_test_folder(conformance_test conformance conformance COMPUTES USES tutti_engine_world tutti_codec tutti_engine)
 tutti_test_folder(jobs_test unit unit/jobs COMPUTES USES tutti_engine)
 tutti_test_folder(peers_test node unit/cluster USES tutti_actors)
 # Conversations wait for most of their time, so they go side by side: by the first digit of their numbers.

@@ -3,6 +3,7 @@
 import copy
 import json
 import random
+from pathlib import Path
 
 import jsonschema
 import pytest
@@ -41,6 +42,27 @@ workflow:
   dag: sequential
 """, "-p", f"region={HOSTILE}", "-p", f"out={node.folder / 'as-written.txt'}", "-p", "RUN_DATE=20260105")
     assert (node.folder / "as-written.txt").read_text() == f"{HOSTILE}|$$ $region ${{region}}|7|1|2026-01-05|"
+
+
+def test_a_new_workflow_without_an_owner_belongs_to_the_caller(node):
+    path = node.file("""tutti: 1
+workflow:
+  id: sales
+  params: {region: eu}
+  jobs:
+    - job: {id: load, type: shell, script: 'echo "$region, $HOME" > out.txt'}
+""")
+    node.tutti("run", path, "-u", "ana")
+    node.tutti("push", node.file(path.read_text().replace("eu", "us")), "-u", "ben")
+    assert node.get("/workflows/sales/versions/latest")["properties_snapshot"]["owner"] == "ana"
+
+
+def test_a_push_warns_if_a_delay_can_change_a_date_that_a_called_script_gets(node):
+    text = """tutti: 1
+workflow: {id: delayed, schedule: {cron: "59 8 * * *", timezone: Asia/Tokyo, fuzzy_max_delay: 30min}, time_trigger_disabled: true,
+           jobs: [job: {id: a, type: shell, command: ./load}]}
+"""
+    assert "can change RUN_DATE" in node.push(text).stderr
 
 
 def test_a_script_file_and_a_bundle_of_a_strict_file(node):
@@ -91,6 +113,18 @@ def test_generated_scripts_print_the_same_after_a_conversion(node):
             before, after = (node.tutti("logs", "generated", 2 * instance + n, f"j{i}").stdout for n in (1, 2))
             assert before
             assert after == before, jobs[i + 1]["job"]["script"]
+
+
+@pytest.mark.parametrize("name", ["batch-size", "meter-readings", "mirror-check", "month", "nightly-cleanup", "store-sales", "warehouse-load"])
+def test_an_example_prints_the_same_after_a_conversion(node, name):
+    path = node.file((Path(__file__).parents[1] / "fixtures" / "maestro_format" / f"{name}.yaml").read_text())
+    node.tutti("run", path, "-p", "RUN_TS=1767268800000")
+    node.tutti("convert", "--to", "strict", "--write", path)
+    node.tutti("run", path, "-p", "RUN_TS=1767268800000")
+    before, after = (sorted(node.tutti("logs", name, instance, "-o", "text").stdout.splitlines()) for instance in (1, 2))
+    assert before
+    assert after == before
+    node.tutti("pause", name)
 
 
 def test_a_file_that_cannot_be_converted_is_left_alone(node):
@@ -176,3 +210,20 @@ def test_the_schema_and_the_reader_agree_on_a_key_in_every_map(node, extra):
         assert validator.is_valid(document) == is_readable(document), changed
         rejected += not validator.is_valid(document)
     assert rejected > 20
+
+
+def test_the_schema_rejects_the_combinations_that_the_reader_rejects(node):
+    validator = jsonschema.Draft7Validator(json.loads(node.tutti("schema", "--strict").stdout))
+    hook = "on_exit: {mail: a@example.com}"
+    for keys in [
+        "schedule: {cron: '@daily', start: '2027-01-04'}", "schedule: {cron: '@daily', every: 1h}", "schedule: {every: 1h, run_in_gap: true}",
+        "schedule: []", "time_triggers: [{type: CRON, cron: 0 9 * * *, interval: 1h}]", "on_failure: []", "on_failure: {chat: {secret: s, message: m}}",
+        "params: {priority: 3}", "params: {n: }", "defaults: {env: prod}", "defaults: {retry: {}}", "start_on: {s: {n: {'!=': 1}}}",
+        "jobs: [job: {id: a, type: noop, retry_policy: {backoff: {type: FIXED_BACKOFF, error_retry_exponent: 2}}}]",
+        "jobs: [job: {id: a, type: noop, wait_for: {s: {n: {'!=': 1}}}}]", "jobs: [job: {id: a, type: shell, command: x, job_memory_mb: 2GB}]",
+        f"jobs: [foreach: {{id: f, ranges: {{i: {{to: 2}}}}, jobs: [job: {{id: a, type: noop, {hook}}}]}}]",
+    ]:
+        document = {"tutti": 1, "workflow": {"id": "w", "jobs": [{"job": {"id": "a", "type": "noop"}}]} | yaml.safe_load(keys)}
+        assert not validator.is_valid(document), keys
+        answer = node.call("PUT", "/workflows/actions/validate/yaml", yaml.safe_dump(document), {"Content-Type": "application/yaml"})
+        assert answer.status == 400, keys
