@@ -3,6 +3,7 @@
 add_executable(tutti-step
   main.cpp
   account_files.cpp
+  background_processes.cpp
   boost_json.cpp
   container.cpp
   daemon_link.cpp

@@ -1,16 +1,19 @@
 #include "tools/step/sandbox_init.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
+#include "tools/step/background_processes.hpp"
 
 #include <poll.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include <array>
 #include <cerrno>
 #include <charconv>
 #include <csignal>
+#include <tuple>
 
 namespace tutti::step {
 
@@ -32,14 +35,25 @@ void send_packet(int channel, init_packet kind, const std::string& text = {}) {
   ::send(channel, packet.data(), packet.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
+/// Process 1 shares its standard error with the job.
+void print_note(const std::string& note) {
+  if (!note.empty())
+    std::ignore = ::write(STDERR_FILENO, note.data(), note.size());
+}
+
 /// False if no child is left.
-bool reap_job(pid_t first, bool terminating) {
+bool reap_job(pid_t first, background_processes& background, bool terminating) {
   for (;;) {
     int how = 0;
     const auto pid = ::waitpid(-1, &how, WNOHANG | __WALL);
     if (pid <= 0)
       return pid == 0;
-    if (pid != first)
+    if (pid != first || background.has_command_ended()) {
+      background.on_process_ended(how);
+      continue;
+    }
+    background.on_command_ended(how);
+    if (background.are_awaited())
       continue;
     send_packet(init_channel_fd, init_packet::ended, std::to_string(how));
     // On the way to a requested end, the others have the rest of the grace to clean up.
@@ -60,10 +74,15 @@ void take_init_signals(int signals) {
   ::kill(-1, SIGTERM);
 }
 
-/// With `main_only`, a stop signals only the first process, and the others are killed after it.
-void serve_job(pid_t first, int signals, bool main_only) {
+void serve_job(pid_t first, int signals, const worker::step_order& order) {
+  background_processes background{order};
+  // A stop then signals only the first process, and the others are killed after it.
+  const auto main_only = order.limits.graceful_stop_ms > 0 && !background.are_awaited();
   std::array<pollfd, 2> ready{{{init_channel_fd, POLLIN, 0}, {signals, POLLIN, 0}}};
-  for (bool terminating = false; reap_job(first, terminating && !main_only);) {
+  auto terminating = false;
+  while (reap_job(first, background, terminating && !main_only)) {
+    if (!terminating)
+      print_note(background.take_waiting_note());
     if (::poll(ready.data(), ready.size(), -1) <= 0)
       continue;
     take_init_signals(signals);
@@ -77,6 +96,10 @@ void serve_job(pid_t first, int signals, bool main_only) {
       ready[0].fd = -1;
   }
   take_init_signals(signals);
+  if (background.are_awaited())
+    send_packet(init_channel_fd, init_packet::ended, std::to_string(background.job_status()));
+  if (!terminating)
+    print_note(background.final_note());
 }
 
 } // namespace
@@ -109,7 +132,7 @@ void run_init(const worker::step_order& order, int cgroup_count, const start_hoo
     fail_init(first.error().message
               + "; in its sandbox a step sees only a part of the host's files");
   send_packet(init_channel_fd, init_packet::started);
-  serve_job(*first, signals, order.limits.graceful_stop_ms > 0);
+  serve_job(*first, signals, order);
   ::_exit(0);
 }
 

@@ -71,6 +71,14 @@ void log_piece(std::string_view piece, worker::segment_writer& into, Hear& hear)
     hear.feed(piece);
 }
 
+/// A note is not a part of what the job has printed, so it is never quoted as its error.
+void log_note(std::string_view note, worker::segment_writer& into) {
+  if (note.empty())
+    return;
+  into.mark_time(now_ms());
+  into.append(note);
+}
+
 } // namespace
 
 supervisor::supervisor(const worker::run_folder& folder, worker::unique_fd lock,
@@ -258,20 +266,41 @@ void supervisor::reap() {
     // Looked at first: while the first process is a zombie, its group cannot be reused.
     if (::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
       nothing_left_ = errno == ECHILD;
+      if (nothing_left_ && !first_ended_ && awaits_background()) {
+        first_ended_ = true;
+        result_.end_time = now_ms();
+      }
       return;
     }
-    if (info.si_pid == 0)
+    if (info.si_pid == 0) {
+      if (awaits_background() && !result_.terminated)
+        log_note(background_.take_waiting_note(), err_log_);
       return;
-    if (info.si_pid == job_.pid)
+    }
+    const auto is_first = info.si_pid == job_.pid && !background_.has_command_ended();
+    if (is_first && !awaits_background())
       on_first_process_ended();
     int how = 0;
     rusage used{};
     ::wait4(info.si_pid, &how, 0, &used);
     cpu_us_ += to_us(used.ru_utime) + to_us(used.ru_stime);
     result_.max_rss_bytes = std::max(result_.max_rss_bytes, std::int64_t{used.ru_maxrss} * 1024);
-    if (info.si_pid == job_.pid)
-      take_wait_status(how);
+    if (is_first)
+      background_.on_command_ended(how);
+    else if (is_job_reaper())
+      background_.on_process_ended(how);
+    if (background_.has_command_ended())
+      take_wait_status(background_.job_status());
   }
+}
+
+/// Otherwise the job's processes are those of a warm parent, or of process 1 of a sandbox.
+bool supervisor::is_job_reaper() const {
+  return !order_.warm && !job_.channel;
+}
+
+bool supervisor::awaits_background() const {
+  return is_job_reaper() && background_.are_awaited();
 }
 
 void supervisor::take_wait_status(int how) {
@@ -386,6 +415,12 @@ void supervisor::terminate(std::int64_t grace_ms, const std::string& why) {
   result_.message = why;
   if (job_.channel)
     return ask_init_to_terminate(job_.channel.get());
+  // The ID of the first process and its group may have been reused.
+  if (background_.has_command_ended()) {
+    worker::signal_descendants(SIGTERM);
+    worker::signal_descendants(SIGCONT);
+    return;
+  }
   if (order_.limits.graceful_stop_ms > 0) {
     ::kill(job_.pid, SIGTERM);
     ::kill(-job_.pid, SIGCONT);
@@ -440,6 +475,8 @@ void supervisor::complete_result() {
   read_log(job_.err, err_mask_, err_log_, err_end_, rounds_max);
   log_piece(out_mask_.finish(), out_log_, scanner_);
   log_piece(err_mask_.finish(), err_log_, err_end_);
+  if (!result_.terminated)
+    log_note(background_.final_note(), err_log_);
   if (order_.warm)
     complete_warm_result();
   else if (order_.sandbox)

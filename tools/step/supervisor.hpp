@@ -7,6 +7,7 @@
 #include "actors/executors/process/run_folder.hpp"
 #include "actors/executors/process/step_files.hpp"
 #include "runtime/base/masker.hpp"
+#include "tools/step/background_processes.hpp"
 #include "tools/step/daemon_link.hpp"
 #include "tools/step/external_id.hpp"
 #include "tools/step/job_start.hpp"
@@ -52,6 +53,8 @@ private:
   void take_signals();
   void interrupt();
   void reap();
+  bool is_job_reaper() const;
+  bool awaits_background() const;
   void on_first_process_ended();
   void take_wait_status(int how);
   void take_warm_report();
@@ -92,9 +95,10 @@ private:
   worker::output_scanner scanner_;
   worker::last_line err_end_;
   external_id_file external_id_{folder_, secrets_};
+  background_processes background_{order_};
   worker::job_result result_;
 
-  /// The first process of the job is gone; others may be left.
+  /// The first process of the job is gone; others may be left, unless they are awaited.
   bool first_ended_ = false;
   bool nothing_left_ = false;
   /// When patience with a job that shall end is over.

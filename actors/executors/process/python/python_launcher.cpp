@@ -131,7 +131,11 @@ status python_launcher::apply(job_spec& spec) {
   spec.python.reset();
   describe_masked_values(spec);
   const auto has_image = spec.sandbox && !spec.sandbox->image.empty();
-  const auto is_warm = job.allows_warm_start && options_.warm_max > 0 && !has_image;
+  // A warm parent does not wait for background processes.
+  const auto may_wait = std::ranges::any_of(spec.env, [](const auto& variable) {
+    return variable.first == "TUTTI_WAIT_FOR_BACKGROUND";
+  });
+  const auto is_warm = job.allows_warm_start && options_.warm_max > 0 && !has_image && !may_wait;
   const auto root = spec.sandbox ? std::string{sandbox_folder} + "/python" : unpacked_;
   if (spec.sandbox)
     spec.sandbox->mounts.push_back({.source = unpacked_, .target = root});
