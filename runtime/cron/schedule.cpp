@@ -1,11 +1,13 @@
 #include "runtime/cron/schedule.hpp"
 
+#include "runtime/cron/field_text.hpp"
 #include "runtime/cron/jitter.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -67,6 +69,28 @@ result<expression> expression_of(const trigger& x) {
 
 std::string message_of(const error& why) {
   return why.message;
+}
+
+/// `parse` reports why five fields are not a Quartz expression, so each is tried alone.
+std::string invalid_field_words(const std::vector<std::string_view>& parts) {
+  constexpr std::pair<std::string_view, std::string_view> names_and_values[]
+    = {{"minute", "0 to 59"},
+       {"hour", "0 to 23"},
+       {"day", "1 to 31"},
+       {"month", "1 to 12 or JAN to DEC"},
+       {"weekday", "0 to 7 or MON to SUN"}};
+  for (std::size_t tried = 0; tried < parts.size(); ++tried) {
+    std::string alone;
+    for (std::size_t i = 0; i < parts.size(); ++i)
+      alone.append(i == tried ? parts[i] : "*").append(" ");
+    if (parse(alone))
+      continue;
+    const auto& [name, values] = names_and_values[tried];
+    return ": the " + std::string{name} + " [" + std::string{parts[tried]}
+           + "] is invalid; expected *, or values from " + std::string{values}
+           + ", with lists, steps and ascending ranges";
+  }
+  return {};
 }
 
 } // namespace
@@ -258,17 +282,14 @@ std::string plain_words(const trigger& x, const flaw& found) {
            + "]; use a name such as Europe/Berlin, UTC or +05:30";
   if (found.kind != flaw_kind::expression || x.kind != trigger_kind::cron)
     return found.text;
-  // The last part of the message explains a wrong number of fields.
-  auto count = 0;
-  auto in_field = false;
-  for (const char c : or_null(x.cron)) {
-    const auto is_space = c == ' ' || c == '\t';
-    count += !in_field && !is_space ? 1 : 0;
-    in_field = !is_space;
-  }
-  const auto of_length = count < 5 || count > 7;
-  return "[" + or_null(x.cron) + "] is not a valid cron expression"
-         + (of_length ? "" : " (" + found.text + ")")
+  auto text = or_null(x.cron);
+  const auto start = "[" + text + "] is not a valid cron expression";
+  std::ranges::replace(text, '\t', ' ');
+  auto parts = split(text, " ");
+  std::erase(parts, std::string_view{});
+  if (parts.size() == 5)
+    return start + invalid_field_words(parts);
+  return start + (parts.size() == 6 || parts.size() == 7 ? " (" + found.text + ")" : "")
          + "; expected 5 fields, minute hour day month weekday, such as \"30 6 * * MON-FRI\", or "
            "the 6 or 7 of Quartz";
 }
