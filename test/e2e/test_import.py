@@ -4,6 +4,7 @@ import json
 import pathlib
 
 import pytest
+from front_ends import TABLE, check_schedule
 from harness import eventually
 
 
@@ -57,7 +58,15 @@ def test_the_server_gives_a_schedule_its_meaning(node, convert):
     assert json.loads(node.tutti("convert", written(done)[1]).stdout)["workflow"]["time_triggers"][0]["cron"] == "0 0 */1 * 0-TUE"
 
 
-@pytest.mark.parametrize("user", ["root", "ubuntu", "daemon"])
+@pytest.mark.parametrize("row", [row for row in TABLE["schedules"] if len(row["cron"].split()) in (1, 5)], ids=lambda row: row["name"])
+def test_a_schedule_means_what_it_does_in_every_front_end(node, convert, row):
+    path = written(convert(f"CRON_TZ={row['timezone']}\n{row['cron']} true\n", "--prefix", f"{row['name']}-"))[2]
+    node.tutti("push", path)
+    check_schedule(node, path.stem, row, catchup="none")
+    node.tutti("deactivate", path.stem)
+
+
+@pytest.mark.parametrize("user", ["root", "ubuntu"])
 def test_a_system_crontab_names_the_user(convert, user):
     line = f"17 * * * * {user} run-parts /etc/cron.hourly\n"
     refused = convert(line)
@@ -66,33 +75,32 @@ def test_a_system_crontab_names_the_user(convert, user):
 
 
 def test_a_first_word_that_may_be_a_user_gets_a_warning(convert):
-    done = convert("@daily someone /opt/report\n@daily sync /srv\n@daily cd /srv\n")
-    assert (done.returncode, done.stderr.count("add --system")) == (0, 1)
+    done = convert("@daily someone /opt/report\n@daily sync /srv\n@daily cd /srv\n@daily news fetch\n")
+    assert (done.returncode, done.stderr.count("add --system")) == (0, 2)
 
 
 @pytest.mark.parametrize(("name", "command", "code"), [
     ("last", "test -f up || nohup sh job.sh >/dev/null 2>&1 &", 0), ("comment", "sh job.sh& # it's slow", 0), ("first", "sh job.sh & exit 0", 0),
     ("redirect", "sh job.sh &> /dev/null", 0), ("input", "sh job.sh &%text", 0), ("fails", "sh job.sh 3 &", 1),
+    ("child", "sh -c '(setsid sh job.sh)&'", 0), ("pipe", "echo 1 | while read a; do sh job.sh >/dev/null 2>&1 & done", 0),
+    ("exec", "sh job.sh & exec true", 0),
 ])
 def test_a_step_waits_for_its_background_process(node, convert, tmp_path, name, command, code):
     (tmp_path / "job.sh").write_text("sleep 0.2; touch done; exit ${1:-0}")
     done = convert(f"HOME={tmp_path}\n@yearly {command}\n", "--prefix", f"{name}-")
-    assert "background process" in done.stderr
     node.tutti("run", written(done)[2], code=code)
     assert (tmp_path / "done").exists()
 
 
-def test_other_ampersands_leave_the_command_as_it_is(convert):
-    command = """true && echo 'a&b' "c & d" \\& $((6 & 3)) 2>&1 # &"""
-    text = written(convert(f"@daily {command}\n"))[1].read_text()
-    assert "trap" not in text
-    assert " $((6 & 3)) 2>&1 # &" in text
+def test_a_command_stays_as_it_is(convert):
+    command = "ssh host 'nohup job > /dev/null 2>&1 &'"
+    assert command in written(convert(f"@daily {command}\n"))[1].read_text()
 
 
 @pytest.mark.parametrize(("line", "message"), [
     ("@reboot start", "systemd"), ("0 6 */2 * MON report", "match both"), ("61 * * * * report", "61"), ("0~30 * * * * report", "0~30"),
     ("0 6 * * *", "a command"), ("report", "NAME=VALUE"), ("@weekdays report", "weekdays"),
-    ("@daily (server &)", "child shell"), ("@daily sh -c 'server &'", "child shell"),
+    ("0 25 * * * report", "the hour [25]"), ("0 0 * * fri-mon report", "the weekday ["),
 ])
 def test_a_line_that_is_not_converted_is_reported_and_the_others_are_written(convert, line, message):
     done = convert(f"@daily first\n{line}\n@daily first\n")

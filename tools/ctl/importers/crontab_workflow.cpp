@@ -48,6 +48,8 @@ void write_crontab_env(dsl::yaml_writer& out, const crontab_entry& entry,
                                {"TZ", context.timezone}};
   if (!context.home.empty())
     env.set("HOME", context.home);
+  // Cron does not kill what a command leaves running.
+  env.set("TUTTI_WAIT_FOR_BACKGROUND", "1");
   for (const auto& [name, value] : entry.variables) {
     if (name == "RANDOM_DELAY")
       warnings.emplace_back("RANDOM_DELAY is not converted; set fuzzy_max_delay in the schedule");
