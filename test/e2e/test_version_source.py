@@ -1,5 +1,7 @@
 """The source that is stored with a version."""
 
+import hashlib
+
 import pytest
 from harness import Node
 
@@ -78,6 +80,14 @@ def test_a_push_warns_if_the_written_source_is_too_large(node, tmp_path):
     (tmp_path / "flow.yaml").write_text(WITH_FILES.replace("with-files", "large") + "\n#" + "x" * 800_000)
     assert "exceed 1 MiB" in node.tutti("push", tmp_path / "flow.yaml").stderr
     assert "needs_files" not in node.get("/workflows/large/versions/active/source")
+
+
+def test_a_source_line_applies_only_to_its_document(node):
+    text = YAML.replace("commented", "edited")
+    line = f"\n# tutti-source: YQ== Yg== {hashlib.md5(text.encode()).hexdigest()}\n"
+    for sent, stored in ((text + line, "b"), (f"{text}\n# edited{line}",) * 2):
+        node.push(sent)
+        assert node.get("/workflows/edited/versions/latest/source")["text"] == stored
 
 
 @pytest.mark.parametrize("line", ["see the wiki", "YQ==", "YQ== /w==", "YQ== YQ==\n# more"])

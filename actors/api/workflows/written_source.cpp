@@ -2,6 +2,7 @@
 
 #include "actors/http/utf8.hpp"
 #include "runtime/base/base64.hpp"
+#include "runtime/base/md5.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/dsl.hpp"
 
@@ -21,7 +22,7 @@ std::optional<std::string> decode_source_field(std::string_view field, std::size
 
 std::string with_written_source(std::string yaml, const written_source& source) {
   const auto line = std::string{written_source_mark} + to_base64(source.name) + " "
-                    + to_base64(source.text) + "\n";
+                    + to_base64(source.text) + " " + md5_hex(yaml) + "\n";
   if (yaml.size() + line.size() <= dsl::size_limit)
     yaml += line;
   return yaml;
@@ -32,7 +33,11 @@ std::optional<written_source> take_written_source(std::string& yaml) {
   const auto start = yaml.rfind(written_source_mark);
   if (start == std::string::npos || yaml.size() > dsl::size_limit)
     return std::nullopt;
-  const auto fields = trimmed(std::string_view{yaml}.substr(start + written_source_mark.size()));
+  auto fields = trimmed(std::string_view{yaml}.substr(start + written_source_mark.size()));
+  const auto digest = " " + md5_hex(std::string_view{yaml}.substr(0, start));
+  if (!fields.ends_with(digest))
+    return std::nullopt;
+  fields.remove_suffix(digest.size());
   const auto space = fields.find(' ');
   if (space == std::string_view::npos || fields.find('\n') != std::string_view::npos)
     return std::nullopt;

@@ -5,8 +5,9 @@
 #include <string_view>
 
 /// A client that puts script files or bundles into YAML sends the author's text along, as a last
-/// line `# tutti-source: NAME TEXT` with both in Base64. As a comment, it changes no position and
-/// no meaning, also for servers that do not know it.
+/// line `# tutti-source: NAME TEXT DIGEST`. NAME and TEXT are in Base64. As a comment, it changes
+/// no position and no meaning, also for servers that do not know it. Those store the line, so
+/// DIGEST, the MD5 of what precedes it, shows whether the document has been edited since.
 namespace tutti::http {
 
 struct written_source {
