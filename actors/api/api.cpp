@@ -19,6 +19,7 @@
 #include "actors/api/system/web_files.hpp"
 #include "actors/api/workers/routes.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/dsl/dsl.hpp"
 
 #include <charconv>
 #include <limits>
@@ -177,12 +178,23 @@ result<run_name> run_of(param_reader& read) {
   return name;
 }
 
+namespace {
+
+/// Maestro's response has no details, so only the plain one names the cause.
+error page_size_error() {
+  error failure{ec::bad_request, validation_failure};
+  failure.fields = dsl::location_fields({{0, 0, {}, "first and last must be from 1 to 200"}});
+  return failure;
+}
+
+} // namespace
+
 result<page_request> page_of(param_reader& read) {
   page_request page{read.int64("first"), read.int64("last"), std::nullopt};
   // Bounds are checked before the two are looked at together, as the framework does.
   for (const auto& size : {page.first, page.last})
     if (size && (*size < 1 || *size > 200))
-      return error{ec::bad_request, validation_failure};
+      return page_size_error();
   if (page.first && page.last)
     return error{ec::bad_request, "Either first or last need to be provided, but not both"};
   if (!page.first && !page.last)
@@ -198,7 +210,7 @@ result<page_request> page_of(param_reader& read) {
 result<std::int64_t> list_size(param_reader& read, std::int64_t fallback) {
   auto n = read.int64("first").value_or(fallback);
   if (n < 1 || n > 200)
-    return error{ec::bad_request, validation_failure};
+    return page_size_error();
   return n;
 }
 

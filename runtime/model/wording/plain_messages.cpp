@@ -33,6 +33,10 @@ constexpr rewording error_rewordings[] = {
   {"~ for expr=[*]", "$1 in the expression [$2]"},
   {"/ by zero", "division by zero"},
   {"For input string: \"*\"", "\"$1\" is not a number"},
+  {"Failed calling method #0: *", "$1() failed: %2"},
+  {"Failed calling method #1: *", "$1() failed: %2"},
+  {"Failed calling method #2: *", "$1() failed: %2"},
+  {"Failed calling method #3: *", "$1() failed: %2"},
   // Params
   {"ParameterDefinition type mismatch name [*] from [#] != to [#]",
    "param \"$1\" must have the type $3, not $2"},
@@ -47,6 +51,28 @@ constexpr rewording error_rewordings[] = {
   {"~ but is [class [D]", "$1 but is [Double array]"},
   {"~ but is [class [Z]", "$1 but is [Boolean array]"},
   // Validation
+  {"Failed to convert '#' with value: '*'", R"(invalid value "$2" for the parameter $1)"},
+  {"~.retryPolicy RetryPolicy: *", "$1: %2"},
+  {"#_retry_limit value [*] is parsed to [#] but cannot be less than [#] or more than [#]",
+   "the number of $1 retries must be from $4 to $5, but is $2"},
+  {"#_retry_exponent value [*] is parsed to [#] but cannot be less than [#] or more than [#]",
+   "the backoff factor of $1 retries must be from $4 to $5, but is $2"},
+  {"#_retry_limit_in_secs value [*] is parsed to [#] but cannot be less than [#] or more than [#]",
+   "the longest backoff of $1 retries must be from $4 to $5 seconds, but is $2"},
+  {"#_retry_backoff_in_secs value [*] is parsed to [#] but cannot be less than [#] or more than "
+   "[#]",
+   "the backoff of $1 retries must be from $4 to $5 seconds, but is $2"},
+  {"timeout [?]/[*] cannot be non-positive or more than system limit: # days",
+   "the timeout must be more than 0 and at most $3 days, but is $2"},
+  {"~timeout [?]/[*] cannot be non-positive or more than system limit: # days",
+   "$1must be more than 0 and at most $4 days, but is $3"},
+  {"workflow.timeTriggers[#] the interval between time triggers is less than the minimal value "
+   "[60000] millis",
+   "the runs of the schedule at index $1 must be at least one minute apart"},
+  {"workflow.timeTriggers[#] the interval between time triggers is less than the minimal value "
+   "[120000] millis",
+   "the runs of the schedule at index $1 must be at least two minutes apart, or one minute with "
+   "every_minute"},
   {"workflow.steps [workflow step transition] is invalid for step [*]'s successor step id [*], "
    "which does not exist in steps",
    R"(step "$1" has a transition to the unknown step "$2")"},

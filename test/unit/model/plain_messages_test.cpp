@@ -51,6 +51,7 @@ TEST_CASE("Maestro's errors lose their Java classes and internal phrases") {
     {"Cannot restart workflow instance [a][1], because of its parent: workflow instance [b][2][3]",
      "Cannot restart workflow instance a/1, because of its parent: workflow instance b/2 run 3"},
     {"java.lang.ArithmeticException", ""},
+    {"Failed calling method substring1: begin 9", "substring() failed: begin 9"},
   };
   for (const auto& [maestro, plain] : cases) {
     CHECK(plain_error(maestro) == plain);
