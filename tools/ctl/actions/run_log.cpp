@@ -12,18 +12,19 @@ namespace tutti::ctl {
 
 namespace {
 
-constexpr std::int64_t merged_lines_max = 10'000;
 constexpr std::int64_t merged_iterations_max = 200;
 
 /// Merges the log of a run with those of its iterations, which the API has as runs of their own.
 class run_log_collector {
 public:
-  run_log_collector(const arguments& flags, const server_link& link) : flags_(flags), link_(link) {}
+  run_log_collector(const run_log_query& query, const server_link& link)
+    : query_(query),
+      link_(link) {}
 
   /// @param prefix of the ids of its steps: `fit[store=318]/` for an iteration
   // NOLINTNEXTLINE(misc-no-recursion): the number of iterations is limited
   status add_run(const run_name& run, const std::string& prefix) {
-    const auto steps = prefix.empty() ? selected_steps() : std::vector<std::string>{};
+    const auto steps = prefix.empty() ? query_.steps : std::vector<std::string>{};
     const auto log = link_.get(target_of(run, steps));
     if (!log)
       return log.error();
@@ -53,20 +54,8 @@ public:
 private:
   using timed_line = std::pair<std::int64_t, json_value>;
 
-  std::vector<std::string> selected_steps() const {
-    std::vector<std::string> steps;
-    for (const auto& list : flags_.all("step"))
-      for (auto& step : split_list(list))
-        steps.push_back(std::move(step));
-    return steps;
-  }
-
   std::string target_of(const run_name& run, const std::vector<std::string>& steps) const {
-    auto target = run.path() + "/logs?limit=" + std::to_string(merged_lines_max);
-    if (flags_.has("find"))
-      target += "&find=" + client::percent_encode(flags_.text("find"));
-    if (flags_.has("stdout") != flags_.has("stderr"))
-      target += flags_.has("stdout") ? "&stream=stdout" : "&stream=stderr";
+    auto target = run.path() + "/logs?limit=" + std::to_string(query_.line_max) + query_.filters;
     for (const auto& step : steps)
       target += "&step=" + client::percent_encode(step);
     return target;
@@ -112,8 +101,8 @@ private:
       lines_.emplace_back(time, std::move(line));
     }
     std::ranges::inplace_merge(lines_, lines_.begin() + known, {}, &timed_line::first);
-    if (std::ssize(lines_) > merged_lines_max)
-      lines_.erase(lines_.begin(), lines_.end() - merged_lines_max);
+    if (std::ssize(lines_) > query_.line_max)
+      lines_.erase(lines_.begin(), lines_.end() - query_.line_max);
     match_count_ += number_of(log, "match_count");
     for (const auto& step : strings_of(log, "truncated_steps"))
       truncated_.emplace_back(prefix + step);
@@ -121,7 +110,7 @@ private:
       unavailable_.emplace_back(prefix + step);
   }
 
-  const arguments& flags_;
+  const run_log_query& query_;
   const server_link& link_;
   std::vector<timed_line> lines_;
   std::int64_t match_count_ = 0;
@@ -130,13 +119,33 @@ private:
   boost::json::array unavailable_;
 };
 
+run_log_query run_log_query_of(const arguments& flags) {
+  run_log_query query;
+  for (const auto& list : flags.all("step"))
+    for (auto& step : split_list(list))
+      query.steps.push_back(std::move(step));
+  if (flags.has("find"))
+    query.filters += "&find=" + client::percent_encode(flags.text("find"));
+  if (flags.has("stdout") != flags.has("stderr"))
+    query.filters += flags.has("stdout") ? "&stream=stdout" : "&stream=stderr";
+  return query;
+}
+
 } // namespace
 
-status print_run_log(const invocation& call, const server_link& link, const run_name& run) {
-  run_log_collector collector{call.given, link};
+result<json_value> read_run_log(const server_link& link, const run_name& run,
+                                const run_log_query& query) {
+  run_log_collector collector{query, link};
   if (auto added = collector.add_run(run, {}); !added)
-    return added;
-  const auto log = std::move(collector).take();
+    return added.error();
+  return std::move(collector).take();
+}
+
+status print_run_log(const invocation& call, const server_link& link, const run_name& run) {
+  const auto merged = read_run_log(link, run, run_log_query_of(call.given));
+  if (!merged)
+    return merged.error();
+  const auto& log = *merged;
   if (call.json && call.form_named) {
     print(call, log, {});
     return unit{};

@@ -82,6 +82,9 @@ status check_tool_arguments(const tool& called, const json::object& arguments) {
       return error{ec::bad_request, "unknown argument " + std::string{entry.key()}};
   for (const auto& argument : called.arguments) {
     const auto* value = arguments.if_contains(argument.name);
+    // A version is a number or a word.
+    if (value != nullptr && argument.name == "version" && value->is_int64())
+      continue;
     if (value == nullptr || value->is_null() ? argument.required : !has_type(*value, argument.type))
       return error{ec::bad_request, "the argument " + std::string{argument.name}
                                       + " must be of type " + std::string{argument.type}};
