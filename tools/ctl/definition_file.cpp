@@ -87,6 +87,12 @@ result<std::string> add_bundle(definition_file& file, const std::string& directo
     summary.append(name).append(&name == &packed->left_out.back()
                                   ? ". To include one, add the line !NAME to .tuttiignore"
                                   : ", ");
+  if (!packed->reported.empty())
+    summary += "; warning: packed although they may hold credentials: ";
+  for (const auto& name : packed->reported)
+    summary.append(name).append(&name == &packed->reported.back()
+                                  ? ". Add NAME to .tuttiignore, or !NAME to keep one"
+                                  : ", ");
   file.bundles.push_back({packed->sha256, std::move(packed->bytes), std::move(summary)});
   return packed->sha256;
 }

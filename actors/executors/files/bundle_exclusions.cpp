@@ -1,6 +1,7 @@
 #include "actors/executors/files/bundle_exclusions.hpp"
 
 #include "runtime/base/embedded_file.hpp"
+#include "runtime/base/text.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/value_to.hpp>
@@ -23,6 +24,9 @@ bundle_exclusions::bundle_exclusions() {
     generated_.add(pattern.as_string(), "/");
   for (const auto& pattern : lists.at("credentials").as_array())
     credentials_.add(pattern.as_string(), "/");
+  reported_ = credentials_;
+  for (const auto& pattern : lists.at("reported").as_array())
+    reported_.add(pattern.as_string(), "/");
   for (const auto& names : lists.at("installation_markers").as_array())
     installation_markers_.push_back(json::value_to<std::vector<std::string>>(names));
 }
@@ -44,6 +48,11 @@ bool bundle_exclusions::is_installation(const std::filesystem::path& directory) 
 bool bundle_exclusions::may_hold_credentials(const std::filesystem::path& path,
                                              bool is_directory) const {
   return credentials_.ignores(path.native(), is_directory) == true;
+}
+
+bool bundle_exclusions::resembles_credentials(const std::filesystem::path& path,
+                                              bool is_directory) const {
+  return reported_.ignores(lower(path.native()), is_directory) == true;
 }
 
 } // namespace tutti::files

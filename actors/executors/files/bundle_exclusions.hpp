@@ -21,9 +21,13 @@ public:
 
   bool may_hold_credentials(const std::filesystem::path& path, bool is_directory) const;
 
+  /// Whether a file that is packed deserves a warning.
+  bool resembles_credentials(const std::filesystem::path& path, bool is_directory) const;
+
 private:
   ignore_rules generated_;
   ignore_rules credentials_;
+  ignore_rules reported_;
   std::vector<std::vector<std::string>> installation_markers_;
 };
 

@@ -71,7 +71,7 @@ public:
       return too_large(fmt::format("{} MiB compressed", model::bundle_max_bytes >> 20U), {});
     auto digest = blobs::sha256_hex(*bytes);
     return packed_bundle{std::move(*bytes), std::move(digest), entries_.size(),
-                         std::move(left_out_)};
+                         std::move(left_out_), std::move(reported_)};
   }
 
 private:
@@ -84,12 +84,14 @@ private:
   }
 
   bool is_left_out(const fs::path& path, const std::string& name, bool is_directory) {
-    if (const auto chosen = own_.ignores(path.native(), is_directory))
+    const auto chosen = own_.ignores(path.native(), is_directory);
+    // A rule such as `!*/` does not ask for an environment or for `.ssh`.
+    if (chosen && (*chosen || !is_directory || own_.includes_by_name(path.native(), true)))
       return *chosen;
-    if (git_.ignores(path.native(), is_directory) == true
-        || exclusions_.is_generated(path, is_directory))
+    const auto is_generated = exclusions_.is_generated(path, is_directory);
+    if (!chosen && (is_generated || git_.ignores(path.native(), is_directory) == true))
       return true;
-    if (!exclusions_.may_hold_credentials(path, is_directory)
+    if (!is_generated && !exclusions_.may_hold_credentials(path, is_directory)
         && !(is_directory && exclusions_.is_installation(path)))
       return false;
     left_out_.push_back(name);
@@ -106,6 +108,9 @@ private:
       return bad_request(fmt::format("the path {:?} is too long or has a control character; rename "
                                      "it or add it to .tuttiignore",
                                      name));
+    if (exclusions_.resembles_credentials(path, fs::is_directory(info))
+        && !own_.includes_by_name(path.native(), fs::is_directory(info)))
+      reported_.push_back(name);
     if (fs::is_directory(info))
       return visit(path);
     if (entries_.size() == bundle_entries_max)
@@ -152,6 +157,7 @@ private:
   bundle_exclusions exclusions_;
   std::vector<archive_entry> entries_;
   std::vector<std::string> left_out_;
+  std::vector<std::string> reported_;
   std::int64_t bytes_left_ = bundle_unpacked_max_bytes;
 };
 

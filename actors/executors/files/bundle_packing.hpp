@@ -15,6 +15,8 @@ struct packed_bundle {
   std::size_t file_count = 0;
   /// Possible credentials and installations that no ignore file names.
   std::vector<std::string> left_out{};
+  /// Possible credentials that are packed, and that `.tuttiignore` does not name.
+  std::vector<std::string> reported{};
 };
 
 /// Packs a project directory as a zip archive that depends only on the names, contents and

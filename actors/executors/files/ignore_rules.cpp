@@ -28,11 +28,22 @@ void ignore_rules::add(std::string_view text, const std::string& directory) {
 }
 
 std::optional<bool> ignore_rules::ignores(std::string_view path, bool is_directory) const {
+  const auto* found = last_match(path, is_directory);
+  return found == nullptr ? std::nullopt : std::optional{!found->negated};
+}
+
+bool ignore_rules::includes_by_name(std::string_view path, bool is_directory) const {
+  const auto* found = last_match(path, is_directory);
+  return found != nullptr && found->negated
+         && found->pattern.find_first_of("*?[", found->pattern.rfind('/') + 1) == std::string::npos;
+}
+
+const ignore_rules::rule* ignore_rules::last_match(std::string_view path, bool is_directory) const {
   const auto found = std::find_if(rules_.rbegin(), rules_.rend(), [&](const rule& candidate) {
     return (is_directory || !candidate.only_directories) && path.starts_with(candidate.directory)
            && matches_path(candidate.pattern, path.substr(candidate.directory.size()));
   });
-  return found == rules_.rend() ? std::nullopt : std::optional{!found->negated};
+  return found == rules_.rend() ? nullptr : &*found;
 }
 
 } // namespace tutti::files

@@ -16,6 +16,9 @@ public:
   /// True if the path is ignored, false if a `!` rule includes it, nothing if no rule matches.
   std::optional<bool> ignores(std::string_view path, bool is_directory) const;
 
+  /// Whether the last rule that matches is a `!` rule without a wildcard in its last component.
+  bool includes_by_name(std::string_view path, bool is_directory) const;
+
 private:
   struct rule {
     std::string directory;
@@ -23,6 +26,8 @@ private:
     bool negated = false;
     bool only_directories = false;
   };
+
+  const rule* last_match(std::string_view path, bool is_directory) const;
 
   std::vector<rule> rules_;
 };

@@ -27,16 +27,25 @@ class Bundle:
     sha256: str
     file_count: int
     left_out: list[str]
+    reported: list[str]
 
     def summary(self) -> str:
         return f"Bundled {self.file_count} {'file' if self.file_count == 1 else 'files'} ({len(self.data) // 1024} KiB)"
 
     def notices(self) -> list[str]:
-        if not self.left_out:
-            return []
-        more = len(self.left_out) - _NAMED_MAX
-        names = ", ".join(self.left_out[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
-        return [f"Left out as possible credentials, or by .git/info/exclude: {names}. To include one, add the line !NAME to .tuttiignore"]
+        notices = []
+        if self.left_out:
+            notices.append(f"Left out as possible credentials, or by .git/info/exclude: {_listed(self.left_out)}. "
+                           "To include one, add the line !NAME to .tuttiignore")
+        if self.reported:
+            notices.append(f"warning: packed although they may hold credentials: {_listed(self.reported)}. "
+                           "Add NAME to .tuttiignore, or !NAME to keep one")
+        return notices
+
+
+def _listed(names: list[str]) -> str:
+    more = len(names) - _NAMED_MAX
+    return ", ".join(names[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
 
 
 def _package_files() -> dict[str, str]:
@@ -84,4 +93,5 @@ def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, byt
     if len(data) > _BYTES_MAX:
         raise _too_large(root, project, f"exceed {_BYTES_MAX >> 20} MiB when compressed")
     missing = {*listed.left_out, *left_out} - {*project.values()}
-    return Bundle(data, hashlib.sha256(data).hexdigest(), len(project), sorted(os.path.relpath(path, root) for path in missing))
+    return Bundle(data, hashlib.sha256(data).hexdigest(), len(project), sorted(os.path.relpath(path, root) for path in missing),
+                  [os.path.relpath(path, root) for path in listed.reported])

@@ -17,6 +17,7 @@ from tutti._values.names import module_of_file
 _EXCLUSIONS = json.loads(pathlib.Path(__file__).with_name("bundle_exclusions.json").read_bytes())
 _GENERATED = IgnoreRules().extended("", _EXCLUSIONS["generated"] + _EXCLUSIONS["generated_in_python_projects"])
 _PRIVATE = IgnoreRules().extended("", _EXCLUSIONS["credentials"])
+_REPORTED = _PRIVATE.extended("", _EXCLUSIONS["reported"])
 
 
 def _ancestors(directory: str) -> Iterator[str]:
@@ -83,6 +84,7 @@ def _is_generated(path: str, is_directory: bool) -> bool:
 class ProjectFiles:
     included: list[str] = field(default_factory=list)
     left_out: list[str] = field(default_factory=list)  # Possible credentials, and what only .git/info/exclude names.
+    reported: list[str] = field(default_factory=list)  # Included, although they may hold credentials.
 
 
 def list_files(root: str) -> ProjectFiles:
@@ -97,12 +99,17 @@ def list_files(root: str) -> ProjectFiles:
             is_directory = os.path.isdir(path)
             own = rules.own.last_match(path, is_directory)
             rule = own or rules.git.last_match(path, is_directory)
-            # A rule such as `!*/` does not ask for the virtual environment.
-            if (rule and not rule.is_negated) or (not (own and own.is_name) and _is_generated(path, is_directory)):
+            is_named = own is not None and own.is_name
+            # A rule such as `!*/` does not ask for the virtual environment, or for `.ssh`.
+            if (rule and not rule.is_negated) or (not is_named and _is_generated(path, is_directory)):
                 continue
-            if (not rule and local.ignores(path, is_directory)) or (not own and _PRIVATE.ignores(path, is_directory)):
+            is_chosen = is_named or (own is not None and not is_directory)
+            if (not rule and local.ignores(path, is_directory)) or (not is_chosen and _PRIVATE.ignores(path, is_directory)):
                 files.left_out.append(path)
-            elif os.path.isfile(path):
+                continue
+            if not is_named and _REPORTED.ignores(path.lower(), is_directory):
+                files.reported.append(path)
+            if os.path.isfile(path):
                 files.included.append(path)
             elif is_directory:
                 target = os.path.realpath(path)
