@@ -174,11 +174,17 @@ private:
     if (value.text.ends_with('M') || (name == "age" && value.text.ends_with('m')))
       return;
     const auto ms = model::whole_duration_ms(value.text);
-    if (ms && name == "age" && value.text.find_first_not_of("0123456789. ") == std::string::npos) {
+    const auto is_bare_number = value.text.find_first_not_of("0123456789. ") == std::string::npos;
+    if (ms && name == "age" && is_bare_number) {
       out_.add(value.at, where,
                "the age " + shortened(value.text) + " has no unit; write "
                  + (*ms == 0 ? "forever"
                              : shortened(value.text) + "d for days, or add s, min or h"));
+    } else if (ms && name == "catchup" && is_bare_number) {
+      out_.add(value.at, where,
+               "found " + describe(value)
+                 + ", which could be a count of runs; write all, latest, none or a duration with "
+                   "a unit, such as 6h");
     } else if (ms && name == "age" && *ms == 0) {
       value.text = "0s"; // An age cannot be stored in milliseconds.
     } else if (ms) {
@@ -186,7 +192,8 @@ private:
       value.text = model::duration_words(model::whole_duration_ms(plain_text(value)).value_or(*ms));
     } else if (name == "catchup" && !cron::parse_catchup(value.text)) {
       out_.add(value.at, where,
-               "found " + describe(value) + ", expected all, latest, none or a duration such as 6h");
+               "found " + describe(value)
+                 + ", expected all, latest, none or a duration such as 6h");
     } else if (name == "time" && value.text.find('$') == std::string::npos) {
       out_.add(value.at, where,
                "found " + describe(value)
