@@ -1,6 +1,7 @@
 #include "runtime/dsl/json_forms/expansion.hpp"
 
 #include "runtime/dsl/inference/other_spellings.hpp"
+#include "runtime/dsl/json_forms/step_names.hpp"
 #include "runtime/dsl/shaped_keys.hpp"
 #include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/dsl/strict/structure.hpp"
@@ -205,7 +206,8 @@ private:
       const path item{list, i};
       auto* trigger = all->get_array()[i].if_object();
       for (const auto* name : {"interval", "fuzzy_max_delay"})
-        if (auto* value = trigger ? trigger->if_contains(name) : nullptr; value && value->is_string())
+        if (auto* value = trigger ? trigger->if_contains(name) : nullptr;
+            value && value->is_string())
           expand_duration(*value, path{item, name});
     }
   }
@@ -255,20 +257,23 @@ status expand_short_forms(boost::json::value& request, std::vector<mistake>* hin
   auto* members = request.if_object();
   if (members == nullptr)
     return unit{};
-  // With any other value, the member is free-form metadata.
-  const auto* version = members->if_contains(strict::version_key);
-  const auto whole_durations = version != nullptr && *version == 1;
   report out;
-  if (whole_durations)
-    members->erase(strict::version_key);
-  else if (version != nullptr)
+  if (members->contains(strict::version_key))
     out.hint(unknown_place, path{strict::version_key},
-             "only the number 1 is a version of the format; with this value the field is metadata, "
-             "and durations are read as in Maestro");
+             "here this field is metadata; to read durations as in YAML, move it into workflow");
+  auto* workflow = object_member(*members, "workflow");
+  const auto* version = workflow ? present_member(*workflow, strict::version_key) : nullptr;
+  const auto whole_durations = version != nullptr;
+  const path root{"workflow"};
+  if (whole_durations && *version != 1)
+    out.add(unknown_place, path{root, strict::version_key},
+            "expected the number 1, the only version of the format that this release reads");
+  if (workflow != nullptr)
+    workflow->erase(strict::version_key);
   form_expander{whole_durations, out}.expand_request(*members);
   if (hints != nullptr)
     *hints = out.hints();
-  return out.empty() ? status{unit{}} : out.to_error();
+  return out.empty() ? status{unit{}} : with_step_names(out.to_error(), request);
 }
 
 } // namespace tutti::dsl

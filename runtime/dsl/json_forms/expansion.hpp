@@ -9,8 +9,9 @@
 namespace tutti::dsl {
 
 /// Replaces the short forms in the JSON of a create request by the members that they stand for:
-/// `schedule`, `timezone`, `catchup`, `retry` and `priority`. With the root member `"tutti": 1`,
-/// which it removes, durations are also read as in YAML. Leaves all other errors to the JSON
+/// `schedule`, `timezone`, `catchup`, `retry` and `priority`. With `"tutti": 1` in `workflow`,
+/// which it removes, durations are also read as in YAML. Release 0.3.0 rejects that member there,
+/// and would take it for metadata beside `workflow`. Leaves all other errors to the JSON
 /// reader. `hints` gets the warnings about these forms.
 status expand_short_forms(boost::json::value& request, std::vector<mistake>* hints = nullptr);
 

@@ -8,6 +8,8 @@ using namespace tutti;
 
 namespace {
 
+const std::string with_version = R"("tutti": 1, )";
+
 /// The workflow of a request, or the error.
 std::string expanded_workflow(const std::string& root, const std::string& workflow,
                               const std::string& step) {
@@ -33,7 +35,7 @@ TEST_CASE("short forms mean the same in JSON and in YAML") {
     "timeout": "1h30", "priority": 7, )";
   const auto yaml = test::read_good("{tutti: 1, workflow: {id: w, " + workflow + "jobs: [job: {"
                                     + step + "id: a, type: NoOp}]}}");
-  CHECK(expanded_workflow(R"("tutti": 1, )", workflow, step) == model::json_text(yaml.workflow));
+  CHECK(expanded_workflow("", with_version + workflow, step) == model::json_text(yaml.workflow));
   CHECK(model::json_text(yaml.workflow).find(R"("timeout":"90min")") != std::string::npos);
 }
 
@@ -42,13 +44,16 @@ TEST_CASE("durations in JSON keep Maestro's meaning without the member tutti") {
 }
 
 TEST_CASE("an invalid short form in JSON is reported with its path") {
-  const std::string root = R"("tutti": 1, )";
-  CHECK(expanded_workflow(root, R"("timeout": "soon", )", "").starts_with("! workflow.timeout: "));
+  CHECK(expanded_workflow("", with_version + R"("timeout": "soon", )", "")
+          .starts_with("! workflow.timeout: "));
   CHECK(expanded_workflow("", R"("schedule": "nightly", )", "").starts_with("! workflow.schedule"));
   CHECK(expanded_workflow("", R"("timezone": "UTC", )", "").starts_with("! workflow.timezone"));
   CHECK(expanded_workflow("", R"("priority": 500, )", "").starts_with("! workflow.priority"));
   CHECK(expanded_workflow("", "", R"("retry": {"erors": 1}, )")
-          .starts_with("! workflow.steps[0].step.retry.erors: unknown key"));
+          .starts_with("! workflow.steps[0].step.retry.erors: in step \"a\": unknown key"));
+  CHECK(expanded_workflow("", R"("schedule": "@daily", "catchup": 3, )", "").find("count of runs")
+        != std::string::npos);
+  CHECK(expanded_workflow("", R"("tutti": 2, )", "").starts_with("! workflow.tutti"));
   CHECK(expanded_workflow("", "", R"("retry": {"errors": 1}, "retry_policy": {}, )")
           .ends_with("in its long and its short form"));
 }
@@ -66,18 +71,17 @@ TEST_CASE("a retry delay is rounded up to whole seconds, with a warning") {
 
 TEST_CASE("an age in JSON requires a unit only with the member tutti") {
   const std::string properties = R"("properties": {"retention": {"max_age": 30}}, )";
-  CHECK(expanded_workflow(R"("tutti": 1, )" + properties, "", "").find("has no unit")
-        != std::string::npos);
+  CHECK(expanded_workflow(properties, with_version, "").find("has no unit") != std::string::npos);
   CHECK_FALSE(expanded_workflow(properties, "", "").starts_with('!'));
 }
 
 TEST_CASE("the member tutti also applies to the durations of long forms") {
   const auto workflow = expanded_workflow(
-    R"("tutti": 1, )", R"("time_triggers": [{"type": "INTERVAL", "interval": "1.5h"}], )",
+    "", with_version + R"("time_triggers": [{"type": "INTERVAL", "interval": "1.5h"}], )",
     R"("retry_policy": {"backoff": {"type": "FIXED_BACKOFF", "error_retry_backoff_in_secs": "2.5min"}}, )");
   CHECK(workflow.find(R"("interval":"90min")") != std::string::npos);
   CHECK(workflow.find(R"("150s")") != std::string::npos);
-  auto request = *model::parse_text(R"({"tutti": "1"})");
+  auto request = *model::parse_text(R"({"tutti": 1})");
   std::vector<dsl::mistake> hints;
   CHECK(dsl::expand_short_forms(request, &hints));
   CHECK(hints.size() == 1);

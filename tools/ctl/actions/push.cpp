@@ -5,6 +5,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/dsl.hpp"
+#include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/api/blobs.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/python_export.hpp"
@@ -74,7 +75,7 @@ result<json_value> push_traced(const invocation& call, const server_link& link,
     return definition;
   apply_pins(*definition, file, earlier);
   add_python_source(call, *definition, file.name);
-  auto response = link.send("POST", target, compact(*definition), file.content_type());
+  auto response = send_definition(link, "POST", target, file, compact(*definition));
   if (response || response.error().reason != error_reason::owner_required
       || !definition->is_object())
     return response;
@@ -108,7 +109,7 @@ result<json_value> push_definition(const invocation& call, const server_link& li
                       + (if_changed ? "?if_changed=true" : "");
   return file.traced || file.trial
            ? push_traced(call, link, target, file, earlier)
-           : link.send("POST", target, text_with_source(call, file), file.content_type());
+           : send_definition(link, "POST", target, file, text_with_source(call, file));
 }
 
 } // namespace

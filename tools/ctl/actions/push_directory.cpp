@@ -1,6 +1,7 @@
 #include "tools/ctl/actions/push_directory.hpp"
 
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/api/start_run.hpp"
 
 #include <algorithm>
@@ -37,7 +38,7 @@ result<std::vector<diagnostic>> errors_before_push(const server_link& link,
   if (file.kind() || file.incomplete)
     return examine(file).mistakes;
   const auto route = std::string{"/api/v3/workflows/actions/validate"} + (file.json ? "" : "/yaml");
-  const auto response = link.send("PUT", route, file.text, file.content_type());
+  const auto response = send_definition(link, "PUT", route, file, file.text);
   if (response)
     return std::vector<diagnostic>{};
   if (response.error().code != ec::bad_request && response.error().code != ec::unprocessable)

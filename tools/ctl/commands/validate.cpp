@@ -1,6 +1,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -26,10 +27,10 @@ struct check_result {
 result<findings> examine_remotely(const server_link& link, const definition_file& file) {
   if (file.incomplete)
     return findings{mistakes_of(file, *file.incomplete), {}};
-  const auto answer = link.send("PUT",
+  const auto answer = send_definition(link, "PUT",
                                 file.json ? "/api/v3/workflows/actions/validate"
                                           : "/api/v3/workflows/actions/validate/yaml",
-                                file.text, file.content_type());
+                                file, file.text);
   if (!answer && exit_code_of_error(answer.error().code) != exit_code::refused)
     return answer.error();
   if (!answer)

@@ -17,7 +17,10 @@ std::string diagnostic_line(const std::string& file, std::string_view severity,
                             const diagnostic& found) {
   const auto position
     = found.line == 0 ? "" : ":" + std::to_string(found.line) + ":" + std::to_string(found.column);
-  return one_line(file) + position + ": " + std::string{severity} + ": " + one_line(found.message);
+  const auto needs_path = found.line == 0 && !found.path.empty()
+                          && !found.message.starts_with(found.path);
+  return one_line(file) + position + ": " + std::string{severity} + ": "
+         + one_line(needs_path ? found.path + ": " + found.message : found.message);
 }
 
 json_value diagnostic_json(std::string_view severity, const diagnostic& found) {

@@ -1,5 +1,6 @@
 #include "tools/ctl/trial/trial.hpp"
 
+#include "actors/api/workflows/yaml_definition.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/ctl/trial/single_step.hpp"
@@ -95,7 +96,11 @@ status make_trial(const invocation& call, const server_link& link, definition_se
     redirect_subworkflows(request->workflow.steps, ids, call.user);
     ids.insert(request->workflow.id);
     isolate_trial(*request, call.user);
-    file.text = model::json_text(*request);
+    auto definition = model::to_json(*request);
+    // Release 0.3.0 would run strict code without its variables, so it must reject the trial.
+    if (!file.json && http::is_strict_yaml(file.text))
+      definition.at("workflow").as_object()["tutti"] = 1;
+    file.text = model::to_text(definition);
     file.json = file.trial = true;
     file.pins.clear();
   }
