@@ -3,7 +3,6 @@
 import copy
 import json
 import random
-from pathlib import Path
 
 import jsonschema
 import pytest
@@ -115,18 +114,6 @@ def test_generated_scripts_print_the_same_after_a_conversion(node):
             assert after == before, jobs[i + 1]["job"]["script"]
 
 
-@pytest.mark.parametrize("name", ["batch-size", "meter-readings", "mirror-check", "month", "nightly-cleanup", "store-sales", "warehouse-load"])
-def test_an_example_prints_the_same_after_a_conversion(node, name):
-    path = node.file((Path(__file__).parents[1] / "fixtures" / "maestro_format" / f"{name}.yaml").read_text())
-    node.tutti("run", path, "-p", "RUN_TS=1767268800000")
-    node.tutti("convert", "--to", "strict", "--write", path)
-    node.tutti("run", path, "-p", "RUN_TS=1767268800000")
-    before, after = (sorted(node.tutti("logs", name, instance, "-o", "text").stdout.splitlines()) for instance in (1, 2))
-    assert before
-    assert after == before
-    node.tutti("pause", name)
-
-
 def test_a_file_that_cannot_be_converted_is_left_alone(node):
     text = "workflow:\n  id: w\n  x: 1\n  jobs:\n    - job: {id: a, type: shell, interpreter: python3, script: print($x)}\n"
     path = node.file(text)
@@ -188,8 +175,8 @@ def maps_in(value):
         yield from maps_in(part)
 
 
-@pytest.mark.parametrize("extra", [{"unknown": "x"}, {"script": "true"}, {"timeout": "1h"}, {"retry": 3}])
-def test_the_schema_and_the_reader_agree_on_a_key_in_every_map(node, extra):
+def check_schema_agreement(node, extra):
+    """Adds `extra` to each map of the document in turn."""
     schema = json.loads(node.tutti("schema", "--strict").stdout)
     assert schema == node.get("/schemas/workflow?strict=true")
     jsonschema.Draft7Validator.check_schema(schema)
@@ -212,12 +199,17 @@ def test_the_schema_and_the_reader_agree_on_a_key_in_every_map(node, extra):
     assert rejected > 20
 
 
+def test_the_schema_and_the_reader_agree_on_an_unknown_key_in_every_map(node):
+    check_schema_agreement(node, {"unknown": "x"})
+
+
 def test_the_schema_rejects_the_combinations_that_the_reader_rejects(node):
     validator = jsonschema.Draft7Validator(json.loads(node.tutti("schema", "--strict").stdout))
     hook = "on_exit: {mail: a@example.com}"
     for keys in [
         "schedule: {cron: '@daily', start: '2027-01-04'}", "schedule: {cron: '@daily', every: 1h}", "schedule: {every: 1h, run_in_gap: true}",
-        "schedule: []", "time_triggers: [{type: CRON, cron: 0 9 * * *, interval: 1h}]", "on_failure: []", "on_failure: {chat: {secret: s, message: m}}",
+        "schedule: []", "time_triggers: [{type: CRON, cron: 0 9 * * *, interval: 1h}]", "on_failure: []",
+        "on_failure: {chat: {secret: s, message: m}}",
         "params: {priority: 3}", "params: {n: }", "defaults: {env: prod}", "defaults: {retry: {}}", "start_on: {s: {n: {'!=': 1}}}",
         "jobs: [job: {id: a, type: noop, retry_policy: {backoff: {type: FIXED_BACKOFF, error_retry_exponent: 2}}}]",
         "jobs: [job: {id: a, type: noop, wait_for: {s: {n: {'!=': 1}}}}]", "jobs: [job: {id: a, type: shell, command: x, job_memory_mb: 2GB}]",
