@@ -20,7 +20,7 @@ result<std::string> with_placeholder_files(std::string_view yaml) {
     return result<std::string>{std::string{"placeholder"}};
   });
   if (!inlined)
-    return inlined;
+    return inlined.error();
   return resolve_bundles(*inlined, [](const std::string&) {
     return result<std::string>{std::string(64, '0')};
   });

@@ -97,13 +97,13 @@ TEST_CASE("the strict format rejects each key of its schema when it is misspelle
   CHECK(documents.all.size() > 350);
   for (const auto& [before, key, after] : documents.all) {
     const auto complains_of = [&, &head = before, &tail = after](const std::string& word) {
-      const auto found = test::mistakes_of(head + word + tail);
+      const auto found = test::mistakes_of(std::string{head}.append(word).append(tail));
       return std::ranges::any_of(found, [&](const std::string& text) {
         return text.find("key \"" + word + "\"") != std::string::npos
                && text.find("missing") == std::string::npos;
       });
     };
-    INFO((before + key + after));
+    INFO(std::string{before}.append(key).append(after));
     CHECK_FALSE(complains_of(key));
     auto swapped = key;
     std::swap(swapped[0], swapped[1]);
@@ -331,16 +331,18 @@ TEST_CASE("a strict key that would not do what it seems to do is an error") {
   CHECK(is_rejected_with(strict_keys("") + "extra_info: {is_active: false}", "field of the"));
   CHECK(is_rejected_with(strict_keys("schedule: {cron: '@daily', catchup: false}"), "all, latest"));
   CHECK(is_rejected_with("Tutti: 1\n" + test::workflow_with(""), "did you mean \"tutti\"?"));
-  CHECK(strict_hints(test::workflow_with("tutti: 1")).find("NOT in the strict") != std::string::npos);
+  CHECK(strict_hints(test::workflow_with("tutti: 1")).find("NOT in the strict")
+        != std::string::npos);
   CHECK(dsl::read_workflow(strict_jobs(
     "- job: {id: a, type: noop, if: \"a == '=' && b <= 1\", params: {n<pmap>: {secret: x}}}")));
 }
 
 TEST_CASE("a variable that will be empty by mistake gets a warning, and a script's own does not") {
   const auto hints_for = [](const std::string& script) {
-    return strict_hints(strict_jobs("- job: {id: ex, type: noop}\n- job:\n    id: a\n    type: shell"
-                                    "\n    params: {region: eu, home: h}\n    script: |\n"
-                                    + test::indented(script, 6)));
+    return strict_hints(
+      strict_jobs("- job: {id: ex, type: noop}\n- job:\n    id: a\n    type: shell"
+                  "\n    params: {region: eu, home: h}\n    script: |\n"
+                  + test::indented(script, 6)));
   };
   for (const std::string script :
        {"x $REGION", "x $EX__ROWS", "echo '$region'", "cat <<'END'\n$region\nEND"})

@@ -75,9 +75,9 @@ TEST_CASE("a user's text keeps its words, whatever it looks like") {
       REQUIRE(plain_note(start + text) == start + text);
     REQUIRE(plain_note("User [ann] take action [KILL] on the step due to reason: [" + text + "]")
             == "ann requested KILL: " + text);
-    const auto thrown
-      = plain_error("Expression throws an error [ERROR: " + text + "] for expr=[" + text + "]");
-    REQUIRE(thrown == "the expression [" + text + "] threw the error [" + text + "]");
+    const auto thrown = plain_error(
+      ("Expression throws an error [ERROR: " + text).append("] for expr=[" + text + "]"));
+    REQUIRE(thrown == ("the expression [" + text).append("] threw the error [" + text + "]"));
     REQUIRE(plain_error(thrown) == thrown);
   }
 }
