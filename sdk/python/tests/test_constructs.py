@@ -36,6 +36,18 @@ ACCEPTED = [
     "for x in xs:\n    for y in range(x - 2):\n        k = 5\nreturn k",
     "for x in xs:\n    for y in range(x - 1):\n        k = 5\n    say(T, k)",
     "ys = [x for x in xs if x != 1]\nfor y in ys:\n    k = 5\nreturn k, ys[0], max(ys)",
+    "for x in xs[:0]:\n    k = 5\nfor x in xs:\n    if x == 1:\n        k = 5\nreturn k",
+    "for a in (0, 0):\n    for x in xs[:a]:\n        k = 5\nreturn k",
+    "for x in xs[:0]:\n    k = 5\nk += 1",
+    "for x in xs[:0]:\n    k = 5\nif n > 2:\n    k = 5\nreturn k",
+    # An inner loop sets it in the first iteration, in a later one, or in none before the read.
+    *(f"for x in [*xs, 3]:\n    for y in {inner}:\n        k = 5\n    {read}\n    say(T, x)\nsay(T, n)"
+      for inner, read in (("numbers(T, x)", "v = k"), ("numbers(T, x + 1)", "v = k"), ("numbers(T, x)", "v = k if x == 1 else 0"))),
+    "for x in xs:\n    for y in range(x - 3):\n        k = 5\n    if x == 1:\n        v = k\nsay(T, n)",
+    *(f"for x in xs:\n    for y in xs:\n        for z in range({count}):\n            k = 5\n        say(T, (x, y, k))"
+      for count in ("x + y - 5", "3 - x")),
+    "for x in xs:\n    for y in xs[:0]:\n        k = 5\n    for y in xs:\n        k = 5\n    say(T, k)",
+    "for x in xs:\n    for y in [z for z in xs]:\n        k = 5\n    v = k",
     # Constants that a loop stores once.
     MEMO + "ys = [inc(T, square(2) if x > 1 else square(3)) for x in tutti.each(xs)]\nreturn ys, square(2)",
     MEMO + "return [[inc(T, y + square(2)) for y in tutti.each([x])] + [square(4)] for x in tutti.each(xs)]",
@@ -79,7 +91,14 @@ def test_a_run_agrees_with_the_plain_call(node, tmp_path):
     written = [programs.fixed_program(f"fixed{index}", body, {"n": 2, "xs": [3, 1]}) for index, body in enumerate(ACCEPTED)]
     problems, counts = compare_programs(node, written, tmp_path)
     assert not problems, "\n\n".join(problems)
-    assert counts["failed"] == 3
+    assert counts["failed"] == 9
+
+
+def test_a_run_fails_if_an_iteration_has_missed_the_value_that_an_earlier_one_left(node, tmp_path):
+    body = "for x in xs:\n    for y in range(x - 1):\n        k = 5 if x > 2 else 6\n    inc(T, k)"
+    written = [programs.fixed_program(f"carried{index}", body, {"n": 0, "xs": xs}) for index, xs in enumerate(([3, 2, 1], [3, 1]))]
+    (problem,), _ = compare_programs(node, written, tmp_path)
+    assert "carried1" in problem and "set k outside the inner loop" in problem
 
 
 COUNTER = "count = 0\n@tutti.step\ndef bump() -> int:\n    nonlocal count\n    count += 1\n    return count\n"

@@ -10,7 +10,7 @@ from tutti._compile.forms import NO_TABLE, State, TableOf, is_untrusted, require
 from tutti._compile.names import item_name
 from tutti._trace.capture import capture, literal
 from tutti._trace.computable import as_leaf, is_computable
-from tutti._trace.expr import Builtin, Collection, Compound, Expr, Gather, Item, Literal, Output, Pickled, Select, Splice
+from tutti._trace.expr import Builtin, Collection, Compound, Expr, Gather, Item, Literal, Output, Pickled, Position, Select, Splice
 from tutti._trace.graph import Kind, Node
 from tutti._values.codec import Codec, build_record, to_text
 from tutti._values.exact import EXACT, LOOP_TABLE_CHARS_MAX, table_name
@@ -138,6 +138,10 @@ class _Lowering:
         def is_outer(part: Expr) -> bool:
             return isinstance(part, Gather) and not part.loop.is_inline and part.loop.parent not in (node.parent, *gathering)
 
+        if isinstance(expr, Position) and expr.loop is not node.parent:  # The index of an inner loop hides it.
+            held = self._insert("value", "position", expr, expr.schema, node.loops[len(expr.loop.loops) + 1])
+            held.node.is_named_last = True
+            return held
         if isinstance(expr, Gather):
             if is_outer(expr):
                 return Splice((self._from_outer_loop(Collection((expr,), "list"), node, expr.loop),))

@@ -10,7 +10,7 @@ from tutti._compile.forms import NO_TABLE
 from tutti._compile.names import Names
 from tutti._compile.sel import quote, zero
 from tutti._trace.computable import Leaf
-from tutti._trace.expr import Argument, Builtin, Item, Literal, Output
+from tutti._trace.expr import Argument, Builtin, Item, Literal, Output, Position
 from tutti._trace.graph import Node
 from tutti._values.exact import EXACT, table_name
 from tutti._values.plain import has_two_forms
@@ -48,7 +48,7 @@ def _own_level_code(output: Output) -> str:
 
 def table_source(leaf: Leaf) -> Literal | Leaf | None:
     """What holds the table for a value: a constant, an output, or else the value's own argument or loop. None if its plain form is exact."""
-    if isinstance(leaf, Builtin) or not has_two_forms(leaf.schema):
+    if isinstance(leaf, (Builtin, Position)) or not has_two_forms(leaf.schema):
         return None
     source = leaf.loop.item_tables.get(leaf.index, NO_TABLE) if isinstance(leaf, Item) and leaf.loop.kind == "foreach" else leaf
     if isinstance(source, Output):
@@ -84,6 +84,8 @@ class Reads:
             return leaf.code
         if isinstance(leaf, Argument):
             return _argument_code(leaf)
+        if isinstance(leaf, Position):
+            return "loop_index"
         if isinstance(leaf, Item):
             code = f"params[{quote(leaf.loop.item_names[leaf.index])}]"
             return _state_part(code, leaf.loop, is_table=False) if leaf.loop.kind == "while" else code

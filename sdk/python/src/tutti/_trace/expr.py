@@ -101,6 +101,17 @@ class Item(Expr):
 
 
 @dataclass(frozen=True)
+class Position(Item):
+    """The number of the current iteration, from 0. Only a step inside the loop can read it."""
+
+    index: int = -1
+
+    @property
+    def schema(self) -> Schema:
+        return INT
+
+
+@dataclass(frozen=True)
 class Compound(Expr):
     parts: tuple[Expr, ...]
 

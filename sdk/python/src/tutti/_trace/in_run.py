@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+ASSIGNMENT, READ = "assignment", "read"
+
 
 class DictView:
     """Expressions hold the keys, values or items of a dict as a list. This stands in where a view behaves differently."""
@@ -22,6 +24,14 @@ class DictView:
         return f"dict_{self._method}({self._items!r})"
 
 
-def require_iterations(has_iterations: bool, name: str) -> None:
-    if not has_iterations:
-        raise UnboundLocalError(f"the variable {name} has no value, because the loop that sets it had no iterations")
+def check_uses(name: str, uses: list[tuple[Any, ...]], positions: list[int]) -> None:
+    """A use is its kind, the digest of its value, and the lengths of the lists of its loop. `positions` are those of the current iterations."""
+    assigned = None
+    for kind, digest, *lengths in uses:
+        if kind == ASSIGNMENT:
+            assigned = digest if all(lengths) else assigned
+        elif assigned is None and not any(positions):
+            raise UnboundLocalError(f"the variable {name} has no value, because the loop that sets it had no iterations")
+        elif assigned not in (None, digest):
+            raise ValueError(f"an iteration has read the variable {name} although its inner loop had no iterations, and has not got the value "
+                             f"that an earlier iteration left. Iterations are independent: set {name} outside the inner loop")

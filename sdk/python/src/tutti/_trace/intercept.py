@@ -11,12 +11,12 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from types import FunctionType
 from typing import Any
 
-from tutti._trace import builtin_calls, concurrency, effects, library
+from tutti._trace import builtin_calls, concurrency, effects, library, loop_variables
 from tutti._trace.aliases import is_part_of_operand
 from tutti._trace.expr import Invocation, Item, PartlyChanged, Pickled, Unknown
 from tutti._trace.frames import error_here
 from tutti._trace.heap import contents, has_placeholders
-from tutti._trace.loops import chained_iterators, check_loop_variable, collect, loop_over
+from tutti._trace.loops import chained_iterators, collect, loop_over
 from tutti._trace.managers import AsyncManaged, Managed
 from tutti._trace.ownership import is_own_class
 from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown, ungrouped
@@ -52,8 +52,16 @@ def after_loop(value: Any, name: str) -> Any:
     """Reading a variable fails if only a loop without iterations would have set it."""
     tracer = current_tracer()
     if tracer and tracer.loop_variables:
-        check_loop_variable(tracer, name, value)
+        loop_variables.note_read(tracer, name, value)
     return value
+
+
+def after_assignment(*names: str) -> None:
+    """For the variables that `after_loop` reads."""
+    tracer = current_tracer()
+    if tracer and tracer.shared.checked_variables:
+        for name in names:
+            loop_variables.note_assignment(tracer, name)
 
 
 def lift(value: Any) -> Any:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import gc
 import itertools
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -11,14 +10,15 @@ from typing import Any
 
 from tutti._api.step import Step
 from tutti._api.workflow import Workflow
-from tutti._trace.expr import FALSE, TRUE, Collection, Expr, Item, Literal, Operation, Output, Splice, Unknown
+from tutti._trace import loop_variables
+from tutti._trace.expr import FALSE, TRUE, Expr, Item, Operation, Output
 from tutti._trace.frames import error_at, error_here
 from tutti._trace.graph import Node
 from tutti._trace.heap import Place, placeholders_in
 from tutti._trace.loop_state import LoopState
 from tutti._trace.placeholder import Placeholder, Spread, is_open, is_tuple, is_unknown
 from tutti._trace.result_types import item_schema
-from tutti._trace.tracer import IN_RUN, Scope, Tracer
+from tutti._trace.tracer import Scope, Tracer
 from tutti._values.schema import ANY, BOOL, SEQUENCE_KINDS, Schema, optional
 from tutti._values.signature import result_schema
 
@@ -169,8 +169,6 @@ def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, An
     if not loop.is_inline:
         tracer.record(loop, args, ordered=loop.has_effects)
     state = LoopState(tracer, loop)
-    # If the same statement has run before, either of the two loops may have set the variable.
-    tracer.loop_variables = {key: entry for key, entry in tracer.loop_variables.items() if entry[2] is loop or entry[2].location != loop.location}
     bodies, added = [], {}
     for _ in range(tracer.passes):
         state.start_pass()
@@ -203,32 +201,7 @@ def _trace_each(tracer: Tracer, lists: tuple[Any, ...], options: Mapping[str, An
     gathered = state.finish(added, lambda entries, route: tracer.spread(loop, entries, route, source))
     if gathered and loop in tracer.shared.fallible_loops:
         tracer.scopes[-1].unchecked[loop] = gathered[0]
-    for key, value in state.new_variables().items():
-        inner = tracer.loop_variables.get(key)
-        condition = functools.partial(_has_iterations, tracer, loop, tuple(args.values()), inner[1] if inner and inner[0] is value else None)
-        tracer.loop_variables[key] = value, condition, loop
-
-
-def check_loop_variable(tracer: Tracer, name: str, value: Any) -> None:
-    """Makes the run fail as a plain call does, if the only loop that sets the variable has had no iterations."""
-    frame = next((frame for frame in tracer.frames() if name not in frame.f_code.co_freevars), None)
-    entry = tracer.loop_variables.get((frame, name)) if frame else None
-    if entry is None or entry[0] is not value or (isinstance(value, Placeholder) and isinstance(value._expr, Unknown)):
-        return
-    # An earlier iteration of an enclosing loop may have set it.
-    may_be_set = any(scope.loop in entry[2].loops and id(frame) in scope.older for scope in tracer.scopes)
-    if not may_be_set and (condition := entry[1]()) is not True:
-        tracer.invoke(f"{IN_RUN}:require_iterations", (condition, name))
-
-
-def _has_iterations(tracer: Tracer, loop: Node, lists: tuple[Expr, ...], inner: Callable[[], Any] | None) -> Any:
-    """With `inner`, only the iterations count for which that is true."""
-    if inner:
-        return tracer.invoke("builtins:any", ([tracer.spread(loop, [inner()], "iterations", lists if loop.is_inline else ())],))
-    if all(items.value if isinstance(items, Literal) else isinstance(items, Collection) and any(not isinstance(part, Splice) for part in items.parts)
-           for items in lists):
-        return True
-    return tracer.invoke("builtins:all", ([tracer.invoke("builtins:len", (Placeholder(items),)) for items in lists],))
+    loop_variables.finish_loop(tracer, bodies[0], tuple(args.values()), state.new_variables())
 
 
 def _truth(tracer: Tracer, value: object) -> Expr:
@@ -256,6 +229,7 @@ def trace_repeat(tracer: Tracer, body: Callable[[Any], Any], state: Any, until: 
     tracer.add("next", "next", {"state": following, "done": _truth(tracer, until(state))}, after_all=True)
     variables.finish_pass()
     variables.hide()
-    calls = _leave(tracer, loop).calls
-    tracer.scopes[-1].calls += calls
+    scope = _leave(tracer, loop)
+    tracer.scopes[-1].calls += scope.calls
+    loop_variables.finish_repeat(tracer, scope)
     return Placeholder(Output(loop))

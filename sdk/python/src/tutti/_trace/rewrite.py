@@ -42,23 +42,31 @@ def _names(node: ast.AST, loops: frozenset[ast.AST] = frozenset()) -> Iterator[t
         yield from _names(child, loops | {node} if isinstance(node, ast.For) and child is not node.iter else loops)
 
 
+def _assigned_names(node: ast.AST) -> list[ast.Name]:
+    targets = node.targets if isinstance(node, ast.Assign) else [node.target] if isinstance(node, ast.AnnAssign) and node.value else []
+    return [name for target in targets for name, _ in _names(target) if isinstance(name.ctx, ast.Store)]
+
+
 def _reads_after_loops(tree: ast.AST) -> Iterator[ast.Name]:
-    """The uses of variables whose latest assignment is in a loop that has ended."""
+    """The uses of variables whose value may be from a loop that has ended. Whether a later `=` has replaced it is known only in the trace."""
     assigned: dict[str, frozenset[ast.AST]] = {}
+    updated = {node.target for node in ast.walk(tree) if isinstance(node, ast.AugAssign)}
+    noted = {name for node in ast.walk(tree) for name in _assigned_names(node)}
     for node, loops in _names(tree):
-        if not isinstance(node.ctx, ast.Load):
-            assigned[node.id] = loops
-        elif assigned.get(node.id, loops) - loops:
+        if (isinstance(node.ctx, ast.Load) or node in updated) and assigned.get(node.id, loops) - loops:
             yield node
+        if not isinstance(node.ctx, ast.Load):
+            assigned[node.id] = loops | assigned.get(node.id, loops) if node in noted else loops
 
 
 class Rewriter(ast.NodeTransformer):
     def visit_Module(self, node: ast.Module) -> ast.AST:
         self._after_loops = set(_reads_after_loops(node))
+        self._names_after_loops = {name.id for name in self._after_loops}
         return self.generic_visit(node)
 
     def visit_Name(self, node: ast.Name) -> ast.AST:
-        return _hook("after_loop", node, node, node.id) if node in self._after_loops else node
+        return _hook("after_loop", node, node, node.id) if node in self._after_loops and isinstance(node.ctx, ast.Load) else node
 
     def visit_Expr(self, node: ast.Expr) -> ast.AST:
         is_call = isinstance(node.value, ast.Call)
@@ -134,11 +142,19 @@ class Rewriter(ast.NodeTransformer):
     def visit_FormattedValue(self, node: ast.FormattedValue) -> ast.AST:
         return _hook("formatted", node.value, self.visit(node.value), node.conversion, self.visit(node.format_spec) if node.format_spec else "")
 
-    def visit_Assign(self, node: ast.Assign) -> ast.AST:
+    def _noted(self, node: ast.stmt) -> list[ast.stmt]:
+        names = [name.id for name in _assigned_names(node) if name.id in self._names_after_loops]
+        return [node, ast.copy_location(ast.Expr(_hook("after_assignment", node, *names)), node)] if names else [node]
+
+    def visit_AnnAssign(self, node: ast.AnnAssign) -> Any:
+        self.generic_visit(node)
+        return self._noted(node)
+
+    def visit_Assign(self, node: ast.Assign) -> Any:
         self.generic_visit(node)
         if len(node.targets) == 1 and (shape := _shape(node.targets[0])):
             node.value = _hook("unpack", node, node.value, shape)
-        return node
+        return self._noted(node)
 
     def visit_AugAssign(self, node: ast.AugAssign) -> Any:
         self.generic_visit(node)
@@ -153,7 +169,9 @@ class Rewriter(ast.NodeTransformer):
         if isinstance(target, ast.Subscript):
             key = ast.Subscript(ast.Attribute(ast.Constant(INTERCEPT), "KEY", ast.Load()), target.slice, ast.Load())
             target.slice = once(key, f"_tutti_key_{node.lineno}")
-        current = type(target)(**{**dict(ast.iter_fields(target)), "ctx": ast.Load()})
+        current: ast.expr = type(target)(**{**dict(ast.iter_fields(target)), "ctx": ast.Load()})
+        if isinstance(target, ast.Name) and target in self._after_loops:
+            current = _hook("after_loop", node, current, target.id)
         value = _hook("in_place", node, _OPERATORS[type(node.op)], current, node.value)
         return [*statements, ast.copy_location(ast.Assign([target], value), node)]
 

@@ -6,6 +6,7 @@ import threading
 from collections import defaultdict
 from collections.abc import Hashable
 from dataclasses import dataclass, field
+from types import CodeType
 
 from tutti._trace.graph import Node
 from tutti._trace.presets import Presets
@@ -22,6 +23,12 @@ class Shared:
     nodes: dict[Hashable, Node] = field(default_factory=dict)
     changes: dict[Node, set[tuple[Hashable, ...]]] = field(default_factory=lambda: defaultdict(set))  # What each loop changes.
     fallible_loops: set[Node] = field(default_factory=set)  # Loops whose results are expressions that can fail.
+    # The variables that only loops set and that are read afterwards, and those of them that an earlier iteration may have set.
+    checked_variables: set[tuple[CodeType, str]] = field(default_factory=set)
+    carried_variables: set[tuple[CodeType, str]] = field(default_factory=set)
+    reading_loops: set[tuple[Node, CodeType, str]] = field(default_factory=set)  # The loops around the reads of the latter.
+    # What the paths through each loop do with these variables: the digest of the value if they only assign it, or else None.
+    variable_uses: dict[Node, dict[tuple[CodeType, str], set[str | None]]] = field(default_factory=lambda: defaultdict(dict))
     presets: Presets | None = None
     has_learned: bool = False
     traces: int = 0

@@ -59,6 +59,7 @@ class Scope:
     repetition: int = 0  # How often the latest test has been reached before, as in a plain `for` loop.
     unchecked: dict[Hashable, Placeholder] = field(default_factory=dict)  # Expressions and loops that can fail, and that no step evaluates yet.
     older: dict[int, Any] = field(default_factory=dict)  # The objects that are older than the loop, by their IDs.
+    uses: dict[tuple[FrameType, str], list[Any]] = field(default_factory=dict)  # See tutti._trace.loop_variables.
     older_tasks: set[Any] = field(default_factory=other_tasks)  # Those of asyncio that run beside the loop.
 
 
@@ -90,8 +91,8 @@ class Tracer:
         self.spent: dict[int, Any] = {}  # The iterators of which only the run knows how many items are left, by their IDs.
         self.step_tasks: set[Any] = set()  # The tasks of asyncio that have called steps.
         self.step_changes: dict[Hashable, tuple[str, Any]] = {}  # The changes that steps make to their variables, with the names of the steps.
-        # For each variable that only a loop has set: its value, what tells whether the loop had iterations, and the loop.
-        self.loop_variables: dict[tuple[FrameType, str], tuple[Any, Callable[[], Any], Node]] = {}
+        # For each variable that only a loop has set: its value, and the place of that loop in the code.
+        self.loop_variables: dict[tuple[FrameType, str], tuple[Any, Hashable]] = {}
         self.assigned: set[int] = set()  # The IDs of the objects of libraries whose items or attributes the function has assigned to.
         self.effects: dict[str, str] = {}  # What the function has done outside the process, by location.
         self.environment: dict[str, str | None] = {}  # The earlier values of the variables that it has set.

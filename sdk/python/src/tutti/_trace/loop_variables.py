@@ -1,0 +1,128 @@
+"""Makes a run fail as a plain call does if it reads a variable that only loops set, and none of their iterations has set it.
+
+Each scope lists the uses of such a variable in order, and a loop adds those of all its iterations to the scope around it. An iteration cannot
+see the uses in earlier ones, so the list is checked at each read, and again after each loop around the read."""
+
+from __future__ import annotations
+
+from types import FrameType
+from typing import Any
+
+from tutti._trace.digest import text_digest, value_digest
+from tutti._trace.expr import Collection, Expr, Literal, Position, Splice, Unknown
+from tutti._trace.frozen import dumps
+from tutti._trace.graph import Node
+from tutti._trace.heap import Variable, placeholders_in
+from tutti._trace.in_run import ASSIGNMENT, READ
+from tutti._trace.placeholder import Placeholder
+from tutti._trace.tracer import IN_RUN, Scope, Tracer
+
+
+def _owner(tracer: Tracer, name: str) -> FrameType | None:
+    return next((frame for frame in tracer.frames() if name not in frame.f_code.co_freevars), None)
+
+
+def _learn(tracer: Tracer, facts: set[Any], fact: Any) -> None:
+    tracer.shared.has_learned |= fact not in facts
+    facts.add(fact)
+
+
+def _use(tracer: Tracer, kind: str, frame: FrameType, name: str) -> tuple[str, str]:
+    """Where an iteration may read what an earlier one has assigned, a digest tells whether their branches had the same value."""
+    if (frame.f_code, name) not in tracer.shared.carried_variables:
+        return kind, ""
+    value = Variable(frame, name).values[0]
+    return kind, text_digest([value_digest(value, dumps), *(part._expr for part in placeholders_in(value))])
+
+
+def _assigning_loops(tracer: Tracer, frame: FrameType, name: str) -> list[Node]:
+    """The open loops whose earlier iterations may have set the variable."""
+    return [scope.loop for scope in tracer.scopes
+            if scope.loop and id(frame) in scope.older and (frame.f_code, name) in tracer.shared.variable_uses[scope.loop]]
+
+
+def _is_assigned(tracer: Tracer, frame: FrameType, name: str) -> bool:
+    return any(use is ASSIGNMENT for scope in tracer.scopes for use in scope.uses.get((frame, name), ()))
+
+
+def _check(tracer: Tracer, frame: FrameType, name: str, *more: tuple[str, str]) -> None:
+    loops = _assigning_loops(tracer, frame, name)
+    # A loop without steps has no effects, so the check after it is early enough.
+    if not (loops and loops[-1].is_inline):
+        uses = [use for scope in tracer.scopes for use in scope.uses.get((frame, name), ())]
+        tracer.invoke(f"{IN_RUN}:check_uses", (name, [*uses, *more], [Placeholder(Position(loop)) for loop in loops]))
+
+
+def note_assignment(tracer: Tracer, name: str) -> None:
+    if (frame := _owner(tracer, name)) and (frame.f_code, name) in tracer.shared.checked_variables:
+        tracer.scopes[-1].uses.setdefault((frame, name), []).append(ASSIGNMENT)
+
+
+def note_read(tracer: Tracer, name: str, value: Any) -> None:
+    frame = _owner(tracer, name)
+    entry = tracer.loop_variables.get((frame, name)) if frame else None
+    if frame is None or entry is None or entry[0] is not value or (isinstance(value, Placeholder) and isinstance(value._expr, Unknown)):
+        return
+    _learn(tracer, tracer.shared.checked_variables, (frame.f_code, name))
+    if _is_assigned(tracer, frame, name) or not any((frame, name) in scope.uses for scope in tracer.scopes):
+        return
+    if not _assigning_loops(tracer, frame, name):
+        _check(tracer, frame, name, _use(tracer, READ, frame, name))
+        return
+    _learn(tracer, tracer.shared.carried_variables, (frame.f_code, name))
+    for scope in tracer.scopes:
+        if scope.loop and id(frame) in scope.older:
+            _learn(tracer, tracer.shared.reading_loops, (scope.loop, frame.f_code, name))
+    tracer.scopes[-1].uses.setdefault((frame, name), []).append(_use(tracer, READ, frame, name))
+    _check(tracer, frame, name)
+
+
+def _is_never_empty(items: Expr) -> bool:
+    if isinstance(items, Literal):
+        return bool(items.value)
+    return isinstance(items, Collection) and any(not isinstance(part, Splice) for part in items.parts)
+
+
+def _uses_of_loop(tracer: Tracer, loop: Node, lists: tuple[Expr, ...], frame: FrameType, name: str, uses: list[Any]) -> Any:
+    """What stands for the `uses` of all iterations. If each only makes the same assignment, their number is enough."""
+    first = next((index for index, use in enumerate(uses) if use is ASSIGNMENT), None)
+    assignment = _use(tracer, ASSIGNMENT, frame, name)
+    forms = tracer.shared.variable_uses[loop].setdefault((frame.f_code, name), set())
+    _learn(tracer, forms, assignment[1] if first == 0 else None)
+    if None in forms or len(forms - {""}) > 1:
+        return tracer.spread(loop, uses if first is None else [*uses[:first], assignment], ("uses", name), lists if loop.is_inline else ())
+    if all(map(_is_never_empty, lists)):
+        return ASSIGNMENT
+    return *assignment, *(tracer.invoke("builtins:len", (Placeholder(items),)) for items in lists)
+
+
+def finish_loop(tracer: Tracer, body: Scope, lists: tuple[Expr, ...], new_variables: dict[tuple[FrameType, str], Any]) -> None:
+    loop = body.loop
+    assert loop
+    frames = tracer.frames()
+    site = tuple((frame.f_code, frame.f_lasti) for frame in frames)
+    for key, value in new_variables.items():
+        if key not in tracer.loop_variables or tracer.loop_variables[key][0] is not value:
+            tracer.loop_variables[key] = value, site
+    for frame in frames:
+        for name in sorted(name for code, name in tracer.shared.checked_variables if code is frame.f_code):
+            uses = body.uses.get((frame, name), [])
+            if not uses and tracer.loop_variables.get((frame, name), (None, None))[1] == site:  # As with `def`, or `with ... as`.
+                uses = [ASSIGNMENT]
+            if not (uses or (frame.f_code, name) in tracer.shared.variable_uses[loop]):
+                continue
+            use, was_assigned = _uses_of_loop(tracer, loop, lists, frame, name, uses), _is_assigned(tracer, frame, name)
+            tracer.scopes[-1].uses.setdefault((frame, name), []).append(use)
+            if (loop, frame.f_code, name) in tracer.shared.reading_loops and not was_assigned:
+                _check(tracer, frame, name)
+
+
+def finish_repeat(tracer: Tracer, body: Scope) -> None:
+    """The iterations of `tutti.repeat` cannot be gathered, so a variable that its body uses counts as assigned after it."""
+    assert body.loop
+    known = tracer.shared.variable_uses[body.loop]
+    for frame, name in body.uses:
+        _learn(tracer, known.setdefault((frame.f_code, name), set()), None)
+    for frame in tracer.frames():
+        for name in (name for code, name in known if code is frame.f_code):
+            tracer.scopes[-1].uses.setdefault((frame, name), []).append(ASSIGNMENT)
