@@ -98,6 +98,24 @@ def test_intervals_inside_other_values_do_not_depend_on_the_style(copy, postgres
         assert postgres.psql("table signed_parts_copy") == postgres.psql("table signed_parts")
 
 
+def test_intervals_through_sqlalchemy_keep_their_signs_and_months(copy, postgres):
+    postgres.psql("""
+        create type lease as (note text, i interval);
+        create table leases as select n::int, i, array[[null, i]] as a, ('-1 2:00:00', i)::lease as c
+        from unnest('{-1 day 02:00:00, -1 day -02:00:00, -1 mon 3 days, 1 year, 0, null}'::interval[]) with ordinality as t (i, n);
+        create table leases_copy (like leases)""")
+    default, standard = ({**postgres.connection(), "kind": "postgresql+psycopg", "url": postgres.url.replace("postgresql", "postgresql+psycopg", 1)}
+                         for _ in range(2))
+    standard["options"]["options"] = "-c IntervalStyle=sql_standard"
+    for source, target, mode in ((default, standard, {"mode": "replace"}), (standard, default, {"mode": "replace"}),
+                                 (default, standard, {"mode": "merge", "key": ["n"]})):
+        postgres.psql("delete from leases_copy where n > 1")
+        copy({"connection": source, "table": "leases"}, {"connection": target, "table": "leases_copy"}, **mode)
+        assert postgres.psql("select count(*) from (table leases intersect table leases_copy) as same") == "6"
+    query = {"connection": default, "query": "select i from leases where n < :n order by n -- the last is NULL", "params": {"n": 6}}
+    assert [record["i"] for record in copy.records(query)] == ["-22:00:00", "-26:00:00", "-1 mons +3 days", "1 year", "0:00:00"]
+
+
 def test_arrays_keep_their_released_spelling(copy, postgres):
     query = """select array[[1, 2], [3, null]] as a, array['a,b', 'ü"'] as b, array[1, 1e-7, 1e15]::float8[] as c, array[1::oid] as d,
                       array[time '10:00:00.5'] as e"""

@@ -41,12 +41,17 @@ def as_seconds(array: Array) -> Array:
     return mapped(array, respelled)
 
 
+def as_timedelta(text: str) -> datetime.timedelta | None:
+    """For the spelling of DuckDB, and PostgreSQL's default one. None for an interval with months, or a longer one than Python has."""
+    total = _seconds(_PLUS.sub(" ", text))
+    if total is None or abs(total) >= datetime.timedelta.max.days * 86_400:
+        return None
+    return datetime.timedelta(microseconds=int(total * 10**6))
+
+
 def as_days_and_time(text: str) -> str:
     """One of DuckDB's intervals as Python writes it, such as `1 day, 2:00:00`. One with months stays as it is."""
-    total = _seconds(text)
-    if total is None or abs(total) >= datetime.timedelta.max.days * 86_400:
-        return text
-    return str(datetime.timedelta(microseconds=int(total * 10**6)))
+    return text if (duration := as_timedelta(text)) is None else str(duration)
 
 
 def as_counts(array: Array) -> Array:

@@ -16,6 +16,7 @@ import pyarrow.compute as pc
 from tutti._data.copy import limits
 from tutti._data.copy.arrays import duration_text, joined, mapped, strings, to_text, to_type
 from tutti._data.copy.cells import BadCell
+from tutti._data.copy.databases import generic_postgresql
 from tutti._data.copy.databases.query import Query, transposed
 from tutti._data.copy.databases.sqlite import column_of
 from tutti._data.copy.rows import TYPED, Array, Batch, Column, Rows, arrow_type_of, cell_of, limited, numbered, spool
@@ -34,7 +35,8 @@ def read(database: Database, query: Query, rows: Rows, limit: int | None, *, is_
     if declared and query.floor and query.floor.type == "integer":  # SQLite would compare dates as strings.
         condition = query.filter(database, declared, [database.quote_identifier(column.name) for column in declared])
         text = f"SELECT * FROM {query.nested}{condition}" if condition else text
-    result = database.execute(text, query.values)
+    is_postgresql = generic_postgresql.is_postgresql(database) and query.can_be_nested
+    result = generic_postgresql.execute(database, query) if is_postgresql else database.execute(text, query.values)
     if not result.columns:
         raise DataError(f"{rows.name} has no columns")
     seen: list[set[type]] = [set() for _ in result.columns]

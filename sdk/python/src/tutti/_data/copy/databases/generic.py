@@ -7,10 +7,11 @@ from typing import Any
 
 from tutti._data import drivers
 from tutti._data.copy.conversion import with_decimal_digits
-from tutti._data.copy.databases import postgresql
+from tutti._data.copy.databases import generic_postgresql, postgresql
+from tutti._data.copy.databases.postgresql_types import Type
 from tutti._data.copy.databases.table import Table
 from tutti._data.copy.key_index import KeyIndex
-from tutti._data.copy.rows import Column, Rows, quoted
+from tutti._data.copy.rows import Batch, Column, Rows, quoted, text
 from tutti._data.copy.values import python_values
 from tutti._data.copy.where import Condition
 from tutti._data.drivers.base import Database
@@ -25,7 +26,8 @@ class GenericTable(Table):
         self._sql = drivers.require("sqlalchemy", "sqlalchemy")
         schema, _, self._table_name = name.rpartition(".")
         self._schema = schema or None
-        self._can_lock = database.native.dialect.name == "postgresql" and database.capabilities.transactions
+        self._can_lock = generic_postgresql.is_postgresql(database) and database.capabilities.transactions
+        self._interval_types: dict[str, Type] = {}
 
     def columns(self) -> list[Column] | None:
         if (columns := self._describe()) is None and self._can_lock:
@@ -48,6 +50,8 @@ class GenericTable(Table):
             described = sql.inspect(self.database.native).get_columns(self._table_name, self._schema)
         except sql.exc.NoSuchTableError:
             return None
+        if generic_postgresql.is_postgresql(self.database):
+            self._interval_types = generic_postgresql.interval_columns(self.database, self.quoted_name)
         kinds = ((sql.Boolean, "boolean"), (sql.Integer, "integer"), (sql.Float, "float"), (sql.Numeric, "decimal"), (sql.DateTime, "timestamp"),
                  (sql.Date, "date"), (sql.Time, "time"), (sql.LargeBinary, "binary"))
         columns = []
@@ -60,6 +64,8 @@ class GenericTable(Table):
             has_zone = type_name == "timestamp" and native.timezone
             if type_name in ("timestamp", "time"):
                 limits = {"fraction_digits": getattr(native, "fsp", getattr(native, "precision", None))}
+            if own := self._interval_types.get(entry["name"]):
+                limits = {"is_interval": own.name == "interval"}
             columns.append(Column(entry["name"], "timestamptz" if has_zone else type_name, not_null=not entry["nullable"], has_default=has_default,
                                   float_bits=64 if type_name == "float" else None, is_generated="computed" in entry, **limits))
         return columns
@@ -86,6 +92,7 @@ class GenericTable(Table):
         types = {"integer": sql.BigInteger(), "float": sql.Double(), "boolean": sql.Boolean(), "date": sql.Date(), "timestamp": sql.DateTime(),
                  "timestamptz": sql.DateTime(timezone=True), "time": sql.Time(), "binary": sql.LargeBinary()}
         described = [sql.Column(column.name, sql.Numeric(column.precision, column.scale) if column.type == "decimal"
+                                else sql.types.NullType() if column.name in self._interval_types  # A string would be cast to VARCHAR.
                                 else types.get(column.type, sql.Unicode(255) if index in key else sql.UnicodeText()),
                                 primary_key=index in key, autoincrement=False, key=f"c{index}") for index, column in enumerate(columns)]
         return sql.Table(self._table_name, sql.MetaData(), *described, schema=self._schema)
@@ -96,11 +103,15 @@ class GenericTable(Table):
     def definition(self, column: Column, *, is_key: bool = False) -> str:
         return str(self._sql.schema.CreateColumn(self._table([column], []).c.c0).compile(self.database.native))
 
-    @staticmethod
-    def _parts(rows: Rows) -> Iterator[list[dict[str, Any]]]:
+    def _values(self, rows: Rows, batch: Batch, index: int) -> list[Any]:
+        if own := self._interval_types.get(rows.columns[index].name):
+            return list(postgresql.literals(text(rows, batch, index), own).to_pylist())
+        return python_values(rows, batch, index)
+
+    def _parts(self, rows: Rows) -> Iterator[list[dict[str, Any]]]:
         names = [f"c{index}" for index in range(len(rows.columns))]
         for batch in rows.batches():
-            columns = [python_values(rows, batch, index) for index in range(len(names))]
+            columns = [self._values(rows, batch, index) for index in range(len(names))]
             yield [dict(zip(names, values, strict=True)) for values in zip(*columns, strict=True)]
 
     def load(self, rows: Rows, quoted_name: str) -> None:

@@ -146,11 +146,7 @@ class PostgresTable(Table):
 
     def _literals(self, rows: Rows, batch: Batch, index: int) -> Array:
         cells, own = text(rows, batch, index), self._types.get(rows.columns[index].name)
-        if own and own.kind == "array":
-            cells = mapped(cells, _array_literal)
-        if own and own.has_intervals and b"-" in data_bytes(cells):
-            cells = mapped(cells, functools.partial(own.with_intervals, intervals.with_plus_signs))
-        return cells
+        return literals(cells, own) if own else cells
 
     def _field(self, rows: Rows, batch: Batch, index: int) -> Array:
         array, column = self._literals(rows, batch, index), rows.columns[index]
@@ -163,6 +159,15 @@ class PostgresTable(Table):
                 if character.encode() in data:
                     array = pc.replace_substring(array, character, escaped)
         return array.fill_null(r"\N") if array.null_count else array
+
+
+def literals(cells: Array, own: Type) -> Array:
+    """Canonical text as the server reads it, in any IntervalStyle."""
+    if own.kind == "array":
+        cells = mapped(cells, _array_literal)
+    if own.has_intervals and b"-" in data_bytes(cells):
+        cells = mapped(cells, functools.partial(own.with_intervals, intervals.with_plus_signs))
+    return cells
 
 
 def _check_name(name: str) -> None:

@@ -21,8 +21,8 @@ _TYPE_QUERY = """
     SELECT typname::text, typtype::text, typcategory::text, typbasetype, typtypmod, typelem, typrelid,
            (SELECT rngsubtype FROM pg_range r WHERE t.oid = rngtypid),
            (SELECT rngtypid FROM pg_range r WHERE t.oid::text = to_jsonb(r) ->> 'rngmultitypid')
-    FROM pg_type t WHERE oid = $1::oid"""
-_FIELDS_QUERY = "SELECT atttypid, atttypmod FROM pg_attribute WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"
+    FROM pg_type t WHERE oid = CAST({} AS oid)"""
+_FIELDS_QUERY = "SELECT atttypid, atttypmod FROM pg_attribute WHERE attrelid = CAST({} AS oid) AND attnum > 0 AND NOT attisdropped ORDER BY attnum"
 
 _ESCAPED = r'"(?:[^"\\]|\\.)*"|\\.'
 _ELEMENT = re.compile(rf'(?:{_ESCAPED}|[^{{}},"\\])+', re.DOTALL)
@@ -128,7 +128,7 @@ class Catalog:
 
     def type_of(self, oid: int, modifier: int = -1) -> Type:
         if oid not in self._rows:
-            self._rows[oid] = self._database.one_row(_TYPE_QUERY, [oid])
+            self._rows[oid] = self._database.one_row(_TYPE_QUERY.format(self._database.placeholder(1)), [oid])
         name, kind, category, base, base_modifier, element, relation, bound, single_range = self._rows[oid]
         if kind == "d":
             return self.type_of(base, base_modifier)
@@ -136,7 +136,7 @@ class Catalog:
             part = self.type_of(element, modifier)
             return Type(f"{part.name}[]", kind="array", parts=(part,))
         if kind == "c":
-            fields = list(self._database.execute(_FIELDS_QUERY, [relation]).rows)
+            fields = list(self._database.execute(_FIELDS_QUERY.format(self._database.placeholder(1)), [relation]).rows)
             return Type(name, kind="composite", parts=tuple(self.type_of(*field) for field in fields))
         if kind in ("r", "m"):
             return Type(name, kind="range" if bound else "multirange", parts=(self.type_of(bound or single_range),))
