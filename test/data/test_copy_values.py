@@ -4,6 +4,7 @@ import csv
 import datetime
 import decimal
 import io
+import json
 import random
 import re
 
@@ -139,11 +140,47 @@ def test_bytes_inside_other_values_reach_a_duckdb_table(copy, pg, request, tmp_p
         from unnest(['ab', '', '\x0061', '\xFF\x5Cx.1']::blob[]) as t (b); create table twin as from blobs limit 0""")
     copy(duck.place("blobs"), {"path": "out.jsonl"})
     copy(duck.place("blobs"), {"path": "out.parquet"})
-    for source in (duck.place("blobs"), {"path": "out.jsonl"}, {"path": "out.parquet"}):
-        copy(source, duck.place("twin"), mode="replace")
-        assert duck.fetch("from twin") == duck.fetch("from blobs")
-    copy(pg("select array['ab'::bytea] as l"), duck.place("twin"), mode="replace")
-    assert duck.fetch("select l from twin") == [([b"ab"],)]
+    copy(duck.place("blobs"), duck.place("twin"), mode="replace")
+    assert duck.fetch("from twin") == duck.fetch("from blobs")
+    copy({"path": "out.parquet"}, duck.place("twin"), mode="replace", columns=dict.fromkeys("muh", "skip"))
+    assert duck.fetch("select l, s from twin") == duck.fetch("select l, s from blobs")
+    copy(pg(r"select array['\x0061'::bytea] as l"), duck.place("twin"), mode="replace")
+    assert duck.fetch("select l from twin") == [([b"\0a"],)]
+    assert r'line 3, column "l": "\\x003631" can be' in copy.error({"path": "out.jsonl"}, duck.place("twin"), mode="replace")
+    duck.run(r"create table mixed as select {'b': '\x0061', 'JSON': 'a'::blob} as s")
+    assert r'row 1, column "s": "\\x0061" can be' in copy.error(duck.place("mixed"), duck.place("twin"), mode="replace")
+
+
+def test_a_string_for_bytes_in_a_duckdb_list_is_never_misread(copy, request, tmp_path):
+    """It may be hexadecimal, or DuckDB's own JSON."""
+    duck = client_of("duckdb", request, tmp_path)
+    duck.run("create table own as select [unhex(printf('%02x', n) || '3631')] as l from range(256) t (n); create table twin (l blob[])")
+    escaped = {blob[0]: text for (blob,), text in duck.fetch("select l, to_json(l) from own") if "\\" in text}
+    for first in (0, 0x1F, 0x22, 0x27, 0x5C, 0x7F, 0x80, 0xFF):
+        assert 'line 1, column "l"' in copy.error(copy.file(f'{{"l": {escaped[first]}}}', "in.jsonl"), duck.place("twin"), mode="replace")
+    values = [bytes([first, 0x61]) for first in range(256) if first not in escaped]
+    texts = [*(f"\\x{value.hex()}" for value in values), r"\xff61", r"\x00", r"\x00\x61", r"\x00a"]
+    copy(copy.file(json.dumps({"l": texts}), "in.jsonl"), duck.place("twin"), mode="replace")
+    assert duck.fetch("from twin") == [([*values, b"\xffa", b"\0", b"\0a", b"\0a"],)]
+
+
+# What release 0.3.0 writes for them.
+NESTED_KEYS = {
+    "map {[1, 2]: 'a', [3]: null}": {"key": [[1, 2], [3]], "value": ["a", None]}, "map([]::int[][], []::int[])": {"key": [], "value": []},
+    "map {{'a': 1, 'b': 'x, y'}: 1.50}": {"key": [{"a": 1, "b": "x, y"}], "value": ["1.50"]},
+    r"[map {['a\x00'::blob]: interval 1 day}, null]": [{"key": [[r"\x6100"]], "value": ["1 day, 0:00:00"]}, None],
+    "map {map {[1]::int[1]: 2}: map {1: 2}}": {"key": [{"key": [[1]], "value": [2]}], "value": [{"1": 2}]},
+    "map {1: {'m''s': map {(1, 'a'): 1}, 'n': null::int}, 2: null}": {"1": {"m's": {"key": [[1, "a"]], "value": [1]}, "n": None}, "2": None},
+    "[(null::int, map {[1]: 2}), null]": [[None, {"key": [[1]], "value": [2]}], None],
+}
+
+
+def test_maps_with_nested_keys_keep_their_released_spelling(copy, request, tmp_path):
+    duck = client_of("duckdb", request, tmp_path)
+    selected = ", ".join(f"{value} as c{index}" for index, value in enumerate(NESTED_KEYS))
+    duck.run(f"create table maps as select {selected}; insert into maps (c0) values (null); create table twin as from maps limit 0")
+    assert [list(record.values()) for record in copy.records(duck.place("maps"))] == [list(NESTED_KEYS.values()), [None] * len(NESTED_KEYS)]
+    assert 'row 1, column "c0"' in copy.error(duck.place("maps"), duck.place("twin"), mode="replace")
 
 
 def test_times_inside_a_duckdb_list_are_kept_or_rejected(copy, request, tmp_path):

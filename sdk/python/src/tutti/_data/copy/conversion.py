@@ -16,7 +16,7 @@ from tutti._data.copy.arrays import to_text, with_parts, without_zone
 from tutti._data.copy.cells import BadCell, CellReader
 from tutti._data.copy.conventions import Conventions
 from tutti._data.copy.inference import infer_types
-from tutti._data.copy.rows import Array, Batch, Column, Rows, find_name, text
+from tutti._data.copy.rows import Array, Batch, Column, Rows, binary_paths_of, find_name, text
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.sheet_cells import shown_digits
 from tutti._data.errors import DataError
@@ -170,7 +170,8 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
                     for source, read, target in zip(rows.columns, read_columns, targets, strict=True)]
     keys = key_indexes(dataclasses.replace(rows, columns=targets), key or []) if targets else []
     columns = [dataclasses.replace(target if target.type else read, name=target.name, not_null=target.not_null or index in keys,
-                                   native_type=target.native_type, is_interval=target.is_interval, respell=None, is_counted_interval=False)
+                                   native_type=target.native_type, is_interval=target.is_interval, respell=None, is_counted_interval=False,
+                                   binary_paths=binary_paths_of(rows.columns[index]))
                for index, (read, target) in enumerate(zip(read_columns, targets, strict=True))]
     read = Rows(rows.name, Location("from", timezone=rows.location.timezone), read_columns, lambda: iter(()), row_word=rows.row_word,
                 file_names=rows.file_names, declared_types=rows.declared_types)

@@ -21,7 +21,7 @@ import pyarrow.compute as pc
 
 from tutti._data import stop
 from tutti._data.copy.arrays import Array as Array
-from tutti._data.copy.arrays import canonical_text, strings, to_text, to_type
+from tutti._data.copy.arrays import canonical_text, is_binary, strings, to_text, to_type
 from tutti._data.copy.settings import Location
 from tutti._data.errors import DataError
 
@@ -48,6 +48,8 @@ class Column:
     has_implied_utc: bool = False  # Timestamps that a file stores without a zone. A column without one gets their time in UTC.
     is_counted_interval: bool = False  # Intervals that a file stores as numbers. A numeric column gets these numbers.
     parts: tuple[Column, ...] = ()  # The fields of a struct, the `key` and `value` of a map, or the unnamed element of a list.
+    has_nested_keys: bool = False  # A map whose JSON has a list of the keys and a list of the values.
+    binary_paths: frozenset[tuple[str, ...]] = frozenset()  # After a conversion: the result of `binary_paths_of` for the source.
     # What a target demands of the values.
     is_interval: bool = False
     not_null: bool = False
@@ -244,6 +246,22 @@ def arrow_type_of(column: Column) -> Any:
     if column.type == "decimal" and column.precision and 0 <= (column.scale or 0) <= column.precision <= 76:
         return (pa.decimal128 if column.precision <= 38 else pa.decimal256)(column.precision, column.scale)
     return _ARROW_TYPES.get(column.type, pa.string())
+
+
+def binary_paths_of(column: Column) -> frozenset[tuple[str, ...]]:
+    """Where a nested value has bytes, and not strings that look like them. A path has the names of the fields that lead there."""
+
+    def of_arrow_type(name: str, kind: Any) -> Column:
+        fields = [(field.name, field.type) for field in kind] if pa.types.is_struct(kind) else []
+        fields += [("", kind.value_type)] if hasattr(kind, "value_type") else []
+        return Column(name, "binary" if is_binary(kind) else "", parts=tuple(itertools.starmap(of_arrow_type, fields)))
+
+    def paths(part: Column) -> Iterator[tuple[str, ...]]:
+        if part.type == "binary" or part.native_type == "bytea[]":
+            yield ()
+        yield from ((inner.name, *path) if inner.name else path for inner in part.parts for path in paths(inner))
+
+    return column.binary_paths or frozenset(paths(column if column.arrow_type is None else of_arrow_type("", column.arrow_type)))
 
 
 def cast(rows: Rows, batch: Batch, index: int, arrow_type: Any) -> Array:

@@ -14,7 +14,7 @@ import pyarrow.compute as pc
 from tutti._data.copy.arrays import is_ordinary, typed_if_possible
 from tutti._data.copy.cells import BadCell
 from tutti._data.copy.conversion import with_decimal_digits
-from tutti._data.copy.databases import duckdb_parts
+from tutti._data.copy.databases import duckdb_maps, duckdb_parts
 from tutti._data.copy.databases.table import ROW_NUMBER, Table, integer_range
 from tutti._data.copy.rows import Array, Batch, Column, Rows, arrow_type_of, quoted, text
 from tutti._data.drivers.base import Database
@@ -66,7 +66,8 @@ def _with_parts(column: Column, duckdb_type: Any) -> Column:
     if not column.is_nested:
         return column
     children = [("", duckdb_type.children[0][1])] if duckdb_type.id in ("list", "array") else duckdb_type.children
-    return dataclasses.replace(column, parts=tuple(_with_parts(column_of(name, str(child)), child) for name, child in children))
+    parts = tuple(_with_parts(column_of(name, str(child)), child) for name, child in children)
+    return dataclasses.replace(column, parts=parts, has_nested_keys=duckdb_maps.has_nested_keys(duckdb_type))
 
 
 class DuckTable(Table):

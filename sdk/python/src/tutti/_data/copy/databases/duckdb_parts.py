@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from collections.abc import Callable
 from typing import Any
@@ -13,6 +14,9 @@ from tutti._data.copy.databases.duckdb_text import DECODER, JsonObject, to_json
 from tutti._data.copy.rows import Column, quoted
 
 _HEXADECIMAL = re.compile(r"\\x(?:[0-9a-fA-F]{2})*")
+# DuckDB escapes only these bytes, in capitals, and writes the others as characters.
+_AMBIGUOUS = re.compile(r"\\x(?:[0189A-F][0-9A-F]|22|27|5C|7F)(?:[0-9a-fA-F]{2})+")
+_STRING = "string for a BLOB"  # Stands for the type of a part that the source does not have as bytes.
 _OFFSET = re.compile(r"\d:\d\d(?:\.\d*)? *[-+][0:]*[1-9]")
 _Changes = dict[str, Callable[[str], str]]  # By the name of a type.
 
@@ -26,6 +30,13 @@ def _escaped(text: str) -> str:
     return re.sub("(..)", r"\\x\1", text[2:]) if _HEXADECIMAL.fullmatch(text) else text
 
 
+def _escaped_string(text: str) -> str:
+    if _AMBIGUOUS.fullmatch(text):
+        raise BadCell(f"{quoted(text)} can be hexadecimal digits, or one byte and characters as DuckDB writes them; put \\x before each byte, "
+                      "or copy from a source that has the bytes")
+    return _escaped(text)
+
+
 def _without_offset(text: str) -> str:
     if _OFFSET.search(text):
         raise BadCell(f"{quoted(text)} has a UTC offset, which the type would drop")
@@ -33,7 +44,7 @@ def _without_offset(text: str) -> str:
 
 
 _READ: _Changes = {"BLOB": _hexadecimal}
-_WRITTEN: _Changes = {"BLOB": _escaped, "INTERVAL": intervals.for_database,
+_WRITTEN: _Changes = {"BLOB": _escaped, _STRING: _escaped_string, "INTERVAL": intervals.for_database,
                       **dict.fromkeys(("TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP_MS", "TIMESTAMP_NS", "TIME", "TIME_NS"), _without_offset)}
 
 
@@ -46,6 +57,7 @@ def for_duckdb(array: Array, column: Column) -> Array:
     """For a cast from JSON. Raises BadCell."""
     if not _has_any(column, _WRITTEN):
         return array
+    column = _with_strings(column, column.binary_paths)
     cells: list[str | None] = []
     try:
         for cell in array.to_pylist():
@@ -54,6 +66,13 @@ def for_duckdb(array: Array, column: Column) -> Array:
         error.position = len(cells)
         raise
     return strings(cells)
+
+
+def _with_strings(column: Column, binary_paths: frozenset[tuple[str, ...]], path: tuple[str, ...] = ()) -> Column:
+    if column.native_type == "BLOB" and path not in binary_paths:
+        return dataclasses.replace(column, native_type=_STRING)
+    parts = tuple(_with_strings(part, binary_paths, (*path, part.name) if part.name else path) for part in column.parts)
+    return dataclasses.replace(column, parts=parts)
 
 
 def _has_any(column: Column, changes: _Changes) -> bool:
@@ -76,6 +95,8 @@ def _changed(value: Any, column: Column, changes: _Changes) -> Any:
         return value
     if not isinstance(value, JsonObject):
         return [_changed(item, parts[index % len(parts)], changes) for index, item in enumerate(value)]
+    if column.has_nested_keys and changes is _READ:
+        return JsonObject((name, [_changed(item, part, changes) for item in items]) for (name, items), part in zip(value, parts, strict=True))
     if native.startswith("MAP(") and not native.endswith("]"):
         return JsonObject((_changed(key, parts[0], changes), _changed(item, parts[1], changes)) for key, item in value)
     fields = {part.name: part for part in parts}

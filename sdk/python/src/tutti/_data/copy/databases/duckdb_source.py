@@ -9,7 +9,7 @@ import pyarrow as pa
 
 from tutti._data.copy import intervals
 from tutti._data.copy.arrays import is_ordinary, mapped, to_text, typed_if_possible
-from tutti._data.copy.databases import duckdb_parts, duckdb_text
+from tutti._data.copy.databases import duckdb_maps, duckdb_parts, duckdb_text
 from tutti._data.copy.databases.duckdb import column_of, column_with_parts, with_varchar
 from tutti._data.copy.databases.query import Parts, Query
 from tutti._data.copy.rows import Array, Column, arrow_type_of, sized
@@ -59,7 +59,8 @@ def _nested_column(database: Database, column: Column, arrow_type: Any) -> Colum
         respell = duckdb_text.nested_respelling(database.native.sqltype(column.native_type), is_from_json=is_from_json)
         column = dataclasses.replace(column, respell=respell)
     if is_from_json:
-        return dataclasses.replace(column, parts=column_with_parts(database, column.name, column.native_type).parts)
+        described = column_with_parts(database, column.name, column.native_type)
+        return dataclasses.replace(column, parts=described.parts, has_nested_keys=described.has_nested_keys)
     return dataclasses.replace(column, arrow_type=arrow_type)
 
 
@@ -74,6 +75,7 @@ def _expression(database: Database, name: str, column: Column) -> str:
         # Sums have these types, and are numbers in JSON.
         keeps_sums = with_varchar(native, _SUMS) != native and _has_exact_json_integers(database)
         exact = f"CAST({name} AS {with_varchar(native, _INEXACT if keeps_sums else _INEXACT + _SUMS)})"
+        exact = duckdb_maps.with_key_lists(exact, database.native.sqltype(native))
         return f"to_json({exact})" if keeps_sums or any(kind in native for kind in ("MAP(", "UNION(", "TUPLE(")) else exact
     return f"CAST({name} AS VARCHAR)" if column.type == "text" or native.endswith("HUGEINT") else name
 

@@ -11,6 +11,7 @@ from typing import Any
 
 from tutti._data.copy import intervals
 from tutti._data.copy.arrays import Array, JsonNumber, mapped, to_text, typed_if_possible
+from tutti._data.copy.databases.duckdb_maps import has_nested_keys
 
 _CLOCK = re.compile(r"(.*?\d\d:\d\d:\d\d)(\.\d+)?(?:([-+]\d\d)([:\d]*))?")
 _Writer = Callable[[Any], str]
@@ -39,9 +40,11 @@ def nested_respelling(duckdb_type: Any, *, is_from_json: bool) -> Callable[[Arra
 
 def _writer(duckdb_type: Any, is_from_json: bool) -> _Writer:
     kind = duckdb_type.id
+    if has_nested_keys(duckdb_type):
+        lists = [_items_writer(_writer(child, is_from_json)) for _, child in duckdb_type.children]
+        return lambda value: to_json(value, lists.__getitem__)
     if kind in ("list", "array", "map"):
-        item = _writer(duckdb_type.children[kind == "map"][1], is_from_json)
-        return lambda value: to_json(value, lambda _: item)
+        return _items_writer(_writer(duckdb_type.children[kind == "map"][1], is_from_json))
     if kind in ("struct", "tuple"):
         fields = [_writer(child, is_from_json) for _, child in duckdb_type.children]
         return lambda value: to_json(value, fields.__getitem__)
@@ -57,6 +60,10 @@ def _writer(duckdb_type: Any, is_from_json: bool) -> _Writer:
     else:
         return to_json
     return lambda value: to_json(None if value is None else leaf(value))
+
+
+def _items_writer(item: _Writer) -> _Writer:
+    return lambda value: to_json(value, lambda _: item)
 
 
 def _with_scale(scale: int, number: str) -> str:
