@@ -76,7 +76,8 @@ private:
   std::string outputs_of(const std::string& step_id) const {
     boost::json::object outputs;
     for (const auto& reference : references_)
-      if (const auto name = params::referenced_param(reference, step_id); name && name != "exit_code")
+      if (const auto name = params::referenced_param(reference, step_id);
+          name && name != "exit_code")
         outputs[*name] = name == "dates" ? boost::json::value{20210101, 20210102} : 7;
     return model::to_text(outputs);
   }
@@ -161,9 +162,11 @@ void compare_runs(const std::string& yaml, comparison_counts& counts) {
   for (const auto& [step, old] : before.work) {
     INFO(step);
     const auto& strict = after.work.at(step);
-    CHECK(with_variables(strict.code, strict.variables) == with_variables(old.code, strict.variables));
+    CHECK(with_variables(strict.code, strict.variables)
+          == with_variables(old.code, strict.variables));
     for (const auto& [name, value] : old.variables)
-      CHECK_MESSAGE((strict.variables.contains(name) && *strict.variables.find(name) == value), name);
+      CHECK_MESSAGE((strict.variables.contains(name) && *strict.variables.find(name) == value),
+                    name);
   }
   counts.jobs += before.work.size();
   const auto* status = before.results.if_contains("status");

@@ -12,8 +12,8 @@ namespace tutti::scenario {
 namespace {
 
 engine::push_definition strict_push(const std::string& keys, const std::string& id = "wf") {
-  auto request = dsl::read_workflow("{tutti: 1, workflow: {id: " + id + ", owner: tester, " + keys
-                                    + "}}");
+  auto request
+    = dsl::read_workflow("{tutti: 1, workflow: {id: " + id + ", owner: tester, " + keys + "}}");
   REQUIRE_MESSAGE(request, (request ? std::string{} : request.error().message));
   return {*std::move(request), {"tester", {}, false}};
 }
@@ -82,8 +82,8 @@ TEST_CASE("the built-in variables of strict code follow the params of the start"
   world w;
   push_strict(w, "jobs: [" + job_with_references("a") + "]");
   auto request = w.start_order();
-  request.request.run_params = {
-    {"TARGET_RUN_DATE", model::make_param(model::value{std::string{"20260301"}})}};
+  request.request.run_params
+    = {{"TARGET_RUN_DATE", model::make_param(model::value{std::string{"20260301"}})}};
   REQUIRE(w.start_with(request));
   check_built_ins(w, "a");
   CHECK(variable_of(w, "a", "TARGET_RUN_DATE_MINUS_1_ISO") == "2026-02-28");
@@ -151,7 +151,8 @@ TEST_CASE("the kubelet changes neither the code nor the values of a strict pod")
   CHECK(first.find(R"x("echo $$(date) $$$$")x") != std::string::npos);
   CHECK(first.find(R"x({"name":"date","value":"a$$$$b $$(OTHER)"})x") != std::string::npos);
   CHECK(first.find(R"({"name":"RUN_DATE","value":"20231114"})") != std::string::npos);
-  CHECK(w.pod_of("b").manifest_json.find(R"x(["x $$(date)","$(date) $$$$"])x") != std::string::npos);
+  CHECK(w.pod_of("b").manifest_json.find(R"x(["x $$(date)","$(date) $$$$"])x")
+        != std::string::npos);
 }
 
 TEST_CASE("a restart knows which params strict code names") {

@@ -143,10 +143,11 @@ private:
       return strict::is_reference_to(variable->value, reference.name)
                ? ""
                : "env or secrets set a variable of this name to another value; rename one of them";
-    if (strict::find_setting(strict::settings_of(job_.kind, job_.type), name) != nullptr
-        && is_hidden_setting(name))
+    const auto is_setting = strict::find_setting(strict::settings_of(job_.kind, job_.type), name)
+                            != nullptr;
+    if (is_setting && is_hidden_setting(name))
       return "it is also a setting of the job; give its value to a parameter with another name";
-    if (!is_output && !strict::is_known_param(name, job_) && !is_own_setting(name))
+    if (!is_output && !strict::is_known_param(name, job_) && !(is_setting && is_own_setting(name)))
       return "no parameter has this name, and a missing variable would not fail the step; declare "
              "it, or give the job env: {"
              + name + ": $" + name + "}";

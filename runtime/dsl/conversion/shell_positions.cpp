@@ -48,10 +48,10 @@ bool continues_syntax(std::string_view before) {
 
 bool can_be_command(const pasted_values& values) {
   return values.is_complete && std::ranges::none_of(values.texts, [](std::string_view text) {
-    const auto name = trimmed(text).substr(0, trimmed(text).find(' '));
-    return strict::is_shell_keyword(name) || name.find('=') != std::string_view::npos
-           || name == "." || name == "source" || name == "eval";
-  });
+           const auto name = trimmed(text).substr(0, trimmed(text).find(' '));
+           return strict::is_shell_keyword(name) || name.find('=') != std::string_view::npos
+                  || name == "." || name == "source" || name == "eval";
+         });
 }
 
 } // namespace
@@ -103,7 +103,8 @@ std::string_view pasted_script::obstacle_in_word(std::size_t at,
   const auto command = words.empty() ? std::string_view{} : words.front();
   const auto is_assigned = head.find('=') != head.npos && words.empty();
   const auto is_target = before.ends_with('<') || before.ends_with('>') || before.ends_with(">&");
-  const auto is_descriptor = head.empty() && end == at + 1 && script.find_first_of("<>", end) == end;
+  const auto is_descriptor = head.empty() && end == at + 1
+                             && script.find_first_of("<>", end) == end;
   const auto is_name = (words.size() == 1 && (command == "for" || command == "function"))
                        || script.substr(end).starts_with('(');
   // The shell expands braces and a tilde before variables, and a delimiter never.

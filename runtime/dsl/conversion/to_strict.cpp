@@ -249,7 +249,8 @@ void verify(std::string_view yaml, const model::workflow_create_request& origina
 
 } // namespace conversion
 
-result<std::string> convert_to_strict(std::string_view yaml, const template_lookup& find_template, std::vector<mistake>* warnings) {
+result<std::string> convert_to_strict(std::string_view yaml, const template_lookup& find_template,
+                                      std::vector<mistake>* warnings) {
   const auto original = conversion::read_without_files(yaml, find_template);
   if (!original)
     return original.error();

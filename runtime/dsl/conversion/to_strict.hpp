@@ -14,7 +14,7 @@ namespace tutti::dsl {
 /// the references in code whose values the document does not show.
 result<std::string> convert_to_strict(std::string_view yaml,
                                       const template_lookup& find_template = {},
- std::vector<mistake>* warnings = nullptr);
+                                      std::vector<mistake>* warnings = nullptr);
 
 /// The document as a server would get it, with placeholders for its script files and bundles.
 result<std::string> with_placeholder_files(std::string_view yaml);

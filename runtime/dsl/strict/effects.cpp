@@ -206,7 +206,8 @@ void check_extra_info(const node& document, report& out) {
   for (const auto& item : entries_under(document, "extra_info"))
     if (item.key.text == "workflow" || std::ranges::count(request_words, item.key.text) > 0)
       out.add(item.key.at, path{"extra_info"},
-              quoted(item.key.text) + " is a field of the request, so metadata cannot have this name");
+              quoted(item.key.text)
+                + " is a field of the request, so metadata cannot have this name");
 }
 
 } // namespace tutti::dsl::strict

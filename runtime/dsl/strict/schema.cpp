@@ -183,7 +183,10 @@ private:
 
   // NOLINTNEXTLINE(misc-no-recursion): as deep as the descriptor
   json_object setting(const param_spec& spec) const {
-    constexpr std::array<std::string_view, 10> special{"script", "query", "command", "bundle", "pre_stop", "inputs", "priority", "env", "job_memory_mb", "node_labels"};
+    constexpr std::array<std::string_view, 10> special{"script",     "query",    "command",
+                                                       "bundle",     "pre_stop", "inputs",
+                                                       "priority",   "env",      "job_memory_mb",
+                                                       "node_labels"};
     json_object schema;
     if (spec.name == "notify") {
       schema = reference("hooks");

@@ -68,7 +68,9 @@ const model::step_types::param_spec* find_setting(const setting_list& settings,
 }
 
 bool accepts_expression(const model::step_types::param_spec& spec) {
-  constexpr std::array<std::string_view, 7> code{"script", "command", "entrypoint", "pre_stop", "init_command", "notify", "state_expr"};
+  constexpr std::array<std::string_view, 7> code{"script",    "command",      "entrypoint",
+                                                 "pre_stop",  "init_command", "notify",
+                                                 "state_expr"};
   const auto& pod = model::step_types::kubernetes_param().entries;
   return spec.entries.empty() && std::ranges::count(code, spec.name) == 0
          && &spec != model::step_types::find_spec(pod, "args");

@@ -59,7 +59,8 @@ private:
       open_.pop_back();
     else if (c == '\'')
       mark(std::min(rest.find('\'', 1), rest.size()) + 1, quoting::single_quotes);
-    else if (c == '#' && (before == 0 || trimmed(script_.substr(before - 1, 1), " \t\n;|&(").empty()))
+    else if (c == '#'
+             && (before == 0 || trimmed(script_.substr(before - 1, 1), " \t\n;|&(").empty()))
       mark(rest.find('\n'), quoting::comment);
     else if (rest.starts_with("<<<"))
       mark(3, quoting::none);
@@ -114,7 +115,7 @@ private:
 
   std::string_view script_;
   std::vector<quoting> out_;
-  std::string open_;                      ///< the quotes, parentheses and `case`s that are not closed
+  std::string open_; ///< the quotes, parentheses and `case`s that are not closed
   std::vector<std::string_view> pending_; ///< delimiters of here-documents on this line
 };
 

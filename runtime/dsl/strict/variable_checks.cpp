@@ -60,19 +60,20 @@ private:
                            && jobs_.has_job(use.braced.substr(split + 1));
     if (!is_output && (use.braced == use.name || job_.find_param(use.braced) == nullptr))
       return false;
-    reject("code is passed as written, so ${" + std::string{use.braced} + "} is not replaced; "
-           + (is_output && name == use.name
-                ? "read the environment variable "
-                    + output_variable(use.braced.substr(split + 1), name)
-                : "its name is no variable name, so pass it with env: {NAME: \"${"
-                    + std::string{use.braced} + "}\"}"));
+    reject(
+      "code is passed as written, so ${" + std::string{use.braced} + "} is not replaced; "
+      + (is_output && name == use.name
+           ? "read the environment variable " + output_variable(use.braced.substr(split + 1), name)
+           : "its name is no variable name, so pass it with env: {NAME: \"${"
+               + std::string{use.braced} + "}\"}"));
     return true;
   }
 
   void check_without_shell(const variable_use& use) {
     const std::string name{use.name};
-    const auto by_kubelet = std::string_view{text_}.substr(0, use.at).ends_with("$(")
-                            && std::string_view{text_}.substr(use.at + name.size()).starts_with(')');
+    const auto by_kubelet
+      = std::string_view{text_}.substr(0, use.at).ends_with("$(")
+        && std::string_view{text_}.substr(use.at + name.size()).starts_with(')');
     if (!(use.by_shell || (by_kubelet && code_.is_list_item && !code_.is_pod_argument))
         || !has_value(name))
       return;
@@ -120,7 +121,8 @@ private:
     for (const auto& built_in : params::system_defaults())
       names.push_back(built_in.name);
     for (const auto* owner = &job_; owner != nullptr; owner = owner->parent)
-      for (auto i = owner->params.begin(); i != owner->params.end() && names.size() < names_max; ++i)
+      for (auto i = owner->params.begin(); i != owner->params.end() && names.size() < names_max;
+           ++i)
         names.emplace_back(i->first);
     const auto in_lower_case = lower(name);
     const auto is_other_case = job_.find_param(in_lower_case) != nullptr

@@ -19,12 +19,13 @@ model::string_map built_in_variables(const step_memory& mem, const surroundings&
                                 .attempt = mem.state.attempt,
                                 .type = mem.definition().type,
                                 .sub_type = {}};
-  const params::surroundings names{
-    .instance = &instance,
-    .step = &step,
-    .workflow_params = &mem.run->params(),
-    .evaluator = around.language != nullptr ? around.language : &params::basic_evaluator(),
-    .now = around.now};
+  const params::surroundings names{.instance = &instance,
+                                   .step = &step,
+                                   .workflow_params = &mem.run->params(),
+                                   .evaluator = around.language != nullptr
+                                                  ? around.language
+                                                  : &params::basic_evaluator(),
+                                   .now = around.now};
   params::evaluation values{mem.params.get(), names};
   const auto add = [&](std::string_view name) {
     const auto value = values.resolve(name);
