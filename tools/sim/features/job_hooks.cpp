@@ -85,7 +85,22 @@ private:
 
   bool is_complete() const override { return is_idle(job_hooks_workflow); }
 
+  /// A random job can rarely be restarted.
+  void restart_unsuccessful_job() {
+    for (const auto& run : runs(job_hooks_workflow))
+      for (const auto* job : hooked_jobs) {
+        const auto all = attempts(step_of(run.id, job));
+        const auto key = all.empty() ? "" : job_hook_key_of(all.back().state.status);
+        if (key == "on_failure" || key == "on_stop") {
+          --aimed_restarts_left_;
+          return restart(run.id, job);
+        }
+      }
+  }
+
   void act() override {
+    if (aimed_restarts_left_ > 0)
+      restart_unsuccessful_job();
     if (actions_left_ == 0 || dice(4) != 0)
       return;
     const auto all = runs(job_hooks_workflow);
@@ -137,6 +152,7 @@ private:
   }
 
   int actions_left_ = 6;
+  std::int64_t aimed_restarts_left_ = dice(3);
   std::map<std::string, std::string> launched_; ///< the UUID of the first attempt, by step
 };
 
