@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import datetime as dt
 import math
-import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -15,6 +14,7 @@ from tutti._values.schema import STR, list_of
 
 _RETRY_OPTIONS = frozenset({"retries", "platform_retries", "timeout_retries", "backoff", "backoff_factor", "backoff_max"})
 _FAILURE_KINDS = {"errors": "retries", "platform": "platform_retries", "timeouts": "timeout_retries"}
+_RETRY_FIELDS = (*_FAILURE_KINDS.items(), ("backoff", "backoff"), ("backoff", "backoff_factor"), ("backoff", "backoff_max"))
 _DEFAULT_BACKOFF_SECONDS = 60
 
 
@@ -39,14 +39,17 @@ def duration_json(duration: Duration) -> str | int:
 
 
 def _delay_json(delay: Duration) -> str | int:
-    """The server takes only whole seconds as a backoff, so a fraction such as `0.5` or `"500ms"` is rounded up."""
-    if isinstance(delay, str) and (short := re.fullmatch(r"\s*(\d+(?:\.\d+)?)\s*(ms|s|sec|seconds?)\s*", delay.lower())):
-        delay = float(short[1]) / (1000 if short[2] == "ms" else 1)
+    """The server rounds a string up to whole seconds, with a warning."""
     return duration_json(delay if isinstance(delay, str) else math.ceil(_seconds(delay)))
 
 
 def _count_json(count: Any) -> Any:
     return int(count) if isinstance(count, float) and count.is_integer() else count
+
+
+def _limit_json(limit: Any) -> Any:
+    """As in release 0.3.0, 2.5 allows two retries."""
+    return int(limit) if isinstance(limit, float) and math.isfinite(limit) else limit
 
 
 def setting_param(value: Any) -> dict[str, Any]:
@@ -80,7 +83,7 @@ _WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "
 
 
 def _retry(options: Mapping[str, Any]) -> dict[str, Any]:
-    retry: dict[str, Any] = {"errors": 0} | {kind: _count_json(options[name]) for kind, name in _FAILURE_KINDS.items() if name in options}
+    retry: dict[str, Any] = {"errors": 0} | {kind: _limit_json(options[name]) for kind, name in _FAILURE_KINDS.items() if name in options}
     if options.keys() & {"backoff_factor", "backoff_max"}:
         retry["backoff"] = without_none(first=_delay_json(options.get("backoff", _DEFAULT_BACKOFF_SECONDS)),
                                         factor=_count_json(options.get("backoff_factor")),
@@ -119,4 +122,9 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
             if taken := settings.keys() & params.keys():
                 raise ValueError(f"the option {name} sets the parameter {min(taken)}, which the step already has")
             params |= {key: setting_param(setting) for key, setting in settings.items()}
-    step |= options.get("extra", {})
+    extra = options.get("extra", {})
+    if isinstance(extra.get("retry"), Mapping) and "retry" in step:
+        if twice := [name for kind, name in _RETRY_FIELDS if kind in extra["retry"] and name in options]:
+            raise ValueError(f"the option {twice[0]} and extra['retry'] set the same field; remove one")
+        extra = {**extra, "retry": {**step["retry"], **extra["retry"]}}
+    step |= extra

@@ -61,7 +61,7 @@ def _schedule_fields(options: WorkflowOptions, schemas: Mapping[str, Schema]) ->
     entries = [_schedule_entry(schedule, schemas) for schedule in one_or_many(options.get("schedule", []))]
     # An empty list is no schedule, and `extra` replaces what the options write.
     if "schedule" in options and (not entries or "time_triggers" in options.get("extra", {})):
-        return {}
+        return without_none(timezone=options.get("timezone")) if "due" in options and not entries else {}
     timezone = options.get("timezone")
     # `due` has the time zone of the first entry, which the workflow's `timezone` would override.
     if timezone and entries and "timezone" in entries[0]:
