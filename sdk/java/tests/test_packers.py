@@ -8,7 +8,7 @@ import zipfile
 import pytest
 from front_ends import stored_steps
 from harness import ROOT
-from java_harness import SHORT_LIVED_JVM, run
+from java_harness import ENVIRONMENT, SHORT_LIVED_JVM, run
 
 from tutti._project.bundle import build_bundle
 
@@ -65,6 +65,32 @@ def test_each_package_has_a_copy_of_the_exclusions(directory):
 def test_all_packers_leave_out_the_same_files(jar, node, tmp_path):
     write(tmp_path / "project", dict.fromkeys(KEPT + KEPT_HIDDEN + LEFT_OUT, "") | IGNORE_FILES)
     check_packers(jar, node, {tmp_path / "project": {*KEPT, *KEPT_HIDDEN}})
+
+
+def test_a_wildcard_includes_no_excluded_directory(jar, node, tmp_path):
+    files = ["a.py", "sub/b.py", "venv/pyvenv.cfg", "venv/c.py", ".ssh/d.py", "__pycache__/e.py", "named/pyvenv.cfg", "named/f.py", ".gitignore"]
+    write(tmp_path / "only", dict.fromkeys(files, "") | {".tuttiignore": "*\n!*/\n!*.py\n!named/\n"})
+    check_packers(jar, node, {tmp_path / "only": {"a.py", "sub/b.py", "named/f.py"}})
+
+
+def java_warnings(jar, node, root):
+    return subprocess.run(["java", *SHORT_LIVED_JVM, "-cp", jar, ROOT / "sdk/java/tests/Packed.java", root], capture_output=True, text=True,
+                          env=ENVIRONMENT | {"TUTTI_SERVER": node.url}, check=True).stderr
+
+
+def test_all_packers_warn_about_possible_credentials(jar, node, tmp_path):
+    root = tmp_path / "warned"
+    write(root, dict.fromkeys(["SERVER.PEM", "conf/secrets.toml", "a.sh", "credentials.json"], "") | {".tuttiignore": "!credentials.json"})
+    (tmp_path / "w.yaml").write_text("workflow: {id: warned, owner: ana, bundle: ./warned, jobs: [job: {id: a, type: shell, script: 'true'}]}")
+    for warnings in (node.tutti("push", tmp_path / "w.yaml").stderr, java_warnings(jar, node, root),
+                     str(build_bundle(str(root), [], {}, whole_project=True).notices())):
+        assert "may hold credentials: SERVER.PEM, conf/secrets.toml. Add" in warnings
+
+
+def test_java_packs_the_whole_output_of_a_build(jar, node, tmp_path):
+    write(tmp_path, {".git/HEAD": "", ".gitignore": "*.jar\nbuild/\n", "build/install/app/lib/app.jar": "", "build/install/app/run": ""})
+    assert "left out" not in java_warnings(jar, node, tmp_path / "build/install/app")
+    assert stored_files(node, "java-app") == {"app/lib/app.jar", "app/run"}
 
 
 def random_tree(generator):

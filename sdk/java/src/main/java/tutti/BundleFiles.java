@@ -10,6 +10,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -23,12 +24,14 @@ final class BundleFiles {
   enum Use { FILES, CLASS_PATH }
 
   /** The resource is a copy of config/bundle_exclusions.json. */
-  private record Exclusions(List<String> generated, List<String> credentials, List<List<String>> installationMarkers) {}
+  private record Exclusions(List<String> generated, List<String> credentials, List<String> reported, List<List<String>> installationMarkers) {}
 
   private final Path root;
   private final Use use;
   private final IgnoreRules generated;
   private final IgnoreRules credentials;
+  private final IgnoreRules suspicious;
+  private final List<String> reported = new ArrayList<>();
   private final List<Path> included = new ArrayList<>();
   private final List<String> leftOut = new ArrayList<>();
   private boolean hasIgnored;
@@ -38,6 +41,7 @@ final class BundleFiles {
     this.use = use;
     generated = IgnoreRules.NONE.with(root, EXCLUSIONS.generated);
     credentials = IgnoreRules.NONE.with(root, EXCLUSIONS.credentials);
+    suspicious = credentials.with(root, EXCLUSIONS.reported);
   }
 
   private static Exclusions readExclusions() {
@@ -53,10 +57,12 @@ final class BundleFiles {
     var files = new BundleFiles(root, use);
     files.visit(root, repositoryRules(root), IgnoreRules.NONE);
     if (!files.leftOut.isEmpty()) {
-      int more = files.leftOut.size() - NAMED_MAX;
       LOG.log(System.Logger.Level.WARNING, "left out of the bundle of " + root + " as possible credentials, or as generated or ignored files: "
-          + String.join(", ", files.leftOut.stream().limit(NAMED_MAX).toList()) + (more > 0 ? " and " + more + " more" : "")
-          + ". To include one, add the line !NAME to a .tuttiignore file in that directory");
+          + listed(files.leftOut) + ". To include one, add the line !NAME to a .tuttiignore file in that directory");
+    }
+    if (!files.reported.isEmpty()) {
+      LOG.log(System.Logger.Level.WARNING, "packed in the bundle of " + root + " although they may hold credentials: " + listed(files.reported)
+          + ". Add NAME to a .tuttiignore file in that directory, or !NAME to keep one");
     }
     if (files.included.isEmpty() && files.hasIgnored) {
       throw new DefinitionException("cannot bundle " + root + ": all its files are ignored. Pass the files themselves, or add a rule such as "
@@ -65,7 +71,15 @@ final class BundleFiles {
     return files.included;
   }
 
-  /** The rules that apply to the entries of {@code directory} from the repository around it, without its own .gitignore. */
+  private static String listed(List<String> names) {
+    int more = names.size() - NAMED_MAX;
+    return String.join(", ", names.stream().limit(NAMED_MAX).toList()) + (more > 0 ? " and " + more + " more" : "");
+  }
+
+  /**
+   * The rules that apply to the entries of {@code directory} from the repository around it, without its own .gitignore. None if they ignore
+   * the directory itself: a program that names the output of a build asks for files that are not in the repository.
+   */
   private static IgnoreRules repositoryRules(Path directory) throws IOException {
     var parents = new ArrayList<Path>();
     Path top = directory;
@@ -79,6 +93,9 @@ final class BundleFiles {
     IgnoreRules rules = IgnoreRules.NONE.withFile(top, ".git/info/exclude");
     for (Path parent : parents) {
       rules = rules.withFile(parent, ".gitignore");
+      if (rules.ignores(parent.resolve(directory.getName(parent.getNameCount())), true)) {
+        return IgnoreRules.NONE;
+      }
     }
     return rules;
   }
@@ -96,6 +113,16 @@ final class BundleFiles {
       if (chosen.orElseGet(() -> isLeftOut(path, isDirectory, git))) {
         continue;
       }
+      String name = IgnoreRules.relative(root, path);
+      boolean isNamed = own.includesByName(path, isDirectory);
+      // A rule such as `!*/` does not ask for an environment or for `.ssh`.
+      if (chosen.isPresent() && isDirectory && !isNamed && isExcluded(path, true)) {
+        leftOut.add(name);
+        continue;
+      }
+      if (!isNamed && suspicious.ignores(root.resolve(name.toLowerCase(Locale.ROOT)), isDirectory)) {
+        reported.add(name);
+      }
       if (isDirectory) {
         visit(path, git, own);
       } else if (Files.isRegularFile(path)) {
@@ -110,12 +137,16 @@ final class BundleFiles {
     if (path.getFileName().toString().startsWith(".")) {
       return true;
     }
-    boolean isGenerated = use == Use.FILES && (generated.ignores(path, isDirectory) || isDirectory && isInstallation(path));
-    if (isIgnored || isGenerated || credentials.ignores(path, isDirectory)) {
+    if (isIgnored || isExcluded(path, isDirectory)) {
       leftOut.add(IgnoreRules.relative(root, path));
       return true;
     }
     return false;
+  }
+
+  private boolean isExcluded(Path path, boolean isDirectory) {
+    boolean isGenerated = use == Use.FILES && (generated.ignores(path, isDirectory) || isDirectory && isInstallation(path));
+    return isGenerated || credentials.ignores(path, isDirectory);
   }
 
   private static boolean isInstallation(Path directory) {

@@ -21,7 +21,7 @@ record IgnoreRules(List<Rule> rules) {
   private static final Pattern TOKEN = Pattern.compile("\\\\.|(?<![^/])\\*\\*(?:/|$)|\\*+|\\[[!^]?]?(?:\\[:\\w+:]|[^]])*]|.", Pattern.DOTALL);
   private static final Pattern MEMBER = Pattern.compile("\\[:(\\w+):]|\\\\?(.)", Pattern.DOTALL);
 
-  record Rule(Path directory, Pattern pattern, boolean negated, boolean directoriesOnly) {}
+  record Rule(Path directory, Pattern pattern, boolean negated, boolean directoriesOnly, boolean isName) {}
 
   static String relative(Path directory, Path path) {
     return directory.relativize(path).toString().replace(File.separatorChar, '/');
@@ -50,7 +50,8 @@ record IgnoreRules(List<Rule> rules) {
       glob = glob.contains("/") ? glob.replaceFirst("^/", "") : "**/" + glob;
       String expression = TOKEN.matcher(glob).results().map(token -> translate(token.group())).collect(Collectors.joining());
       try {
-        all.add(new Rule(directory, Pattern.compile(expression, Pattern.DOTALL), line.startsWith("!"), line.endsWith("/")));
+        all.add(new Rule(directory, Pattern.compile(expression, Pattern.DOTALL), line.startsWith("!"), line.endsWith("/"),
+            !glob.matches("(?s).*[*?\\[][^/]*")));
       } catch (PatternSyntaxException malformed) {
         // As in git, a malformed pattern matches nothing.
       }
@@ -60,10 +61,19 @@ record IgnoreRules(List<Rule> rules) {
 
   /** Whether the last rule that matches ignores the path. Empty if no rule matches. */
   Optional<Boolean> verdict(Path path, boolean isDirectory) {
+    return lastMatch(path, isDirectory).map(rule -> !rule.negated);
+  }
+
+  /** Whether the last rule that matches is a {@code !} rule without a wildcard in its last component. */
+  boolean includesByName(Path path, boolean isDirectory) {
+    return lastMatch(path, isDirectory).filter(rule -> rule.negated && rule.isName).isPresent();
+  }
+
+  private Optional<Rule> lastMatch(Path path, boolean isDirectory) {
     for (int i = rules.size() - 1; i >= 0; i--) {
       Rule rule = rules.get(i);
       if ((isDirectory || !rule.directoriesOnly) && rule.pattern.matcher(relative(rule.directory, path)).matches()) {
-        return Optional.of(!rule.negated);
+        return Optional.of(rule);
       }
     }
     return Optional.empty();

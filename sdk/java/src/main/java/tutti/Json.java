@@ -17,7 +17,8 @@ import java.util.Map;
 /** JSON helpers. No class of the JSON library appears in the public API. */
 final class Json {
   static final Gson GSON = new GsonBuilder().disableHtmlEscaping().setObjectToNumberStrategy(ToNumberPolicy.LONG_OR_DOUBLE)
-      .registerTypeAdapterFactory(new OptionalAdapters()).registerTypeAdapterFactory(new TimeAdapters()).create();
+      .registerTypeAdapterFactory(new OptionalAdapters()).registerTypeAdapterFactory(new TimeAdapters())
+      .registerTypeAdapterFactory(new DateAdapters()).create();
 
   private Json() {}
 

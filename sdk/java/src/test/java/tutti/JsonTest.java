@@ -56,6 +56,20 @@ class JsonTest {
         """), Json.GSON.toJsonTree(times));
   }
 
+  record Dates(java.util.Date at, java.sql.Timestamp stamp, java.sql.Date day, java.sql.Time time) {}
+
+  @Test
+  void jdbcDatesKeepTheirInstantAndPrecision() {
+    var at = Instant.parse("2026-01-05T06:30:00.123456789Z");
+    var dates = new Dates(java.util.Date.from(at), java.sql.Timestamp.from(at), java.sql.Date.valueOf("2026-01-05"),
+        new java.sql.Time(java.sql.Time.valueOf("06:30:00").getTime() + 5));
+    assertEquals(JsonParser.parseString("""
+        {"at": "2026-01-05T06:30:00.123Z", "stamp": "2026-01-05T06:30:00.123456789Z", "day": "2026-01-05", "time": "06:30:00.005"}
+        """), Json.GSON.toJsonTree(dates));
+    assertEquals(dates, read(Json.GSON.toJson(dates), Dates.class));
+    assertEquals(dates.day(), read(new com.google.gson.Gson().toJson(dates), Dates.class).day());
+  }
+
   @Test
   void timesAreReadBackUnchanged() {
     var random = new Random(1);
