@@ -125,6 +125,7 @@ def test_a_published_event_starts_a_flow_whose_end_starts_another(node, flows, p
     consumer = Flow("Consumer").latest_run
     assert consumer.data.upstream == ["a", "b"]
     assert Run(consumer.trigger.run.pathspec).trigger.event[:2] == ("orders.ready", event_id)
+    assert (consumer.trigger.run.data.note, consumer.trigger.run.data.unsent) == ("", "kept")
 
 
 def test_terminate_and_delete(node, flows, command, tmp_path):

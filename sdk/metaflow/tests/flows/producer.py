@@ -15,6 +15,8 @@ def record(run):
 @trigger(event="orders.ready")
 class Producer(FlowSpec):
     directory = Parameter("directory", default="")
+    note = Parameter("note", default="none")
+    unsent = Parameter("unsent", default="kept")
 
     @step
     def start(self):

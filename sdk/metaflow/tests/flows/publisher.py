@@ -7,7 +7,8 @@ class Publisher(FlowSpec):
 
     @step
     def start(self):
-        self.event_id = ArgoEvent("orders.ready").add_to_payload("rows", 5).safe_publish({"directory": self.directory, "sizes": [0.5, True]})
+        payload = {"directory": self.directory, "sizes": [0.5, True], "note": ""}
+        self.event_id = ArgoEvent("orders.ready").add_to_payload("rows", 5).safe_publish(payload)
         self.next(self.end)
 
     @step

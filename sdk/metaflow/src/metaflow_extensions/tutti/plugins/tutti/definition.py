@@ -10,6 +10,7 @@ from typing import Any
 from metaflow import current
 from metaflow.exception import MetaflowException
 
+from .events import MISSING_FIELD
 from .parameters import literal, workflow_param_name
 from .steps import NO_RETRY, Json, StepFactory, expression, mapping
 from .triggers import finish_signal
@@ -67,7 +68,7 @@ class GraphTranslator:
     @staticmethod
     def _payload(event: Json) -> Json:
         keys = sorted({"id", *event["parameters"].values()})
-        return {key: expression(f"'' + params.getFromSignalOrDefault('{event['name']}', '{key}', '')") for key in keys}
+        return {key: expression(f"'' + params.getFromSignalOrDefault('{event['name']}', '{key}', '{MISSING_FIELD}')") for key in keys}
 
     def _loops_around(self, node: Any) -> tuple[str, ...]:
         splits = node.split_parents[:-1] if node.type == "join" else node.split_parents

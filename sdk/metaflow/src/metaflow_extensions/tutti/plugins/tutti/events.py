@@ -14,6 +14,8 @@ from metaflow.plugins.argo.argo_events import ArgoEvent, ArgoEventException
 import tutti
 from tutti.errors import Conflict, TuttiError
 
+# Stands for a field that a signal lacks, because an empty string is a value.
+MISSING_FIELD = "tutti:missing-field"
 _post_to_webhook = ArgoEvent.publish
 
 

@@ -21,7 +21,7 @@ import tutti
 from . import logs, workspace
 from .conda import enter_environment
 from .decorator import STATE
-from .events import publish_as_signals
+from .events import MISSING_FIELD, publish_as_signals
 from .history import INPUTS_RECORD, Attempt, History, task_id_of
 from .run_ids import newest_run
 
@@ -70,9 +70,9 @@ class BundledFlow:
         self._prepare(has_tasks=False)
         first_id, triggers = self._first_run_id(), []
         for trigger in self._settings["triggers"] if initiator == "SIGNAL" else []:
-            payload = events[trigger["name"]]
-            values |= {name: payload[key] for name, key in trigger["parameters"].items() if payload[key]}
-            triggers.append({"name": trigger["name"], "type": trigger["type"], "id": payload["id"] or first_id, "timestamp": int(time.time())})
+            payload = {key: value for key, value in events[trigger["name"]].items() if value != MISSING_FIELD}
+            values |= {name: payload[key] for name, key in trigger["parameters"].items() if key in payload}
+            triggers.append({"name": trigger["name"], "type": trigger["type"], "id": payload.get("id") or first_id, "timestamp": int(time.time())})
         history, attempt = self._history(first_id), Attempt("_parameters", task_id_of("_parameters"))
         if history.is_finished(attempt):
             attempt = attempt._replace(run_number=run_number)
