@@ -11,7 +11,7 @@ from harness import BIN, PATIENCE
 import tutti
 from tutti._http.protocol import Api, Response
 from tutti.client._deployments import push_json
-from tutti.errors import BadRequest
+from tutti.errors import BadRequest, DefinitionError
 from tutti.testing import Node
 
 
@@ -74,7 +74,7 @@ RELEASED_TIMEOUTS = [(0.25, "250ms"), (1.5, "1500ms"), (90.0, "90s"), (dt.timede
                      ("250ms", "250ms"), ("1.5 H", "90min"), ("5M", "5min"), ("2\u00a0days", "2d"), ("1 week 2 weeks 1w", "28d"), ("1d 1 day", "2d"),
                      ("1 hour\n2 hours", "3h"), ("1min 1 minute 2 minutes", "4min"), ("1s1sec1second2seconds", "5s")]
 RELEASED_DELAYS = [(0.1, 1), (1.5, 2), (dt.timedelta(milliseconds=200), 1), ("500ms", 1), ("1.5s", 2), ("0.5 Seconds", 1),
-                   ("90", 90), ("1h30m", 5400)]
+                   ("0.51min", 31), ("1s500ms", 2), ("90", 90), ("1h30m", 5400)]
 
 
 def test_released_durations(node):
@@ -87,8 +87,27 @@ def test_released_durations(node):
             for index, (value, _) in enumerate(RELEASED_DELAYS)] == RELEASED_DELAYS
 
 
+def test_extra_adds_to_the_retry_options(node):
+    node.push(workflow("extra", {"a": {"retries": 3, "extra": {"retry": {"platform": 1}}}}))
+    assert stored_steps(node, "extra")["a"]["retry_policy"] == {"error_retry_limit": 3, "platform_retry_limit": 1}
+    with pytest.raises(DefinitionError, match="same field"):
+        workflow("extra", {"a": {"retries": 3, "extra": {"retry": {"errors": 1}}}}).definition()
+
+
+@pytest.mark.parametrize("catchup", [3, "3600"])
+def test_a_catchup_needs_a_unit(node, catchup):
+    with pytest.raises(BadRequest, match="count of runs"):
+        node.push(workflow("counted", schedule="@yearly", catchup=catchup))
+
+
+def test_the_cli_names_the_step_and_the_option_of_an_error(node, tmp_path):
+    (tmp_path / "flow.py").write_text('import tutti\n\n@tutti.workflow\ndef bad() -> None:\n    tutti.shell("true", timeout="soon").named("f")()\n')
+    done = subprocess.run([BIN / "tutti", "push", "flow.py", "--server", node.url], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert 'timeout: in step "f": found' in done.stderr
+
+
 def test_released_retry_options(node):
-    steps = {"plain": {}, "factor": {"backoff_factor": 3.0, "retries": 2.0}, "most": {"backoff_max": "1h"}, "unset": {"retries": None},
+    steps = {"plain": {}, "factor": {"backoff_factor": 3.0, "retries": 2.5}, "most": {"backoff_max": "1h"}, "unset": {"retries": None},
              "own": {"retries": 1, "extra": {"retry_policy": {"error_retry_limit": 4}}}}
     node.push(workflow("released", steps))
     policies = {name: step.get("retry_policy", {}) for name, step in stored_steps(node, "released").items()}
@@ -99,6 +118,7 @@ def test_released_retry_options(node):
 
 @pytest.mark.parametrize(("options", "triggers", "due"), [
     ({"schedule": [], "timezone": "Asia/Tokyo", "catchup": "none"}, None, None),
+    ({"schedule": [], "due": "11:00", "timezone": "Asia/Tokyo"}, None, "11:00 Asia/Tokyo"),
     ({"due": "11:00", "timezone": "Asia/Tokyo"}, None, "11:00 Asia/Tokyo"),
     ({"schedule": "@daily", "catchup": "none", "extra": {"time_triggers": [{"type": "CRON", "cron": "0 3 1 1 *"}]}},
      [{"type": "CRON", "cron": "0 3 1 1 *"}], None),
@@ -141,7 +161,9 @@ def test_the_cli_reads_the_short_forms_for_a_trial(node, tmp_path):
 
 @pytest.mark.parametrize(("version", "is_old"), [("0.2.0", True), (tutti.__version__, False)])
 def test_a_rejection_by_an_old_server_says_so(version, is_old):
-    operation = push_json(Api(0), workflow("any").definition(), None, "ana")
+    definition = workflow("any").definition()
+    assert definition["workflow"]["tutti"] == 1  # Release 0.3.0 rejects an unknown field only there.
+    operation = push_json(Api(0), definition, None, "ana")
     next(operation)
     assert operation.send(Response(400, b'{"message": "unknown field"}')).target == "/api/v3/node"
     with pytest.raises(BadRequest, match="unknown field") as raised:

@@ -62,9 +62,9 @@ def definition(workflow_id: str, form: Form) -> dict[str, Any]:
     notebook = {"input_path": _typed(f"./{form['input_filename']}")}
     step = {"id": STEP_ID, "type": "Notebook", "retry": _RETRY,
             "params": {"notebook": {"type": "MAP", "value": notebook}, "bundle": _typed(f"blob:sha256:{form['bundle']}")}}
-    workflow = {"id": workflow_id, "name": form["name"], "tags": [{"name": TAG}], "params": workflow_params(form.get("parameters")),
+    workflow = {"tutti": 1, "id": workflow_id, "name": form["name"], "tags": [{"name": TAG}], "params": workflow_params(form.get("parameters")),
                 "steps": [{"step": step}]}
     if form.get("schedule") and form.get("active", True):
         workflow |= {"schedule": form["schedule"], "timezone": form.get("timezone") or "UTC", "catchup": _CATCHUP}
     properties = {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": _CONCURRENCY}, "step_concurrency": _CONCURRENCY}
-    return {"tutti": 1, "properties": properties, "workflow": workflow, "jupyter": form}
+    return {"properties": properties, "workflow": workflow, "jupyter": form}

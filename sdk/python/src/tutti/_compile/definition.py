@@ -119,5 +119,5 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
         nodes, steps, code = _compile_steps(workflow, arguments, separates_branches=False)
     except OrderConflict:
         nodes, steps, code = _compile_steps(workflow, arguments, separates_branches=True)
-    definition = {"tutti": 1, "properties": properties, "workflow": {"id": workflow.id, **fields, "steps": steps}}
+    definition = {"properties": properties, "workflow": {"tutti": 1, "id": workflow.id, **fields, "steps": steps}}
     return Compiled(workflow, definition, code, [node.target for node in nodes if node.kind == "workflow"])

@@ -56,7 +56,7 @@ def _post_definition(api: Api, definition: Json) -> Operation[Any]:
     try:
         return (yield from api.call("POST", api_path("workflows", if_changed=True), definition))
     except BadRequest as error:
-        if "tutti" in definition and error.reason != "owner_required":
+        if "tutti" in definition["workflow"] and error.reason != "owner_required":
             with contextlib.suppress(ApiError):  # The caller may lack the role to read the version.
                 if (yield from api.call("GET", api_path("node")))["version"].startswith(_OLD_SERVERS):
                     error.args = (f"the server is too old for this package; upgrade it to release 0.4.0 or later. It responded: {error}",)
@@ -111,7 +111,7 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
     version = _version_of(latest)
     if latest["workflow"] != workflow:
         # Properties, such as the run strategy, belong to all versions.
-        version = yield from _push_definition(api, {"tutti": 1, "workflow": definition["workflow"], "is_active": False}, user, notices)
+        version = yield from _push_definition(api, {"workflow": definition["workflow"], "is_active": False}, user, notices)
     _notify(f"warning: the deployed workflow {workflow['id']} has other triggers, so it stays as it is, and this run uses version {version}. "
             "To deploy that code, call Client.push. To keep the two apart, give one another ID with id=")
     return version

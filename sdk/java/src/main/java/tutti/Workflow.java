@@ -142,7 +142,8 @@ public final class Workflow extends Scope {
     if (!settings.has("step_concurrency")) {
       settings.addProperty("step_concurrency", DEFAULT_CONCURRENCY);
     }
-    return Json.object("tutti", 1, "properties", settings, "workflow", workflow);
+    workflow.addProperty("tutti", 1);
+    return Json.object("properties", settings, "workflow", workflow);
   }
 
   private static JsonObject parallel(int runs) {

@@ -111,7 +111,7 @@ def build_push(state: Any, previous: Json, options: Options) -> tuple[Json, byte
     code = bundle.build(state, settings, token, lock)
     factory = StepFactory(code.sha256, _interpreter(state, options, lock is not None), _conda_interpreters(state), secrets)
     steps = GraphTranslator(state.graph, factory, options.max_workers, options.finish_signal).steps(list(defaults), events)
-    workflow = {"id": state.workflow_id, "description": state.graph.doc[:1000] or None, "tags": [{"name": TAG}],
+    workflow = {"tutti": 1, "id": state.workflow_id, "description": state.graph.doc[:1000] or None, "tags": [{"name": TAG}],
                 "timeout": options.workflow_timeout, "schedule": schedules,
                 "instance_step_concurrency": min(options.max_workers, _CONCURRENT_TASKS_MAX),
                 "signal_triggers": [{"definitions": {event["name"]: {} for event in events}}] if events else None,
@@ -122,4 +122,4 @@ def build_push(state: Any, previous: Json, options: Options) -> tuple[Json, byte
             "parameters": parameters.describe(state.flow)}
     properties = {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": _CONCURRENT_RUNS}}
     workflow = {key: value for key, value in workflow.items() if value}
-    return {"tutti": 1, "properties": properties, "workflow": workflow, "metaflow": info}, code.data
+    return {"properties": properties, "workflow": workflow, "metaflow": info}, code.data
