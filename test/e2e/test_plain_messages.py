@@ -18,7 +18,7 @@ def definition(**params):
 
 @pytest.mark.parametrize(("method", "path", "body", "maestro", "plain"), [
     ("GET", "/workflows/absent/versions/latest", None, "Workflow [absent] has not been created yet", 'workflow "absent" does not exist'),
-    ("GET", "/workflows/absent/instances?first=0", None, '400 BAD_REQUEST "Validation failure"', "the request is invalid"),
+    ("GET", "/workflows/absent/instances?first=0", None, '400 BAD_REQUEST "Validation failure"', "first and last must be from 1 to 200"),
     ("POST", "/workflows", definition(x={"type": "LONG", "expression": "1/0"}), "BAD_REQUEST - Exception during dry run validation",
      "cannot evaluate the expression [1/0]: division by zero"),
     ("POST", "/workflows", definition(x={"type": "STRING", "value": "$y"}), "BAD_REQUEST - Exception during dry run validation",
@@ -30,6 +30,20 @@ def test_an_error_has_the_words_of_its_client(node, method, path, body, maestro,
     problem = node.call(method, path, body, PLAIN).json
     assert problem["detail"].startswith(plain)
     assert set(problem["errors"]) <= {problem["detail"]}
+
+
+@pytest.mark.parametrize(("fields", "step", "plain"), [
+    ({}, {"retry": {"errors": 1000}}, "the number of error retries must be from 0 to 100, but is 1000"),
+    ({}, {"retry": {"backoff": "3d"}}, "the backoff of error retries must be from"),
+    ({"timeout": "200d"}, {}, 'workflow.timeout must be more than 0 and at most 120 days, but is "200d"'),
+    ({"schedule": {"every": "30s"}}, {}, "must be at least one minute apart"),
+    ({"schedule": "0 22-2 * * *"}, {}, "the hour [22-2] is invalid"),
+    ({"params": {"x": {"type": "STRING", "expression": "'abc'.substring(9)"}}}, {}, "substring() failed"),
+])
+def test_an_invalid_setting_is_named_in_plain_words(node, fields, step, plain):
+    body = definition()
+    body["workflow"] |= fields | {"steps": [{"step": {"id": "a", "type": "NoOp"} | step}]}
+    assert plain in node.call("POST", "/workflows", body, PLAIN).json["detail"]
 
 
 def test_a_validation_has_plain_findings(node):

@@ -8,6 +8,7 @@ import subprocess
 from types import SimpleNamespace
 
 import pytest
+from front_ends import TABLE
 from harness import BIN
 
 from tutti._airflow.commands import convert_command
@@ -72,14 +73,27 @@ class CronTriggerTimetable(SimpleNamespace):
     pass
 
 
+def imported(directory, cron, zone, catchup=False, timeout=dt.timedelta(hours=1.5)):
+    dag = SimpleNamespace(timetable=CronTriggerTimetable(expression=cron, timezone=zone), catchup=catchup, start_date=None, end_date=None,
+                          description=None, tags=(), max_active_tasks=16, max_active_runs=1, dagrun_timeout=timeout, tasks=[task()])
+    (directory / "dag.yaml").write_text(convert_dag(dag, "dag", "ana").text)
+    return json.loads(tutti("convert", directory / "dag.yaml").stdout)
+
+
+@pytest.mark.parametrize("row", [row for row in TABLE["schedules"] if len(row["cron"].split()) <= 5], ids=lambda row: row["name"])
+def test_a_schedule_means_what_it_does_in_every_front_end(row, tmp_path):
+    assert imported(tmp_path, row["cron"], row["timezone"])["workflow"]["time_triggers"] == [row["stored"] | {"catchup": "latest"}]
+
+
+@pytest.mark.parametrize("row", TABLE["durations"], ids=lambda row: row["text"])
+def test_a_duration_means_what_it_does_in_every_front_end(row, tmp_path):
+    assert imported(tmp_path, "@daily", "UTC", timeout=dt.timedelta(seconds=row["seconds"]))["workflow"]["timeout"] == row["stored"]
+
+
 @pytest.mark.parametrize(("catchup", "stored"), [(False, "latest"), (True, "all")])
 def test_a_workflow_states_its_retries_catchup_and_concurrency(catchup, stored, tmp_path):
-    dag = SimpleNamespace(timetable=CronTriggerTimetable(expression="30 2 * * *", timezone="Europe/Berlin"), catchup=catchup, start_date=None,
-                          end_date=None, description=None, tags=(), max_active_tasks=16, max_active_runs=1, dagrun_timeout=dt.timedelta(hours=1.5),
-                          tasks=[task()])
-    (tmp_path / "dag.yaml").write_text(convert_dag(dag, "dag", "ana").text)
+    definition = imported(tmp_path, "30 2 * * *", "Europe/Berlin", catchup=catchup)
     assert "\ntutti: 1\n" in "\n" + (tmp_path / "dag.yaml").read_text()
-    definition = json.loads(tutti("convert", tmp_path / "dag.yaml").stdout)
     properties, workflow = definition["properties"], definition["workflow"]
     assert (properties["run_strategy"]["rule"], properties["step_concurrency"], workflow["timeout"]) == ("SEQUENTIAL", 16, "90min")
     assert workflow["time_triggers"] == [{"type": "CRON", "cron": "30 2 * * *", "timezone": "Europe/Berlin", "run_in_gap": True, "catchup": stored}]
