@@ -63,7 +63,7 @@ def test_a_schedule_means_what_it_does_in_every_front_end(node, convert, row):
     path = written(convert(f"CRON_TZ={row['timezone']}\n{row['cron']} true\n", "--prefix", f"{row['name']}-"))[2]
     node.tutti("push", path)
     check_schedule(node, path.stem, row, catchup="none")
-    node.tutti("deactivate", path.stem)
+    node.ok("PUT", f"/workflows/{path.stem}/actions/deactivate")
 
 
 @pytest.mark.parametrize("user", ["root", "ubuntu"])

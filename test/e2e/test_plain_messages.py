@@ -33,7 +33,7 @@ def test_an_error_has_the_words_of_its_client(node, method, path, body, maestro,
 
 
 @pytest.mark.parametrize(("fields", "step", "plain"), [
-    ({}, {"retry": {"errors": 1000}}, "the number of error retries must be from 0 to 100, but is 1000"),
+    ({}, {"retry": {"errors": 1000}}, "the number of error retries must be from 0 to 99, but is 1000"),
     ({}, {"retry": {"backoff": "3d"}}, "the backoff of error retries must be from"),
     ({"timeout": "200d"}, {}, 'workflow.timeout must be more than 0 and at most 120 days, but is "200d"'),
     ({"schedule": {"every": "30s"}}, {}, "must be at least one minute apart"),

@@ -52,6 +52,7 @@ constexpr rewording error_rewordings[] = {
   {"~ but is [class [Z]", "$1 but is [Boolean array]"},
   // Validation
   {"Failed to convert '#' with value: '*'", R"(invalid value "$2" for the parameter $1)"},
+  {"~.retryPolicy RetryPolicy: backoff.*", "$1: %2"},
   {"~.retryPolicy RetryPolicy: *", "$1: %2"},
   {"#_retry_limit value [*] is parsed to [#] but cannot be less than [#] or more than [#]",
    "the number of $1 retries must be from $4 to $5, but is $2"},
