@@ -1,8 +1,8 @@
 #include "tools/ctl/trial/trial.hpp"
 
-#include "actors/api/workflows/yaml_definition.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/model/json.hpp"
+#include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/trial/single_step.hpp"
 
 #include <algorithm>
@@ -25,7 +25,7 @@ result<model::workflow_create_request> read_for_trial(const server_link& link,
   if (file.json || file.incomplete)
     return file.incomplete ? *file.incomplete : read_request(file);
   const std::string route = "/api/v3/workflows/actions/validate/yaml";
-  if (auto checked = link.send("PUT", route, file.text, file.content_type()); !checked)
+  if (auto checked = send_definition(link, "PUT", route, file, file.text); !checked)
     return checked.error();
   const auto details = link.send("PUT", route + "?details=true", file.text, file.content_type());
   if (!details)
@@ -96,11 +96,7 @@ status make_trial(const invocation& call, const server_link& link, definition_se
     redirect_subworkflows(request->workflow.steps, ids, call.user);
     ids.insert(request->workflow.id);
     isolate_trial(*request, call.user);
-    auto definition = model::to_json(*request);
-    // Release 0.3.0 would run strict code without its variables, so it must reject the trial.
-    if (!file.json && http::is_strict_yaml(file.text))
-      definition.at("workflow").as_object()["tutti"] = 1;
-    file.text = model::to_text(definition);
+    file.text = model::json_text(*request);
     file.json = file.trial = true;
     file.pins.clear();
   }
