@@ -46,6 +46,14 @@ bool continues_syntax(std::string_view before) {
          || rest.ends_with("${#") || rest.ends_with("${!");
 }
 
+/// Whether the start of a word has a tilde or a brace, other than in a complete `${name}`.
+bool opens_expansion(std::string_view head) {
+  for (auto at = head.find_first_of("{~"); at != head.npos; at = head.find_first_of("{~", at + 1))
+    if (!head.substr(0, at + 1).ends_with("${") || head.find('}', at) == head.npos)
+      return true;
+  return false;
+}
+
 bool can_be_command(const pasted_values& values) {
   return values.is_complete && std::ranges::none_of(values.texts, [](std::string_view text) {
            const auto name = trimmed(text).substr(0, trimmed(text).find(' '));
@@ -108,7 +116,7 @@ std::string_view pasted_script::obstacle_in_word(std::size_t at,
   const auto is_name = (words.size() == 1 && (command == "for" || command == "function"))
                        || script.substr(end).starts_with('(');
   // The shell expands braces and a tilde before variables, and a delimiter never.
-  if (head.find_first_of("{~") != head.npos || is_descriptor || is_name
+  if (opens_expansion(head) || is_descriptor || is_name
       || (trimmed(before, "- \t").ends_with("<<") && !before.ends_with("<<<")))
     return position_obstacle;
   if (words.empty() && !is_assigned && !is_target

@@ -174,12 +174,13 @@ private:
     if (value.text.ends_with('M') || (name == "age" && value.text.ends_with('m')))
       return;
     const auto ms = model::whole_duration_ms(value.text);
-    const auto is_bare_number = value.text.find_first_not_of("0123456789. ") == std::string::npos;
-    if (ms && name == "age" && is_bare_number) {
+    const auto is_bare_number = value.text.find_first_not_of("0123456789. ") == std::string::npos
+                                || resolve(value).kind == scalar_kind::integer;
+    if (name == "age" && is_bare_number) {
       out_.add(value.at, where,
                "the age " + shortened(value.text) + " has no unit; write "
-                 + (*ms == 0 ? "forever"
-                             : shortened(value.text) + "d for days, or add s, min or h"));
+                 + (ms == 0 ? "forever"
+                            : shortened(value.text) + "d for days, or add s, min or h"));
     } else if (ms && name == "catchup" && is_bare_number) {
       out_.add(value.at, where,
                "found " + describe(value)
