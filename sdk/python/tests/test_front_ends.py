@@ -134,11 +134,13 @@ def test_released_schedule_options(node, options, triggers, due):
     assert (stored["workflow"].get("time_triggers"), stored["properties_snapshot"].get("due")) == (triggers, due)
 
 
-@pytest.mark.parametrize("age", [dt.timedelta(days=200), "200d", 200 * 86400, "forever"])
-def test_released_retention(node, age):
+@pytest.mark.parametrize(("age", "stored", "warning_count"), [
+    (dt.timedelta(days=200), "200d", 0), ("200d", "200d", 0), (200 * 86400, "200d", 1), ("30", "30s", 1), ("forever", "forever", 0), (0, "0s", 0)])
+def test_released_retention(node, recwarn, age, stored, warning_count):
     node.push(workflow("retained", retention={"max_age": age, "max_runs": 50}))
+    assert len({str(found.message) for found in recwarn if "has no unit" in str(found.message)}) == warning_count
     retention = node.get("/workflows/retained/versions/active")["properties_snapshot"]["retention"]
-    assert retention == {"max_age": "forever" if age == "forever" else "200d", "max_runs": 50}
+    assert retention == {"max_age": stored, "max_runs": 50}
 
 
 def test_a_start_deploys_over_the_same_schedule_of_the_released_package(node):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime as dt
 import inspect
 import math
+import warnings
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -17,7 +18,7 @@ from tutti._compile.step_options import duration_json, tag_list, without_none
 from tutti._runtime.context import CONTEXT_PARAM, RUN_PARAM
 from tutti._values.params import argument_params
 from tutti._values.schema import Schema
-from tutti.errors import EncodingError
+from tutti.errors import DefinitionWarning, EncodingError
 
 _RESERVED_ARGUMENTS = frozenset({"params", "scheduler", "util", "maestro", "owner", "workflow_id", "workflow_instance_id", "workflow_run_id",
                                  "step_id", "step_attempt_id", "step_instance_uuid", "loop_params", "loop_index", CONTEXT_PARAM, RUN_PARAM,
@@ -32,8 +33,17 @@ _PROPERTIES: dict[str, Callable[[Any], Any]] = {
     "due": str,
     "step_concurrency": int,
     "access_control": dict,
-    "retention": lambda policy: {name: duration_json(value) if isinstance(value, dt.timedelta) else value for name, value in policy.items()},
+    "retention": lambda policy: {name: value if name.endswith("_runs") else _age_json(name, value) for name, value in policy.items()},
 }
+
+
+def _age_json(name: str, age: Any) -> Any:
+    """The server requires a unit. A number means seconds, as in all other durations."""
+    if isinstance(age, dt.timedelta):
+        age = duration_json(age)
+    elif str(age).strip().isdigit() and int(age) != 0:
+        warnings.warn(f"the retention {name} {age} has no unit and means {age} seconds; write '{age}d' for days", DefinitionWarning, stacklevel=2)
+    return f"{int(age)}s" if str(age).strip().isdigit() else age
 
 
 def one_or_many(value: Any) -> list[Any]:
