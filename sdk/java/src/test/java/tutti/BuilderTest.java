@@ -186,6 +186,8 @@ class BuilderTest {
     Files.writeString(classes.resolve("server.key"), "secret");
     assertEquals(List.of(main), BundleFiles.list(classes, Use.CLASS_PATH));
     Workflow.named("classes").jar("main", Jar.of(classes).mainClass("Main"));
+    assertEquals(List.of(main), BundleFiles.list(classes, Use.FILES));
+    Files.writeString(directory.resolve(".gitignore"), "*.class\n");
     assertTrue(assertThrows(DefinitionException.class, () -> BundleFiles.list(classes, Use.FILES)).getMessage().contains(".tuttiignore"));
   }
 
