@@ -17,6 +17,8 @@ namespace {
 
 constexpr auto deadlines_workflow = "deadlines";
 constexpr time_ms deadline_lead_ms = 12'000;
+/// Enough for all runs to finish, also in a cluster with faults.
+constexpr time_ms failure_lead_ms = 60'000;
 /// Longer than the faults of a seed last.
 constexpr time_ms alert_timeout_ms = 1'200'000;
 constexpr std::int64_t deadline_instances = 3;
@@ -34,7 +36,9 @@ class deadlines_feature final : public feature {
 public:
   explicit deadlines_feature(feature_context context)
     : feature(std::move(context)),
-      due_time_((server().now() + deadline_lead_ms) / 1000 * 1000),
+      fails_early_(dice(3) == 0),
+      due_time_((server().now() + (fails_early_ ? failure_lead_ms : deadline_lead_ms)) / 1000
+                * 1000),
       has_schedule_(dice(2) == 0) {
     const auto second = due_time_ / 1000 % 86'400;
     enqueue_push(fmt::format(
@@ -43,11 +47,9 @@ public:
         jobs: [{{job: {{id: hold, approval: {{prompt: Finish}}}}}}]}})",
       deadlines_workflow, dice(2) == 0 ? "parallel" : "sequential", second / 3600, second / 60 % 60,
       second % 60, has_schedule_ ? "schedule: '0 0 1 1 *'," : ""));
-    // A failure gets an alert only if the run ends before the deadline, so nothing may delay it.
-    const auto fails_early = dice(4) == 0;
-    awaits_missing_alert_ = !fails_early && !has_schedule_ && dice(2) == 0;
+    awaits_missing_alert_ = !fails_early_ && !has_schedule_ && dice(2) == 0;
     for (std::int64_t instance = 1; instance <= deadline_instances; ++instance)
-      if (!fails_early && dice(3) != 0)
+      if (!fails_early_ && dice(3) != 0)
         held_.insert(instance);
     fails_last_run_ = !held_.contains(deadline_instances);
   }
@@ -104,7 +106,7 @@ private:
 
   bool may_start(const engine::workflow_state& state) {
     if (!awaits_missing_alert_ || alerts_.contains(0))
-      return dice(4) == 0;
+      return fails_early_ || dice(4) == 0;
     // A deadline counts only if the workflow existed before it.
     if (std::max(state.activate_time, state.snapshot.create_time.value_or(0)) >= due_time_
         || !server().clocks_agree())
@@ -116,8 +118,10 @@ private:
   bool may_release(const run_row& run) {
     const auto instance = run.id.instance_id;
     // A run that is created after the deadline is due on the next day.
+    // The alert for a missing run covers the next run. After a clock jump, that may not be the
+    // first.
     if (!held_.contains(instance) || run.summary.due_time != due_time_
-        || (instance == 1 && alerts_.contains(0)))
+        || (alerts_.contains(0) && (instance == 1 || !server().clocks_agree())))
       return true;
     // Long enough for a second alert.
     if (alerts_.contains(instance))
@@ -211,6 +215,7 @@ private:
             engine::make_message(engine::delete_workflow{"sim"}), [](const response&) {});
   }
 
+  bool fails_early_; ///< no run is held, and the last one fails before the deadline
   time_ms due_time_;
   bool has_schedule_;
   bool awaits_missing_alert_ = false;
