@@ -20,6 +20,35 @@ bool is_among_words(std::string_view list, std::string_view text) {
   return !text.empty() && list.find(" " + std::string{text} + " ") != std::string_view::npos;
 }
 
+/// A complete `$( )` is a part of the command around it.
+std::string_view last_command_text(std::string_view before) {
+  std::size_t depth = 0;
+  std::size_t after_parenthesis = 0;
+  for (auto end = before.size(); end > 0; --end) {
+    const auto head = before.substr(0, end);
+    if (head.back() == ')') {
+      after_parenthesis = depth++ == 0 ? end : after_parenthesis;
+    } else if (head.back() == '(' && depth > 0) {
+      if (--depth == 0 && !head.ends_with("$("))
+        return before.substr(after_parenthesis);
+    } else if (depth == 0 && !head.ends_with("\\\n")
+               && std::string_view{"\n;|&(`"}.find(head.back()) != std::string_view::npos) {
+      return before.substr(end);
+    }
+  }
+  return before.substr(depth == 0 ? 0 : after_parenthesis);
+}
+
+std::string_view first_shell_word(std::string_view command) {
+  std::ptrdiff_t depth = 0;
+  for (std::size_t at = 0; at < command.size(); ++at) {
+    depth += (command[at] == '(' ? 1 : 0) - (command[at] == ')' ? 1 : 0);
+    if (depth <= 0 && (command[at] == ' ' || command[at] == '\t'))
+      return command.substr(0, at);
+  }
+  return command;
+}
+
 bool is_arithmetic_assignment(std::string_view before, std::string_view after) {
   after = trimmed(after.substr(0, look_behind_max));
   const auto operation = after.substr(0, after.find_first_not_of("+-*/%&|^="));
@@ -31,15 +60,10 @@ bool is_arithmetic_assignment(std::string_view before, std::string_view after) {
 } // namespace
 
 std::vector<std::string_view> last_command_of(std::string_view before) {
-  constexpr std::string_view separators = "\n;|&()`";
-  auto rest = nearby_part(before);
-  auto start = rest.find_last_of(separators);
-  while (start != std::string_view::npos && start > 0 && rest.substr(start - 1, 2) == "\\\n")
-    start = rest.find_last_of(separators, start - 1);
-  rest.remove_prefix(start + 1);
+  auto rest = last_command_text(nearby_part(before));
   std::vector<std::string_view> words;
   while (!(rest = trimmed(rest, " \t\\\n")).empty()) {
-    const auto next = rest.substr(0, rest.find_first_of(" \t"));
+    const auto next = first_shell_word(rest);
     rest.remove_prefix(next.size());
     const auto name_end = next.find_first_not_of(variable_letters);
     const auto is_prefix

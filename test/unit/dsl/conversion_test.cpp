@@ -154,7 +154,7 @@ TEST_CASE("a conversion accepts only values and positions in which a variable do
   for (const std::string script :
        {"x $v --day=$RUN_DATE > /d/$v.csv", "y=$v; $v -u x", "x $$(($n + ${rows@a}))", "x $words",
         "[ $n -gt 0 ] && x \"$words\" v", "for y in $words; do x $$y; done", "x . $v",
-        "x $${y}.$v"})
+        "x $$(y z) ${rows@a}", "x $${y}.$v"})
     CHECK_MESSAGE(convert("v: a\nn: 1\nwords: a b*", script).starts_with("tutti: 1"), script);
   CHECK(convert("v: a", "x \"$$(case a in a) x '$v';; esac)\"").ends_with("x \"$v\";; esac)\"\n"));
 }
