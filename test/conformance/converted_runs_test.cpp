@@ -43,6 +43,7 @@ public:
 
   explicit recorded_run(model::workflow_create_request request) {
     keep_memory = true;
+    options().kubernetes = true;
     options().foreach_iterations_max = 1000;
     auto& workflow = request.workflow;
     model::step all;
@@ -69,7 +70,8 @@ private:
     results[id] = view.at("runtime_state").at("status");
     if (const auto* params = view.if_contains("params"))
       for (const auto& [name, param] : params->as_object())
-        if (name != "script" && name != "command" && name != "env" && name != "kubernetes")
+        if (name != "script" && name != "command" && name != "env" && name != "kubernetes"
+            && name != "failure_log")
           results[id + "." + std::string{name}] = param.at("evaluated_result");
   }
 

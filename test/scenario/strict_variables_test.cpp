@@ -68,10 +68,10 @@ TEST_CASE("strict code gets each built-in param in jobs, loops, subworkflows and
                    + job_with_references("a")
                    + ", subworkflow: {id: child}, foreach: {id: f, ranges: {i: {to: 1}}, jobs: ["
                    + job_with_references("inner") + "]}, job: {id: b, type: noop, on_success: {"
-                   + job_with_references("hook") + "}}]");
+                   + job_with_references("on_b") + "}}]");
   w.start();
   check_built_ins(w, "a");
-  check_built_ins(w, "hook");
+  check_built_ins(w, "on_b");
   check_built_ins(w, "inner", w.iteration("f", 1));
   check_built_ins(w, "below", {1, 1, "child"});
   CHECK(variable_of(w, "a", "RUN_DATE_ISO") == "2023-11-14");
@@ -101,14 +101,14 @@ TEST_CASE("code in Maestro's format gets no built-in variables, and needs no new
 TEST_CASE("a strict hook gets all the params of hooks") {
   world w;
   push_strict(w, "jobs: [job: {id: a, type: shell, command: x, retry: {errors: 0}, on_failure: ["
-                 "job: {id: h, type: shell, command: ./page}, "
-                 "job: {id: reader, type: shell, command: x $a__rows}]}]");
+                 "job: {id: on_a, type: shell, command: ./page}, "
+                 "job: {id: on_read, type: shell, command: x $a__rows}]}]");
   w.start();
   w.user_error("a");
   for (const auto* name :
        {"run_status", "run_message", "failed_step", "failure_message", "failure_log"})
-    CHECK_MESSAGE(variable_of(w, "h", name) != "unset", name);
-  CHECK(boost::json::serialize(w.step_view("reader")).find("Step [a] has failed")
+    CHECK_MESSAGE(variable_of(w, "on_a", name) != "unset", name);
+  CHECK(boost::json::serialize(w.step_view("on_read")).find("Step [a] has failed")
         != std::string::npos);
 }
 
@@ -143,6 +143,7 @@ TEST_CASE("a default in strict code applies to an output that is missing") {
 
 TEST_CASE("the kubelet changes neither the code nor the values of a strict pod") {
   world w;
+  w.options().kubernetes = true;
   push_strict(w, R"yaml(params: {date: 'a$$$$b $(OTHER)'}, jobs: [
     job: {id: a, kubernetes: {image: i, entrypoint: 'echo $(date) $$'}},
     job: {id: b, kubernetes: {image: i, command: [sh, -ec], args: ['x $(date)', '$(date) $$']}}])yaml");

@@ -299,23 +299,21 @@ struct builder {
     namespace types = model::step_types;
     if (!mem.params)
       return;
-    const auto& type = *types::find(mem.definition().type);
     for (const auto& [name, own] : *mem.params) {
-      if (!types::is_hiding_setting(type.id, name))
+      if (!types::is_hiding_setting(mem.definition().type, name))
         continue;
       const auto* shared = result_of(mem.run->params(), name);
-      const auto is_code = name == "script" || name == "command" || name == "env"
-                           || name == "kubernetes" || name == type.map;
-      job.env.erase(name);
-      std::erase(too_long, name);
+      const auto is_code = name == "script" || name == "command" || name == "env";
       if (shared != nullptr)
         set_variable(name, *shared);
-      else if (!is_code && own.evaluated_result)
+      else if (is_own(name) && !is_code && own.evaluated_result)
         set_variable(name, *own.evaluated_result);
     }
   }
 
   void set_variable(const std::string& name, const model::value& x) {
+    job.env.erase(name);
+    std::erase(too_long, name);
     const auto* range = x.as<model::int_seq>();
     const auto is_long = range && range->size() > argument_max_bytes;
     if (auto text = is_long ? std::string{} : params::to_text(x);
