@@ -138,10 +138,11 @@ private:
     const auto& last = all.back().summary;
     // One alert outside the runs is enough for a deadline.
     if (last.status != model::run_status::failed || last.due_time != due_time_ || last.reported_late
-        || state.deadlines.missing_due >= due_time_ || !server().clocks_agree())
+        || state.deadlines.missing_due >= due_time_)
       return false;
     check_timeout("the failed run");
-    return true;
+    // After a clock jump the alert is likely, but not required.
+    return server().clocks_agree() || server().now() < due_time_ + alert_timeout_ms;
   }
 
   void check_timeout(const std::string& late) const {
