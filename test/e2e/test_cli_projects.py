@@ -133,7 +133,7 @@ def test_a_bundle_is_uploaded_and_the_files_of_its_run_are_downloaded(node, proj
     (project.parent / "flow.yaml").write_text(BUNDLED)
     out = project.parent / "out"
     done = tutti(project, "run", "../flow.yaml", "--download", out, "-s", node.url)
-    assert "credentials: .env" in done.stderr
+    assert "environments: .env" in done.stderr
     assert (out / "make/copy.bin").read_bytes() == data * 4
     assert sorted(path.name for path in (out / "make").iterdir()) == ["copy.bin", "empty.txt", "plots"]
 

@@ -46,7 +46,7 @@ std::vector<std::string> built_in_names() {
 std::string job_with_references(const std::string& id) {
   std::string env;
   for (const auto& name : built_in_names())
-    env += "ref_" + name + ": $" + name + ", ";
+    env.append("ref_").append(name).append(": $").append(name).append(", ");
   return "job: {id: " + id + ", type: shell, script: ./called, env: {" + env + "}}";
 }
 

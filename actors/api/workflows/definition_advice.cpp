@@ -15,6 +15,8 @@
 #include "runtime/model/wording/plain_messages.hpp"
 #include "runtime/params/shadowing.hpp"
 
+#include <boost/json/value.hpp>
+
 #include <algorithm>
 
 namespace tutti::http {

@@ -55,7 +55,8 @@ private:
       mark_with_escapes(rest);
     else if (starts_command(rest, "case "))
       open_ += 'c'; // Its patterns end with a parenthesis that closes nothing.
-    else if (open_.ends_with('c') && starts_command(rest, "esac"))
+    else if ((open_.ends_with('c') && starts_command(rest, "esac"))
+             || (open_.ends_with('(') && c == ')'))
       open_.pop_back();
     else if (c == '\'')
       mark(std::min(rest.find('\'', 1), rest.size()) + 1, quoting::single_quotes);
@@ -70,8 +71,6 @@ private:
       read_here_documents();
     else if (c == '(')
       open_ += c;
-    else if (c == ')' && open_.ends_with('('))
-      open_.pop_back();
     return out_.size() > before;
   }
 

@@ -126,7 +126,7 @@ def test_options_give_a_valid_definition(tmp_path):
     assert definition["properties"]["run_strategy"] == {"rule": "SEQUENTIAL"}
     steps = steps_of(flow)
     assert [steps[name]["retry"]["errors"] for name in ("add", "http")] == [3, 1]
-    assert steps["add"]["retry"]["backoff"] == {"first": 30, "most": "10min"}
+    assert steps["add"]["retry"]["backoff"] == {"first": "30s", "most": "10min"}
 
 
 def test_a_mail_hook_has_the_script_by_which_the_engine_recognizes_it(tmp_path):

@@ -148,7 +148,7 @@ TEST_CASE("a conversion accepts only values and positions in which a variable do
     {"v: a", "x $$a__rows"},
   };
   for (const auto& [keys, script] : unsafe) {
-    INFO((keys + "\n" + script));
+    INFO((std::string{keys}.append("\n").append(script)));
     CHECK(convert(keys, script).find("job: cannot convert") != std::string::npos);
   }
   for (const std::string script :
