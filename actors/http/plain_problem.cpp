@@ -2,6 +2,7 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/dsl/locations.hpp"
+#include "runtime/dsl/report.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/wording/plain_messages.hpp"
 
