@@ -97,6 +97,7 @@ response answer_of(const engine::answer& x) {
              [](const engine::announced& y) { return model::to_json(y.what); },
              [](const engine::worker_receipt& y) { return json::value(y.message); },
              [](const engine::backfill_changed& y) { return json::value(y.id); },
+             [](const engine::bulk_action_changed& y) { return json::value(y.id); },
              [](const engine::triggers_ready& y) { return json::value(y.count); },
              [](const engine::signals_bypassed& y) { return bypassed_json(y); },
              [](const engine::tag_permit_changed& y) { return model::to_json(y.what); },

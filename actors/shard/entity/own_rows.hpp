@@ -18,7 +18,8 @@ constexpr bool reads_own_rows(engine::entity_kind x) {
   return x == engine::entity_kind::workflow || x == engine::entity_kind::breakpoints
          || x == engine::entity_kind::signal || x == engine::entity_kind::triggers
          || x == engine::entity_kind::permits || x == engine::entity_kind::records
-         || x == engine::entity_kind::blob_ledger || x == engine::entity_kind::census;
+         || x == engine::entity_kind::blob_ledger || x == engine::entity_kind::census
+         || x == engine::entity_kind::bulk_actions;
 }
 
 /// Applied rows of a shard overlaid by the rows that one entity wrote and that are not applied

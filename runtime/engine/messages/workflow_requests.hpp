@@ -185,12 +185,15 @@ struct pause_workflow {
   bool paused = false;
   std::string caller;
   bool discard_queued = false; ///< a resume stops the queued runs instead of starting them
+  /// Nothing changes unless `workflow_state::pause_changes` still has this value.
+  std::optional<std::int64_t> expected_changes{};
 
   template <class self = pause_workflow>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "paused", &self::paused), field(2, "caller", &self::caller),
-                      field(430, "discard_queued", &self::discard_queued));
+                      field(430, "discard_queued", &self::discard_queued),
+                      field(510, "expected_changes", &self::expected_changes));
   }
 };
 

@@ -285,6 +285,7 @@ struct workflow_state {
   /// How many of the newest timeline entries are about signals that started nothing.
   std::int64_t signal_notes = 0;
   std::int64_t last_regular_instance = 0; ///< the latest one that no backfill created
+  std::int64_t pause_changes = 0;         ///< pauses and resumes since protocol 5
 
   bool operator==(const workflow_state&) const = default;
 
@@ -308,7 +309,7 @@ struct workflow_state {
       field(50, "last_ended_instance", &self::last_ended_instance),
       field(51, "last_ended_run", &self::last_ended_run),
       field(52, "last_status", &self::last_status), field(53, "pause_time", &self::pause_time),
-      field(54, "paused_by", &self::paused_by),
+      field(54, "paused_by", &self::paused_by), field(510, "pause_changes", &self::pause_changes),
       field(40, "signal_triggers", &self::signal_triggers),
       field(41, "step_tags", &self::step_tags), field(42, "paused", &self::paused),
       field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number),
