@@ -268,6 +268,7 @@ private:
         return std::vector<engine::shard_no>{};
       };
       deps.cluster = this;
+      deps.protocol = [this] { return node_->cluster()->protocol(); };
     } else
       deps.rows.rows = [this](engine::shard_no shard) -> const engine::row_reader& {
         return *rows_[shard];
@@ -291,6 +292,7 @@ private:
     };
     deps.language = process_language();
     deps.slow = node_->slow_lane();
+    deps.engine_options = node_->engine_options();
     deps.default_params = node_->default_params();
     deps.limits.set_limits(options_);
     deps.retention_grace_ms = options_.retention_grace_ms;

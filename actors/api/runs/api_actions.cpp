@@ -1,4 +1,5 @@
 #include "actors/api/api_parts.hpp"
+#include "actors/api/runs/planned_action.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/not_found.hpp"
@@ -202,23 +203,29 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
 
 // -- stop and kill --------------------------------------------------------------------------------
 
-/// An iteration is no business of its workflow: it is told itself.
-void end_iteration(const api_deps& deps, const views::run_name& name, stop_kind kind,
-                   const std::string& caller, const responder& to) {
-  auto latest = latest_of(deps, name);
-  if (!latest)
-    return to(to_response(latest.error()));
-  if (name.run_id != 0 && name.run_id != latest->run_id)
-    return to(
-      to_response({ec::bad_request, "Cannot take the action on run [" + std::to_string(name.run_id)
-                                      + "] of workflow instance [" + name.workflow_id + "]["
-                                      + std::to_string(name.instance_id) + "]: the latest run is ["
-                                      + std::to_string(latest->run_id) + "]"}));
-  ask(deps, engine::instance_entity(name.workflow_id, name.instance_id, latest->run_id),
-      engine::make_message(engine::terminate_run{kind, caller, false, {}}), to);
+engine::action_kind kind_of_stop(stop_kind kind) {
+  return kind == stop_kind::kill ? engine::action_kind::kill : engine::action_kind::stop;
 }
 
-void end_instance(const api_deps& deps, stop_kind kind, bool with_run, const request& asked,
+/// An iteration is no business of its workflow: it is told itself.
+result<engine::action_command> end_iteration(const api_deps& deps, const views::run_name& name,
+                                             stop_kind kind, const std::string& caller) {
+  auto latest = latest_of(deps, name);
+  if (!latest)
+    return latest.error();
+  if (name.run_id != 0 && name.run_id != latest->run_id)
+    return bad_request("Cannot take the action on run [" + std::to_string(name.run_id)
+                       + "] of workflow instance [" + name.workflow_id + "]["
+                       + std::to_string(name.instance_id) + "]: the latest run is ["
+                       + std::to_string(latest->run_id) + "]");
+  return engine::action_command{
+    .kind = kind_of_stop(kind),
+    .target = name,
+    .to = engine::instance_entity(name.workflow_id, name.instance_id, latest->run_id),
+    .what = engine::make_message(engine::terminate_run{kind, caller, false, {}})};
+}
+
+void end_instance(const deps_ptr& deps, stop_kind kind, bool with_run, const request& asked,
                   const responder& to) {
   param_reader read{asked};
   auto name = instance_name(read);
@@ -226,31 +233,53 @@ void end_instance(const api_deps& deps, stop_kind kind, bool with_run, const req
     name.run_id = read.required_int64("workflowRunId");
   if (read.refusal())
     return to(*read.refusal());
-  if (engine::is_inline(name.workflow_id))
-    return end_iteration(deps, name, kind, asked.user, to);
-  auto entity = engine::workflow_entity(name.workflow_id);
-  ask(deps, std::move(entity),
-      engine::make_message(engine::stop_instance{name.instance_id, name.run_id, kind, asked.user}),
-      to);
+  auto action = read_action_request(asked, name);
+  if (!action)
+    return to(to_response(action.error()));
+  if (name.run_id == 0)
+    name.run_id = action->options.expected.run_id.value_or(0);
+  auto command = engine::is_inline(name.workflow_id)
+                   ? end_iteration(*deps, name, kind, asked.user)
+                   : engine::action_command{
+                     .kind = kind_of_stop(kind),
+                     .target = name,
+                     .to = engine::workflow_entity(name.workflow_id),
+                     .what = engine::make_message(
+                       engine::stop_instance{name.instance_id, name.run_id, kind, asked.user})};
+  if (!command)
+    return to(refused_action(*deps, *action, command.error()));
+  plan_or_apply(deps, std::move(*action), std::move(*command), to,
+                [deps, to](engine::action_command ready) {
+                  ask(*deps, std::move(ready.to), std::move(ready.what), to);
+                });
 }
 
 /// Answers 202 with the event alone.
-void end_workflow(const api_deps& deps, stop_kind kind, const request& asked, const responder& to) {
+void end_workflow(const deps_ptr& deps, stop_kind kind, const request& asked, const responder& to) {
   param_reader read{asked};
   auto id = read.required_text("workflowId");
+  auto action = read_action_request(asked, {id, 0, 0});
+  if (!action)
+    return to(to_response(action.error()));
   auto reason = "All workflow instances of workflow id [" + id + "] are terminated to status ["
                 + std::string{status_after(kind)} + "] by the caller [" + asked.user + "]";
-  deps.ask(engine::workflow_entity(id),
-           engine::make_message(engine::stop_workflow{kind, asked.user}),
-           [to, reason](result<engine::answer> got) {
-             auto* acted = got ? std::get_if<engine::workflow_acted>(&*got) : nullptr;
-             if (!acted)
-               return to(got ? answer_of(*got) : to_response(got.error()));
-             auto event = acted->event;
-             if (!event.reason)
-               event.reason = reason;
-             to(json_response(model::to_json(event), 202));
-           });
+  const auto respond = [to, reason](result<engine::answer> got) {
+    auto* acted = got ? std::get_if<engine::workflow_acted>(&*got) : nullptr;
+    if (!acted)
+      return to(got ? answer_of(*got) : to_response(got.error()));
+    auto event = acted->event;
+    if (!event.reason)
+      event.reason = reason;
+    to(json_response(model::to_json(event), 202));
+  };
+  plan_or_apply(deps, std::move(*action),
+                {.kind = kind_of_stop(kind),
+                 .target = {id, 0, 0},
+                 .to = engine::workflow_entity(id),
+                 .what = engine::make_message(engine::stop_workflow{kind, asked.user})},
+                to, [deps, respond](engine::action_command ready) {
+                  deps->ask(std::move(ready.to), std::move(ready.what), respond);
+                });
 }
 
 void activate(const api_deps& deps, const request& asked, const responder& to) {
@@ -307,15 +336,16 @@ void add_action_routes(route_table& to, const deps_ptr& deps) {
     auto action = std::string{"/actions/"} + word;
     add(
       needs::run_workflow, "PUT", workflow_path + action,
-      [kind = kind](const api_deps& d, const request& asked, const responder& answer) {
-        end_workflow(d, kind, asked, answer);
+      [deps, kind = kind](const api_deps&, const request& asked, const responder& answer) {
+        end_workflow(deps, kind, asked, answer);
       },
       body_kind::any);
     for (auto with_run : {false, true})
       add(
         needs::run_workflow, "PUT", (with_run ? run_path : instance_path) + action,
-        [kind = kind, with_run](const api_deps& d, const request& asked, const responder& answer) {
-          end_instance(d, kind, with_run, asked, answer);
+        [deps, kind = kind, with_run](const api_deps&, const request& asked,
+                                      const responder& answer) {
+          end_instance(deps, kind, with_run, asked, answer);
         },
         body_kind::any);
   }

@@ -2,8 +2,8 @@
 
 #include "actors/shard/entity/entity_kinds.hpp"
 #include "actors/shard/entity/outcome_size.hpp"
-#include "actors/shard/entity/own_rows.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/engine/machine/own_rows.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
 #include <caf/send.hpp>
@@ -61,7 +61,7 @@ struct mind {
   std::shared_ptr<const entity_deps> shared;
   const entity_deps& deps;
   const entity_id id;
-  own_rows own;
+  engine::own_rows own;
   std::optional<typename Kind::memory> memory;
   bool read_failed = false;      ///< in the last decision
   engine::time_ms decide_ms = 0; ///< since the keeper was last answered

@@ -2,6 +2,7 @@
 
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/backfill.hpp"
+#include "runtime/engine/messages/precondition.hpp"
 #include "runtime/engine/messages/run_spec.hpp"
 #include "runtime/engine/messages/subworkflow.hpp"
 #include "runtime/engine/messages/termination.hpp"
@@ -129,6 +130,7 @@ struct restart_instance {
   /// Of a step, or of a run below: the path ends with this run.
   std::optional<model::restart_config> restart;
   std::optional<restart_version> version{}; ///< none: that of the run before
+  std::optional<precondition> expected{};
 
   bool is_idempotent() const { return !uuid.empty(); }
 
@@ -139,7 +141,8 @@ struct restart_instance {
                       field(3, "caller", &self::caller), field(4, "uuid", &self::uuid),
                       field(5, "request_time", &self::request_time),
                       field(6, "child", &self::child), field(7, "initiator", &self::initiator),
-                      field(8, "restart", &self::restart), field(70, "version", &self::version));
+                      field(8, "restart", &self::restart), field(70, "version", &self::version),
+                      field(500, "expected", &self::expected));
   }
 };
 
@@ -151,12 +154,14 @@ struct admit_restart {
   /// Who waits for the answer: a number of the gateway (0 = nobody).
   std::uint64_t client = 0;
   std::optional<std::string> parent_owner{}; ///< of its `child_order`
+  std::optional<precondition> expected{};
 
   template <class self = admit_restart>
   static constexpr auto fields() {
     return field_list(model::field(1, "spec", &self::spec),
                       model::field(2, "client", &self::client),
-                      model::field(70, "parent_owner", &self::parent_owner));
+                      model::field(70, "parent_owner", &self::parent_owner),
+                      model::field(500, "expected", &self::expected));
   }
 };
 
@@ -205,11 +210,13 @@ struct stop_workflow {
 
   stop_kind kind = stop_kind::stop;
   std::string caller;
+  std::optional<precondition> expected{};
 
   template <class self = stop_workflow>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "kind", &self::kind), field(2, "caller", &self::caller));
+    return field_list(field(1, "kind", &self::kind), field(2, "caller", &self::caller),
+                      field(500, "expected", &self::expected));
   }
 };
 
@@ -223,13 +230,14 @@ struct stop_instance {
   std::int64_t run_id = 0; ///< 0 = latest
   stop_kind kind = stop_kind::stop;
   std::string caller;
+  std::optional<precondition> expected{}; ///< only `run_id` is compared
 
   template <class self = stop_instance>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "instance_id", &self::instance_id),
                       field(2, "run_id", &self::run_id), field(3, "kind", &self::kind),
-                      field(4, "caller", &self::caller));
+                      field(4, "caller", &self::caller), field(500, "expected", &self::expected));
   }
 };
 

@@ -96,6 +96,8 @@ private:
 
   // -- restart.cpp --------------------------------------------------------------------------------
 
+  std::optional<error> unmet(const std::optional<precondition>& expected,
+                             std::string_view step_id) const;
   status adopt_success(const restart_instance& x);
   status restart_step(const restart_instance& x);
   void begin_again(std::size_t at, const step_state& before, const restart_instance& x);

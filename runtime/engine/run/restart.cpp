@@ -73,6 +73,8 @@ status run_processor::on(const restart_instance& x) {
     return refuse(
       run_not_found(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id,
                     "Workflow instance run " + to_string(mem_.id) + " has not been created yet"));
+  if (auto conflict = unmet(x.expected, step_of(x) ? *step_of(x) : ""))
+    return refuse(std::move(*conflict));
   if (auto ok = check_given(x, ctx_); !ok)
     return refuse(ok.error());
   if (!over() && step_of(x) && !x.child && !x.version)
@@ -115,7 +117,8 @@ status run_processor::on(const restart_instance& x) {
   if (!next)
     return refuse(next.error());
   send(workflow_entity(mem_.id.workflow_id),
-       admit_restart{std::move(*next), client, x.child ? x.child->parent_owner : std::nullopt});
+       admit_restart{std::move(*next), client, x.child ? x.child->parent_owner : std::nullopt,
+                     x.expected});
   out_.at_rest = true;
   return unit{};
 }
@@ -167,7 +170,8 @@ status run_processor::restart_step(const restart_instance& x) {
       && mem_.run->workflow->workflow.steps[at].type == model::step_type::foreach) {
     if (!all_speak(actions_protocol, ctx_))
       return refuse(not_all_know());
-    send(std::move(step), restart_iteration{*x.restart, x.run_params, x.caller, ctx_.client});
+    send(std::move(step),
+         restart_iteration{*x.restart, x.run_params, x.caller, ctx_.client, x.expected});
     return unit{};
   }
   auto latest = load_step(step, mem_.run, *ctx_.rows);

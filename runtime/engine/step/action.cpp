@@ -4,6 +4,7 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/approval/nested.hpp"
 #include "runtime/engine/approval/state.hpp"
+#include "runtime/engine/step/precondition.hpp"
 #include "runtime/engine/step/processor.hpp"
 
 #include <utility>
@@ -49,6 +50,8 @@ void step_processor::on(const act_on_step& x) {
     out_.not_yet = true;
     return;
   }
+  if (auto conflict = unmet_by_step(x.expected, mem_))
+    return refuse_client(x.client, std::move(*conflict));
   if (x.action == step_instance_action::restart)
     return retry_now(x);
   auto status = mem_.state.state.status;

@@ -6,6 +6,7 @@
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/step/tags.hpp"
+#include "runtime/engine/workflow/other_runs.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 #include "runtime/model/hooks/conditions.hpp"
 
@@ -144,6 +145,11 @@ status workflow_processor::on(const admit_restart& x) {
   auto latest = latest_run(x.spec.instance_id);
   if (!latest)
     return latest.error();
+  auto conflict = unmet_by_workflow(x, *latest ? (*latest)->second : 0, mem_, *ctx_.rows);
+  if (!conflict)
+    return conflict.error();
+  if (*conflict)
+    return refuse(std::move(**conflict));
   auto summary = *latest ? summary_of(**latest) : result<std::optional<run_summary>>{std::nullopt};
   if (!summary)
     return summary.error();

@@ -10,29 +10,29 @@
 #include <utility>
 #include <vector>
 
-namespace tutti::actors {
+namespace tutti::engine {
 
 /// Entities whose rules read rows that they wrote a moment ago; the memory of others holds all that
 /// they need.
-constexpr bool reads_own_rows(engine::entity_kind x) {
-  return x == engine::entity_kind::workflow || x == engine::entity_kind::breakpoints
-         || x == engine::entity_kind::signal || x == engine::entity_kind::triggers
-         || x == engine::entity_kind::permits || x == engine::entity_kind::records
-         || x == engine::entity_kind::blob_ledger || x == engine::entity_kind::census
-         || x == engine::entity_kind::bulk_actions;
+constexpr bool reads_own_rows(entity_kind x) {
+  return x == entity_kind::workflow || x == entity_kind::breakpoints
+         || x == entity_kind::signal || x == entity_kind::triggers
+         || x == entity_kind::permits || x == entity_kind::records
+         || x == entity_kind::blob_ledger || x == entity_kind::census
+         || x == entity_kind::bulk_actions;
 }
 
 /// Applied rows of a shard overlaid by the rows that one entity wrote and that are not applied
 /// yet. An entity sees its own past without waiting for the disk; others never see this.
-class own_rows final : public engine::row_reader {
+class own_rows final : public row_reader {
 public:
-  explicit own_rows(const engine::row_reader& applied) : applied_(applied) {}
+  explicit own_rows(const row_reader& applied) : applied_(applied) {}
 
   own_rows(own_rows&& x) noexcept
     : applied_(x.applied_), rows_(std::move(x.rows_)), oldest_(x.oldest_) {}
 
   /// Remembers rows of the entity's commit number `number`.
-  void wrote(const std::vector<engine::row_change>& rows, std::uint64_t number);
+  void wrote(const std::vector<row_change>& rows, std::uint64_t number);
 
   /// Commits up to `number` are applied now.
   void forget(std::uint64_t number);
@@ -55,11 +55,11 @@ private:
     std::uint64_t number = 0;
   };
 
-  const engine::row_reader& applied_;
+  const row_reader& applied_;
   std::map<std::string, entry, std::less<>> rows_;
   /// No entry of `rows_` has a lower number.
   std::uint64_t oldest_ = 0;
   mutable std::optional<error> failure_;
 };
 
-} // namespace tutti::actors
+} // namespace tutti::engine

@@ -1,10 +1,10 @@
-#include "actors/shard/entity/own_rows.hpp"
+#include "runtime/engine/machine/own_rows.hpp"
 
 #include <algorithm>
 
-namespace tutti::actors {
+namespace tutti::engine {
 
-void own_rows::wrote(const std::vector<engine::row_change>& rows, std::uint64_t number) {
+void own_rows::wrote(const std::vector<row_change>& rows, std::uint64_t number) {
   oldest_ = std::min(oldest_, number);
   for (const auto& x : rows)
     rows_.insert_or_assign(x.key, entry{x.value, number});
@@ -100,4 +100,4 @@ own_rows::scan_back(std::string_view from, std::string_view to,
   return ok;
 }
 
-} // namespace tutti::actors
+} // namespace tutti::engine
