@@ -67,6 +67,8 @@ struct run_properties {
 /// Whether the runs of an instance may have different versions. Stored: append only.
 enum class version_history : std::uint8_t {
   one_version = 0,
+  /// Also after an approval has asked again: in both cases, complete steps may follow others that
+  /// are not.
   changed_earlier = 1,
   /// This restart named a version, so subworkflows that it continues take today's, too.
   changed_now = 2,
@@ -111,6 +113,9 @@ struct loop_spec {
   /// What the body reads of steps before the loop, by `step__param`.
   model::param_map outer_params{};
   std::optional<model::time_trigger> schedule{}; ///< defines the data interval
+  std::string upstream_digest{};                 ///< as in `run_spec`
+  /// The body has an approval, and steps outside the loop follow it.
+  bool guards_later_steps = false;
 
   template <class Self = loop_spec>
   static constexpr auto fields() {
@@ -129,6 +134,8 @@ struct loop_spec {
       field(20, "first_timezone", &Self::first_timezone), field(370, "schedule", &Self::schedule),
       field(110, "value_origins", &Self::value_origins), field(30, "counted_in", &Self::counted_in),
       field(31, "signals", &Self::signals), field(70, "versions", &Self::versions),
+      field(520, "upstream_digest", &Self::upstream_digest),
+      field(521, "guards_later_steps", &Self::guards_later_steps),
       field(100, "outer_params", &Self::outer_params));
   }
 };
@@ -212,6 +219,10 @@ struct run_spec {
   /// Defines the data interval, if the first trigger of the definition does not.
   std::optional<model::time_trigger> schedule{};
   std::int64_t past_instance_id = 0; ///< that `depends_on_past` refers to; 0 = none
+  /// Restart: approvals, and loops with approvals, whose earlier answers do not apply to this run.
+  std::vector<std::string> asked_again{};
+  /// Child of a step: changes when a step upstream of that step runs again.
+  std::string upstream_digest{};
 
   template <class Self = run_spec>
   static constexpr auto fields() {
@@ -240,6 +251,8 @@ struct run_spec {
       field(101, "shown_properties", &Self::shown_properties),
       field(125, "backfill_id", &Self::backfill_id), field(370, "schedule", &Self::schedule),
       field(371, "past_instance_id", &Self::past_instance_id),
+      field(520, "asked_again", &Self::asked_again),
+      field(521, "upstream_digest", &Self::upstream_digest),
       field(70, "versions", &Self::versions));
   }
 

@@ -173,6 +173,13 @@ result<request> request_from(const value_map& settings) {
       return bad_request("approval.timeout is [" + text
                          + "]; expected a duration of at most 120 days, such as 4h");
   }
+  if (const auto* given = settings.find("exclude_starter")) {
+    const auto text = scalar_to_text(to_json(*given));
+    const auto flag = text ? typed_value(param_type::boolean, *text) : std::nullopt;
+    if (!flag)
+      return bad_request("approval.exclude_starter must be true or false");
+    out.excludes_starter = *flag == value{true};
+  }
   if (auto ok = read_approvers(out, settings); !ok)
     return ok.error();
   if (auto ok = read_inputs(out, settings.find("inputs")); !ok)
@@ -236,6 +243,10 @@ descriptor describe() {
             .type = param_type::string_array,
             .help = "Users and `group:NAME` entries that may answer. Default: whoever has the "
                     "`run` role"},
+           {.name = "exclude_starter",
+            .type = param_type::boolean,
+            .help = "Whoever started the run, or restarted it with changes, may not answer",
+            .min_protocol = 5},
            {.name = "inputs",
             .type = param_type::map,
             .help = "Values to ask for, by name: a type, or a map with `type`, `description`, "

@@ -39,12 +39,14 @@ struct request {
   std::vector<input> inputs{};
   std::int64_t timeout_ms = 0; ///< 0 = none
   bool approves_on_timeout = false;
+  bool excludes_starter = false;
 
   template <class Self = request>
   static constexpr auto fields() {
     return field_list(field(1, "prompt", &Self::prompt), field(2, "approvers", &Self::approvers),
                       field(3, "inputs", &Self::inputs), field(4, "timeout_ms", &Self::timeout_ms),
-                      field(5, "approves_on_timeout", &Self::approves_on_timeout));
+                      field(5, "approves_on_timeout", &Self::approves_on_timeout),
+                      field(520, "excludes_starter", &Self::excludes_starter));
   }
 };
 
