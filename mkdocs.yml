@@ -79,6 +79,7 @@ nav:
           - guide/notifications.md
           - guide/deadlines.md
           - guide/restarts.md
+          - guide/plans.md
           - guide/on-call.md
       - Extend:
           - guide/workers.md

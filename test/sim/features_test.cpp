@@ -15,6 +15,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"no-backfill-limit", "its concurrency is"},
   {"double-alerts", "on_late has started twice"},
   {"double-hooks", "has started twice"},
+  {"no-preconditions", "differs from its plan"},
   {"lost-events", "has a gap"},
 };
 

@@ -51,6 +51,17 @@ status check_given(const restart_instance& x, const surroundings& ctx) {
   return unit{};
 }
 
+started restarted_answer(const run_context& run, const step_again& again, time_ms now) {
+  return {.workflow_id = run.spec.workflow_id,
+          .version_id = run.version_id(),
+          .instance_id = run.spec.instance_id,
+          .run_id = run.spec.run_id,
+          .uuid = run.spec.uuid,
+          .event = model::log_event(now, model::log_level::info, restart_note(again.caller)),
+          .step_id = again.step_id,
+          .attempt = again.attempt};
+}
+
 } // namespace
 
 /// A child that has succeeded has nothing left to run: its step goes on with it as it is.
@@ -73,6 +84,12 @@ status run_processor::on(const restart_instance& x) {
     return refuse(
       run_not_found(mem_.id.workflow_id, mem_.id.instance_id, mem_.id.run_id,
                     "Workflow instance run " + to_string(mem_.id) + " has not been created yet"));
+  // A node repeats a request whose answer was lost. Its own effect must not be a conflict.
+  for (const auto& again : mem_.state.again)
+    if (x.expected && !x.uuid.empty() && again.request_id == x.uuid) {
+      out_.answer = restarted_answer(*mem_.run, again, ctx_.now);
+      return unit{};
+    }
   if (auto conflict = unmet(x.expected, step_of(x) ? *step_of(x) : ""))
     return refuse(std::move(*conflict));
   if (auto ok = check_given(x, ctx_); !ok)
@@ -198,6 +215,8 @@ void run_processor::begin_again(std::size_t at, const step_state& before,
   auto& spec = mem_.run->spec;
   auto& id = mem_.run->workflow->workflow.steps[at].id;
   step_again again{id, before.attempt + 1, *x.restart, x.run_params, x.caller};
+  if (x.expected)
+    again.request_id = x.uuid;
   if (step.started)
     mem_.leaves.subtract(leaves_of(before));
   step.started = true;
@@ -211,15 +230,7 @@ void run_processor::begin_again(std::size_t at, const step_state& before,
   order.upstream = mem_.params;
   order.again = std::move(again);
   send(step_entity(spec.workflow_id, spec.instance_id, spec.run_id, id), std::move(order));
-  started done{spec.workflow_id,
-               mem_.run->version_id(),
-               spec.instance_id,
-               spec.run_id,
-               spec.uuid,
-               start_status::created,
-               model::log_event(ctx_.now, model::log_level::info, restart_note(x.caller)),
-               id,
-               before.attempt + 1};
+  auto done = restarted_answer(*mem_.run, mem_.state.again.back(), ctx_.now);
   done.warnings = step_param_warnings(mem_.run->workflow->workflow, *x.restart);
   for (const auto& warning : done.warnings)
     note(model::log_level::warn, warning);

@@ -154,6 +154,7 @@ std::unique_ptr<feature> make_backfills(feature_context context);
 std::unique_ptr<feature> make_deadlines(feature_context context);
 std::unique_ptr<feature> make_job_hooks(feature_context context);
 std::unique_ptr<feature> make_operations(feature_context context);
+std::unique_ptr<feature> make_plans(feature_context context);
 std::unique_ptr<feature> make_sinks(feature_context context);
 
 } // namespace tutti::sim

@@ -20,6 +20,7 @@ constexpr std::array feature_entries{
   feature_entry{{"deadlines", "double-alerts"}, make_deadlines},
   feature_entry{{"job-hooks", "double-hooks"}, make_job_hooks},
   feature_entry{{"operations", ""}, make_operations},
+  feature_entry{{"plans", "no-preconditions"}, make_plans},
   feature_entry{{"sinks", "lost-events"}, make_sinks},
 };
 
