@@ -227,6 +227,12 @@ def visit_loop(call):
     call("summarize_step_iterations", stepId="train", statusCount="true", valueCount=2, **run)
     call("set_run_note", {"text": "Depth 2 needs more memory."}, **run)
     call.each("get_attention list_runs list_failure_causes")
+    failed = {"workflow_id": "search", "workflow_instance_id": run["workflowInstanceId"], "workflow_run_id": 1}
+    number = call("create_bulk_action", {"action": "ACKNOWLEDGE", "runs": [failed]})["bulk_action_id"]
+    call("create_bulk_action", {"action": "RESTART", "runs": [failed], "version": "active"}, dry_run="true")
+    eventually(lambda: call.node.get(f"/bulk-actions/{number}")["status"] == "COMPLETED")
+    call("list_bulk_actions")
+    call.each("get_bulk_action cancel_bulk_action", bulkActionId=number)
     call.each("acknowledge_run get_run_summary unacknowledge_run", **run)
     call.each("unblock_run unblock_instance", **run)
     call("unblock_workflow", workflowId="search")

@@ -34,7 +34,8 @@ TABLE = [
         renew_step_token"""),
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
         list_approvals list_planned_starts get_lineage list_stale_runs stream_events get_changes list_failure_causes list_all_breakpoints"""),
-    ("run on each workflow", USERS, "pause_workflows resume_workflows"),
+    ("run on each workflow", USERS, "pause_workflows resume_workflows cancel_bulk_action"),
+    ("view on each workflow", USERS, "list_bulk_actions get_bulk_action"),
     ("view on each signal", USERS, "list_partitions list_signal_names list_sources"),
     ("view on each secret", USERS, "list_secrets"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, """validate_workflow validate_workflow_yaml get_version
@@ -49,7 +50,7 @@ TABLE = [
         get_backfill get_progress stream_progress explain_run explain_step explain_workflow get_grid"""),
     ("run on workflow", from_role("run", *WORKFLOW) | {"owner"}, """pause_workflow resume_workflow add_breakpoint
         remove_breakpoint resume_attempt restart_step stop_step kill_step skip_step bypass_signals restart_iterations
-        set_run_note acknowledge_run unacknowledge_run retry_step
+        create_bulk_action set_run_note acknowledge_run unacknowledge_run retry_step
         start_run restart_instance stop_instance kill_instance stop_run kill_run stop_all_runs kill_all_runs
         unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill upload_blob"""),
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, """push_workflow push_workflow_yaml update_properties
@@ -80,9 +81,10 @@ OPEN_TO_STEPS = """get_caller start_run get_version find_run_by_request get_run_
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
 
 VALUES = USUAL | {"workflowId": "shop.orders", "signalName": "shop.key", "name": "shop.key", "stepType": "enrich",
-                  "command": "shards", "subject": "guest", "role": "view", "scope": "workflow:shop.orders"}
+                  "bulkActionId": 999, "command": "shards", "subject": "guest", "role": "view", "scope": "workflow:shop.orders"}
 YAML = "workflow: {id: shop.orders, jobs: [{job: {id: load, type: noop}}]}"
 BODIES = {
+    "create_bulk_action": {"action": "resume", "workflows": ["shop.orders"]},
     "push_workflow": definition("shop.orders"),
     "validate_workflow": definition("shop.orders"),
     "get_inline_workflow_id": [{"workflow_id": "shop.orders", "instance_id": 1, "run_id": 1, "step_id": "load"}],
