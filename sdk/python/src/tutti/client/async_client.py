@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import datetime as dt
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
 from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
-from tutti.client import _deployments, _workflows
+from tutti.client import _bulk, _deployments, _workflows
+from tutti.client._bulk import BulkKind, BulkTarget
 from tutti.client._display import live_display
 from tutti.client._runs import RunOperations, find_run
 from tutti.client.responses import Reason, RunStatus, StepStatus
@@ -147,6 +148,22 @@ class AsyncClient:
 
     async def signal(self, name: str, /, **params: int | str | dt.date) -> bool:
         return await self._connection.run(_workflows.send_signal(self._api, name, params))
+
+    async def plan_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None) -> dict[str, Any]:
+        return await self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version), dry_run=True))
+
+    async def start_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None,
+                                plan_id: str | None = None, request_id: str | None = None) -> dict[str, Any]:
+        return await self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version, request_id), plan_id=plan_id))
+
+    async def get_bulk_action(self, bulk_action_id: int) -> dict[str, Any]:
+        return await self._connection.run(_bulk.get(self._api, bulk_action_id))
+
+    async def wait_for_bulk_action(self, bulk_action_id: int, timeout: float | None = None) -> dict[str, Any]:
+        return await self._connection.run(_bulk.wait(self._api, bulk_action_id, timeout))
+
+    async def cancel_bulk_action(self, bulk_action_id: int) -> dict[str, Any]:
+        return await self._connection.run(_bulk.cancel(self._api, bulk_action_id))
 
     async def get(self, path: str) -> Any:
         return await self.request("GET", path)

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import datetime as dt
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
 from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
-from tutti.client import _deployments, _workflows
+from tutti.client import _bulk, _deployments, _workflows
+from tutti.client._bulk import BulkKind, BulkTarget
 from tutti.client._display import live_display, progress_html
 from tutti.client._runs import RunOperations, find_run
 from tutti.client.responses import Reason, RunStatus, StepStatus
@@ -255,6 +256,68 @@ class Client:
             BadRequest: The name or a value is invalid.
         """
         return self._connection.run(_workflows.send_signal(self._api, name, params))
+
+    def plan_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None) -> dict[str, Any]:
+        """Returns what `start_bulk_action` would do, and changes nothing: a `summary`, the `items` and a `plan_id`.
+
+        Args:
+            action: "restart", "stop", "kill" or "acknowledge" for runs; "pause" or "resume" for workflows.
+            targets: Up to 1,000 runs or workflow IDs. A run is a `Run`, or an element of a list such as `get("/runs")`.
+            version: For "restart": a number, "active" or "latest". Default: each run keeps its version.
+
+        Raises:
+            PermissionDenied: You have the role `run` on none of the workflows.
+        """
+        return self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version), dry_run=True))
+
+    def start_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None,
+                          plan_id: str | None = None, request_id: str | None = None) -> dict[str, Any]:
+        """Stores an action on many runs or workflows, and returns it with its `bulk_action_id`. The server applies each item once.
+
+        Args:
+            action, targets, version: As for `plan_bulk_action`.
+            plan_id: From `plan_bulk_action`. Default: the action is not compared with a plan.
+            request_id: Any string. Calls with the same one return the same action. Default: each call creates an action.
+
+        Raises:
+            PermissionDenied: You have the role `run` on none of the workflows.
+            ApiError: The plan is outdated. Its `reason` is "state_changed".
+        """
+        return self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version, request_id), plan_id=plan_id))
+
+    def get_bulk_action(self, bulk_action_id: int) -> dict[str, Any]:
+        """Returns a bulk action with its `status`, its `counts` and the `state` of each of its `items`.
+
+        Args:
+            bulk_action_id: From `start_bulk_action`, or from `get("/bulk-actions")`.
+
+        Raises:
+            NotFound: The action does not exist, or has expired.
+        """
+        return self._connection.run(_bulk.get(self._api, bulk_action_id))
+
+    def wait_for_bulk_action(self, bulk_action_id: int, timeout: float | None = None) -> dict[str, Any]:
+        """Waits until no item is left, and returns the action. Items may have failed, and restarted runs may still be running.
+
+        Args:
+            bulk_action_id: From `start_bulk_action`.
+            timeout: Seconds to wait. Default: no limit.
+
+        Raises:
+            WaitTimeout: The action has not finished in time. It continues.
+        """
+        return self._connection.run(_bulk.wait(self._api, bulk_action_id, timeout))
+
+    def cancel_bulk_action(self, bulk_action_id: int) -> dict[str, Any]:
+        """Cancels the items that have not been applied, and returns the action.
+
+        Args:
+            bulk_action_id: From `start_bulk_action`.
+
+        Raises:
+            NotFound: The action does not exist, or has expired.
+        """
+        return self._connection.run(_bulk.cancel(self._api, bulk_action_id))
 
     def get(self, path: str) -> Any:
         """Reads any route of the REST API, and returns its JSON.
