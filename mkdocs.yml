@@ -59,6 +59,7 @@ nav:
           - guide/files.md
           - guide/loops.md
           - guide/backfills.md
+          - guide/bulk-actions.md
           - guide/signals.md
           - guide/sources.md
           - guide/start-on.md
