@@ -77,8 +77,9 @@ std::string describe(const bulk_item& item) {
 
 /// `1 done, 2 skipped date_completed`
 std::string items(const world& w, std::int64_t id = 1) {
+  const auto stored = read_bulk_items(bulk_rows(w), id);
   std::string out;
-  for (const auto& item : read_bulk_items(bulk_rows(w), id).value())
+  for (const auto& item : stored.value())
     out += (out.empty() ? "" : ", ") + describe(item);
   return out;
 }

@@ -20,6 +20,8 @@ namespace {
 
 constexpr auto bulk_actions_path = "/api/v3/bulk-actions";
 constexpr std::int64_t bulk_page_size = 50;
+/// A plan may evaluate slow expressions for each of its runs.
+constexpr engine::time_ms bulk_planning_ms_max = 20'000;
 
 const engine::row_reader& bulk_rows(const api_deps& deps) {
   return deps.rows.of(engine::bulk_entity());
@@ -76,7 +78,9 @@ result<engine::bulk_request> read_bulk_creation(const api_deps& deps, const requ
 
 result<engine::bulk_plan> plan_for_caller(const api_deps& deps, const request& asked,
                                           const engine::bulk_request& bulk) {
-  const engine::planning_context context{.rows = &deps.rows,
+  auto rows = deps.rows;
+  rows.visible = visibility_for(asked.rights);
+  const engine::planning_context context{.rows = &rows,
                                          .around = {.now = deps.now(),
                                                     .make_uuid = deps.make_uuid,
                                                     .options = deps.engine_options.get(),
@@ -87,6 +91,9 @@ result<engine::bulk_plan> plan_for_caller(const api_deps& deps, const request& a
      = [&](const std::string& id) { return require_on_workflow(asked, access::role::run, id); },
      .on_restart =
        [&](const engine::views::run_name& run, engine::views::restart_point& point) {
+         if (deps.now() - context.around.now > bulk_planning_ms_max)
+           return status{error{ec::timeout, "the plan took more than 20 seconds, and nothing was "
+                                            "changed; request fewer runs at a time"}};
          return check_restart_rights(asked, run, point);
        }});
   if (const auto* expected = find_value(asked.query, "plan_id");
