@@ -32,6 +32,7 @@
 #include "runtime/engine/messages/termination.hpp"
 #include "runtime/engine/messages/timer.hpp"
 #include "runtime/engine/messages/traits.hpp"
+#include "runtime/engine/messages/trial.hpp"
 #include "runtime/engine/messages/worker.hpp"
 #include "runtime/engine/messages/workflow.hpp"
 #include "runtime/engine/messages/workflow_requests.hpp"
@@ -68,7 +69,8 @@ using message = std::variant<
   put_sinks, advance_sink,
   start_event_hooks, answer_approval,
   deadlines_checked,
-  create_bulk_action, update_bulk_item, cancel_bulk_action, expire_bulk_action>;
+  create_bulk_action, update_bulk_item, cancel_bulk_action, expire_bulk_action,
+  start_trial>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -45,7 +45,9 @@ struct run_properties {
   std::string run_as{};
   /// Only the lists of params in `access_control`; absent if it has none.
   std::optional<model::access_control> param_access{};
-  bool trial = false; ///< it sends no signals, because it or a run above it is a trial
+  bool trial = false; ///< it sends no signals or events, and its children are trials too
+  /// Of a trial that runs a copy of a pushed version: the workflow that has its bundles.
+  std::string bundle_workflow_id{};
 
   bool operator==(const run_properties&) const = default;
 
@@ -58,6 +60,7 @@ struct run_properties {
                       field(5, "tags", &Self::tags), field(7, "runs_max", &Self::runs_max),
                       field(400, "parent_priority", &Self::parent_priority),
                       field(20, "run_as", &Self::run_as), field(370, "trial", &Self::trial),
+                      field(530, "bundle_workflow_id", &Self::bundle_workflow_id),
                       field(110, "param_access", &Self::param_access));
   }
 
@@ -159,6 +162,23 @@ struct carried_step {
   }
 };
 
+/// The step that a trial runs, and the instance from which it has copied the other steps.
+struct single_step_source {
+  std::string step_id{};
+  std::string workflow_id{};
+  std::int64_t instance_id = 0;
+
+  bool operator==(const single_step_source&) const = default;
+
+  template <class Self = single_step_source>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_id", &Self::step_id),
+                      field(2, "workflow_id", &Self::workflow_id),
+                      field(3, "instance_id", &Self::instance_id));
+  }
+};
+
 /// The immutable part of a run. For an iteration only the first members are set: the rest comes
 /// from its `loop_spec`, so that a million of them cost little.
 struct run_spec {
@@ -223,6 +243,7 @@ struct run_spec {
   std::vector<std::string> asked_again{};
   /// Child of a step: changes when a step upstream of that step runs again.
   std::string upstream_digest{};
+  std::optional<single_step_source> single_step{};
 
   template <class Self = run_spec>
   static constexpr auto fields() {
@@ -251,6 +272,7 @@ struct run_spec {
       field(101, "shown_properties", &Self::shown_properties),
       field(125, "backfill_id", &Self::backfill_id), field(370, "schedule", &Self::schedule),
       field(371, "past_instance_id", &Self::past_instance_id),
+      field(530, "single_step", &Self::single_step),
       field(520, "asked_again", &Self::asked_again),
       field(521, "upstream_digest", &Self::upstream_digest),
       field(70, "versions", &Self::versions));

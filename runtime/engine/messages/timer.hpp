@@ -27,6 +27,8 @@ enum class timer_kind : std::uint8_t {
   backfill = 125,
   /// A workflow looks for code bundles that are no longer needed.
   bundle_expiry = 190,
+  /// A trial workflow deletes itself unless it has been used.
+  trial_expiry = 230,
   /// A workflow with `on_late` checks its deadlines.
   deadline = 240,
 };

@@ -52,6 +52,8 @@ struct start_run {
   std::optional<run_signals> signals; ///< of a signal trigger
   /// The position of the time trigger that it is for, counted from 1; 0 = none.
   std::int64_t time_trigger = 0;
+  /// A trial of this user asks for it, so it runs as that user's trial of the workflow.
+  std::string trial_user{};
 
   bool is_idempotent() const { return !uuid.empty(); }
 
@@ -61,6 +63,7 @@ struct start_run {
     return field_list(field(1, "version", &self::version), field(2, "request", &self::request),
                       field(3, "uuid", &self::uuid), field(4, "child", &self::child),
                       field(370, "time_trigger", &self::time_trigger),
+                      field(530, "trial_user", &self::trial_user),
                       field(10, "signals", &self::signals));
   }
 };

@@ -48,6 +48,7 @@ private:
   // -- launch.cpp ---------------------------------------------------------------------------------
 
   result<run_ptr> context_of(const create_run& x) const;
+  status store_copied_steps(const std::vector<copied_step>& steps);
   void begin();
 
   // -- next_steps.cpp -----------------------------------------------------------------------------

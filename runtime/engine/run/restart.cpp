@@ -11,6 +11,7 @@
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/restart_warnings.hpp"
 #include "runtime/engine/step/child_run.hpp"
+#include "runtime/engine/trial/single_step_run.hpp"
 #include "runtime/params/limits.hpp"
 
 #include <utility>
@@ -133,6 +134,8 @@ status run_processor::on(const restart_instance& x) {
   auto next = build_restart(*mem_.run, view, mem_.state.status, request, ctx_);
   if (!next)
     return refuse(next.error());
+  if (auto ok = limit_to_single_step(*next, mem_.run->spec, request); !ok)
+    return refuse(ok.error());
   send(workflow_entity(mem_.id.workflow_id),
        admit_restart{std::move(*next), client, x.child ? x.child->parent_owner : std::nullopt,
                      x.expected});

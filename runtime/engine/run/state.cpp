@@ -9,6 +9,7 @@
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/version_change.hpp"
 #include "runtime/engine/step/failure.hpp"
+#include "runtime/engine/trial/single_step_run.hpp"
 
 #include <algorithm>
 
@@ -152,7 +153,8 @@ status read_progress(instance_memory& mem, const row_reader& reader) {
   if (!ok)
     return ok;
   for (std::size_t i = 0; i < steps.size(); ++i)
-    if (latest[i].attempt != 0 || is_to_begin_again(mem, steps[i].id, 0))
+    if ((latest[i].attempt != 0 || is_to_begin_again(mem, steps[i].id, 0))
+        && !is_copied_step(spec, steps[i].id))
       take_progress(mem, i, latest[i]);
   return unit{};
 }

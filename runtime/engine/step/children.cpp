@@ -274,6 +274,8 @@ void step_processor::on(const child_news& x) {
     return;
   }
   if (child->instance_id == 0) {
+    // The child of a trial runs in another workflow than the step names.
+    child->workflow_id = x.workflow_id;
     child->version_id = x.version_id;
     child->instance_id = x.instance_id;
     child->run_id = x.run_id;

@@ -89,6 +89,8 @@ result<bundle_summary> workflow_processor::read_bundle_summary() const {
 
 /// Sets the refusal of the request if a bundle of the definition is not stored.
 status workflow_processor::require_bundles(const model::workflow& definition) {
+  if (trial_ && !trial_->bundle_workflow_id.empty())
+    return unit{};
   const model::blob_scope scope{mem_.state.workflow_id};
   for (const auto& digest : bundles_of(definition)) {
     const auto bundle = read_row<blob_manifest>(blob_manifest_key(scope, digest));

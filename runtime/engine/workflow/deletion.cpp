@@ -74,7 +74,10 @@ void workflow_processor::begin_deletion(const std::string& author) {
   if (state.backfills.armed)
     disarm(timer_kind::backfill, state.backfills.due);
   set_deadline_timer(0);
+  if (state.trial)
+    set_trial_timer(0);
   workflow_state left;
+  left.trial = state.trial;
   left.workflow_id = state.workflow_id;
   left.internal_id = state.internal_id;
   left.deleted_instance_id = left.latest_instance_id = state.latest_instance_id;
@@ -111,6 +114,7 @@ void workflow_processor::purge_more(workflow_deletion now) {
   if (now.open_shards == 0) {
     record_change_event(event_kind::deletion, now.author);
     mem_.state.deletion.reset();
+    mem_.state.trial.reset();
   } else {
     mem_.state.deletion = std::move(now);
   }

@@ -26,6 +26,8 @@ result<access::role> workflow_processor::role_of_parent(const std::string& paren
   const auto facts = access::facts_from(state.internal_id, state.snapshot.properties);
   if (parent_owner == facts.owner)
     return access::role::admin;
+  if (state.trial)
+    return access::role::none;
   return ctx_.options->role_on_workflow(parent_owner, state.workflow_id, facts);
 }
 

@@ -31,6 +31,8 @@ status workflow_processor::on(const timer_fired& x) {
     return continue_backfills();
   if (x.kind == timer_kind::deadline && state.deadlines.check_time == x.due)
     request_deadline_check();
+  if (x.kind == timer_kind::trial_expiry && state.trial && state.trial->due == x.due)
+    return expire_trial();
   if (x.kind == timer_kind::bundle_expiry)
     return sweep_bundles(x.due);
   if (x.kind == timer_kind::deletion && state.deletion && state.deletion->next_shard == 0)

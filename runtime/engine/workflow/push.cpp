@@ -86,6 +86,8 @@ status workflow_processor::push(const push_definition& x) {
                                     "the first version of a workflow ["
                                       + id + "]"},
                   error_reason::owner_required));
+  if (auto ok = check_trial_push(x.request.workflow); !ok || out_.refusal)
+    return ok;
   auto next = merged(x);
   if (auto conflict = strategy_conflict(next.properties))
     return refuse(std::move(*conflict));
@@ -112,6 +114,7 @@ status workflow_processor::push(const push_definition& x) {
     state.workflow_id = id;
   auto number = *version.metadata.workflow_version_id;
   store_version(version);
+  mark_trial(x.request);
   if (x.source && all_speak(protocol_4, ctx_))
     write_row(version_source_key(id, number), *x.source);
   if (auto ok = retain_bundles(version.workflow, number, 0); !ok)

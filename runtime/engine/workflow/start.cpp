@@ -6,6 +6,7 @@
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/step/tags.hpp"
+#include "runtime/engine/trial/single_step_run.hpp"
 #include "runtime/engine/workflow/other_runs.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 #include "runtime/model/hooks/conditions.hpp"
@@ -47,6 +48,8 @@ status workflow_processor::start(const start_run& x, arrival order) {
   };
   if (!number)
     return reject(number.error());
+  if (!x.trial_user.empty() && !state.trial)
+    return pass_to_trial(x, *number);
   auto flaw = trigger_flaw(x, *number);
   if (!flaw)
     return flaw.error();
@@ -90,7 +93,10 @@ status workflow_processor::start(const start_run& x, arrival order) {
     note_refused_trigger(x, spec.error());
     return refuse(spec.error());
   }
-  auto good = evaluate_run(*spec, in, ctx_);
+  if (trial_)
+    spec->properties.bundle_workflow_id = trial_->bundle_workflow_id;
+  auto good = trial_ && trial_->inputs ? evaluate_single_step_run(*spec, in, *trial_->inputs, ctx_)
+                                       : evaluate_run(*spec, in, ctx_);
   if (!good && !x.request.persist_failed_run)
     return refuse(good.error());
   spec->version_id = *number;
@@ -174,8 +180,9 @@ status workflow_processor::on(const admit_restart& x) {
   const auto definition = definition_of(spec.version_id);
   if (!definition)
     return definition.error();
-  if (auto ok = require_bundles((*definition)->workflow); !ok || out_.refusal)
-    return ok;
+  if (spec.properties.bundle_workflow_id.empty())
+    if (auto ok = require_bundles((*definition)->workflow); !ok || out_.refusal)
+      return ok;
   renew_properties(spec, state.snapshot, (*definition)->workflow, ctx_.now);
   if (blocks(state, **summary))
     clear_failure(**latest, **summary);
@@ -284,6 +291,8 @@ status workflow_processor::send_create(run_spec spec, create_run order) {
   if (seed_copy(spec.version_id, shard_of(to, ctx_.options->shards)))
     order.definition = (*definition)->workflow;
   order.spec = std::move(spec);
+  if (trial_ && trial_->inputs)
+    order.copied_steps = trial_->inputs->steps;
   send(std::move(to), std::move(order));
   return unit{};
 }

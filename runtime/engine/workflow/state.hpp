@@ -237,6 +237,20 @@ struct backfill_index {
   }
 };
 
+/// Of a workflow that holds a user's trials.
+struct trial_state {
+  time_ms lifetime_ms = 0; ///< after its last change or run
+  time_ms due = 0;         ///< of its timer; 0 = it is being deleted
+
+  bool operator==(const trial_state&) const = default;
+
+  template <class Self = trial_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "lifetime_ms", &Self::lifetime_ms), field(2, "due", &Self::due));
+  }
+};
+
 /// The row of a workflow. It stays when the workflow is deleted, for the numbers of instances that
 /// go on. Constant size: runs are rows of their own.
 struct workflow_state {
@@ -286,6 +300,7 @@ struct workflow_state {
   std::int64_t signal_notes = 0;
   std::int64_t last_regular_instance = 0; ///< the latest one that no backfill created
   std::int64_t pause_changes = 0;         ///< pauses and resumes since protocol 5
+  std::optional<trial_state> trial{};
 
   bool operator==(const workflow_state&) const = default;
 
@@ -315,6 +330,7 @@ struct workflow_state {
       field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number),
       field(125, "backfills", &self::backfills), field(400, "deadlines", &self::deadlines),
       field(370, "last_regular_instance", &self::last_regular_instance),
+      field(530, "trial", &self::trial),
       field(45, "has_schedule_entity", &self::has_schedule_entity),
       field(46, "retention", &self::retention), field(135, "drops", &self::drops),
       field(136, "signal_notes", &self::signal_notes));

@@ -138,7 +138,7 @@ open_failures find_open_failures(reader& read, const query& request) {
   open_failures found;
   std::set<std::string> workflows;
   const auto add = [&](std::optional<known_run> run) {
-    if (!run || !read.matches(run->name.workflow_id, request.filter)
+    if (!run || !read.is_watched(run->name.workflow_id, request.filter)
         || !is_open_failure(read, *run))
       return;
     workflows.insert(run->name.workflow_id);
@@ -155,7 +155,7 @@ open_failures find_open_failures(reader& read, const query& request) {
     add(read.run_at(entry->key));
   while (const auto entry = last_results.next()) {
     const auto id = entry->id();
-    if (workflows.contains(id) || !read.matches(id, request.filter))
+    if (workflows.contains(id) || !read.is_watched(id, request.filter))
       continue;
     if (const auto state = read.workflow(id); state && state->active_version != 0)
       add(read.run({id, state->last_ended_instance, state->last_ended_run}));
