@@ -17,6 +17,7 @@
 #include "actors/api/services/routes.hpp"
 #include "actors/api/system/openapi.hpp"
 #include "actors/api/system/web_files.hpp"
+#include "actors/api/trials/routes.hpp"
 #include "actors/api/workers/routes.hpp"
 #include "actors/http/errors.hpp"
 
@@ -34,6 +35,7 @@ api::api(api_deps deps) {
   auto table = std::make_shared<route_table>();
   add_definition_routes(*table, shared);
   add_push_routes(*table, shared);
+  add_trial_routes(*table, shared);
   add_action_routes(*table, shared);
   add_restart_routes(*table, shared);
   add_step_action_routes(*table, shared);

@@ -1,6 +1,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/runs/planned_action.hpp"
 #include "actors/api/security/workflow_checks.hpp"
+#include "actors/api/trials/callers.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/overload.hpp"
@@ -187,6 +188,10 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
   order.request = std::move(*body);
   if (auto ok = check_start_rights(asked, read.required_text("workflowId"), order); !ok)
     return to(to_response(ok.error()));
+  auto trial_user = trial_user_of(deps, asked);
+  if (!trial_user)
+    return to(to_response(trial_user.error()));
+  order.trial_user = std::move(*trial_user);
   const auto with_ids = read.flag("existing_ids", false);
   if (read.refusal())
     return to(*read.refusal());

@@ -2,6 +2,7 @@
 #include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/workflow_checks.hpp"
+#include "actors/api/trials/routes.hpp"
 #include "actors/api/workers/routes.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/editor.hpp"
@@ -14,6 +15,7 @@
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/locations.hpp"
 #include "runtime/dsl/places.hpp"
+#include "runtime/engine/trial/definition.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
 #include <algorithm>
@@ -109,6 +111,7 @@ struct submission {
   json::value stored{};   ///< the active version, else the latest; null if none could be read
   push_verdict verdict{}; ///< of the slow lane
   std::optional<engine::version_source> source{};
+  bool trial = false; ///< it is stored as the caller's trial of the workflow
 };
 
 using verdict_use = void (*)(submission&, push_verdict);
@@ -144,7 +147,11 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
                                     std::move(written), x->body);
   if (!source)
     return x->to(to_response(source.error()));
-  x->source = std::move(*source);
+  x->trial = is_trial_push(x->asked);
+  if (x->trial)
+    engine::assign_trial(x->body, x->asked.user);
+  else
+    x->source = std::move(*source);
   if (auto ok = check_push_rights(x->asked, x->body, x->asked.method != "POST"); !ok)
     return x->to(to_response(ok.error()));
   if (x->details || x->asked.method == "POST") {
@@ -200,6 +207,8 @@ void push(submission& sent, push_verdict verdict) {
     return to(definition_error(sent, *verdict.unfit));
   if (auto why = not_for_push(sent.body))
     return to(to_response(*why));
+  if (sent.trial)
+    engine::isolate_trial(sent.body);
   if (auto ok = check_retention_rights(deps, sent.asked, sent.body.workflow.id,
                                        sent.body.properties);
       !ok)
@@ -334,6 +343,8 @@ void add_push_routes(route_table& to, const deps_ptr& deps) {
   };
   add("POST", workflows_path, body_kind::json, push);
   add("POST", workflows_path + "/yaml", body_kind::yaml, push);
+  add("POST", trials_path, body_kind::json, push);
+  add("POST", trials_path + "/yaml", body_kind::yaml, push);
   add("PUT", workflows_path + "/actions/validate", body_kind::json, validate);
   add("PUT", workflows_path + "/actions/validate/yaml", body_kind::yaml, validate);
   add_editor_routes(to, deps);

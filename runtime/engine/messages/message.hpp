@@ -32,7 +32,6 @@
 #include "runtime/engine/messages/termination.hpp"
 #include "runtime/engine/messages/timer.hpp"
 #include "runtime/engine/messages/traits.hpp"
-#include "runtime/engine/messages/trial.hpp"
 #include "runtime/engine/messages/worker.hpp"
 #include "runtime/engine/messages/workflow.hpp"
 #include "runtime/engine/messages/workflow_requests.hpp"

@@ -2,7 +2,7 @@
 #include "runtime/engine/sink/record.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
-#include "runtime/model/trial_ids.hpp"
+#include "runtime/model/trials/ids.hpp"
 
 #include <algorithm>
 

@@ -13,7 +13,7 @@
 #include "runtime/engine/step/start_over.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/ids.hpp"
-#include "runtime/model/trial_ids.hpp"
+#include "runtime/model/trials/ids.hpp"
 
 #include <utility>
 

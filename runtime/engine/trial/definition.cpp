@@ -1,6 +1,6 @@
 #include "runtime/engine/trial/definition.hpp"
 
-#include "runtime/model/trial_ids.hpp"
+#include "runtime/model/trials/ids.hpp"
 
 namespace tutti::engine {
 

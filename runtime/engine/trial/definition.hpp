@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/messages/trial.hpp"
+#include "runtime/engine/messages/workflow_requests.hpp"
 
 #include <cstdint>
 #include <string>

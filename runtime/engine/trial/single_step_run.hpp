@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/messages/trial.hpp"
+#include "runtime/engine/messages/workflow_requests.hpp"
 #include "runtime/engine/run/build.hpp"
 
 /// A trial of one step is a restart of an earlier run, as the first run of a new instance. The

@@ -1,7 +1,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/trial/definition.hpp"
 #include "runtime/engine/workflow/processor.hpp"
-#include "runtime/model/trial_ids.hpp"
+#include "runtime/model/trials/ids.hpp"
 
 /// Trials run in workflows of their own, which delete themselves when they are no longer used. Any
 /// other workflow only hands its definition to them, and stores nothing about it.

@@ -1,4 +1,4 @@
-#include "runtime/engine/views/trials.hpp"
+#include "runtime/engine/views/trials/trials.hpp"
 
 #include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"

@@ -1,4 +1,4 @@
-#include "runtime/model/trial_ids.hpp"
+#include "runtime/model/trials/ids.hpp"
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/ids.hpp"
