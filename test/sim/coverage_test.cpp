@@ -57,6 +57,9 @@ constexpr const char* required_cases[] = {
   "sinks: events",
   "sinks: repeated events",
   "sinks: faults",
+  "trials: children",
+  "trials: restarts",
+  "trials: expiries",
 };
 
 /// Collects the names of the messages that reach an entity while it exists.

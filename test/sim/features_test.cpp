@@ -18,6 +18,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"double-hooks", "has started twice"},
   {"no-preconditions", "differs from its plan"},
   {"lost-events", "has a gap"},
+  {"leaky-trials", "a trial has changed production"},
 };
 
 /// Whether one of the first seeds finds the bug. They run little other work.

@@ -7,7 +7,7 @@
 #include "runtime/engine/views/trials/trials.hpp"
 #include "runtime/model/trials/ids.hpp"
 #include "runtime/model/validate.hpp"
-#include "runtime/params/slow_lane.hpp"
+#include "runtime/params/timed_evaluator.hpp"
 
 namespace tutti::http {
 
@@ -115,7 +115,7 @@ result<engine::start_trial> make_probe(const api_deps& deps, const request& aske
   auto definition = dsl::read_workflow(model::to_text(object{{"workflow", std::move(workflow)}}));
   if (!definition)
     return definition.error();
-  engine::start_trial trial;
+  engine::start_trial trial{.is_probe = true};
   trial.request = engine::as_trial(std::move(*definition), asked.user, engine::probe_lifetime_ms);
   if (auto ok = check_probe(deps, asked, trial.request); !ok)
     return ok.error();

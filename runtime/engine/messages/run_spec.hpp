@@ -272,8 +272,7 @@ struct run_spec {
       field(101, "shown_properties", &Self::shown_properties),
       field(125, "backfill_id", &Self::backfill_id), field(370, "schedule", &Self::schedule),
       field(371, "past_instance_id", &Self::past_instance_id),
-      field(530, "single_step", &Self::single_step),
-      field(520, "asked_again", &Self::asked_again),
+      field(530, "single_step", &Self::single_step), field(520, "asked_again", &Self::asked_again),
       field(521, "upstream_digest", &Self::upstream_digest),
       field(70, "versions", &Self::versions));
   }

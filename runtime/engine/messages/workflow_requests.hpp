@@ -93,6 +93,7 @@ struct start_trial {
   std::optional<step_inputs> inputs{};
   std::string bundle_workflow_id{}; ///< as in `run_properties`
   std::uint64_t client = 0;         ///< of a request that another workflow has passed on
+  bool is_probe = false;            ///< a connection test or a preview
 
   bool is_idempotent() const { return start.is_idempotent(); }
 
@@ -102,7 +103,7 @@ struct start_trial {
     return field_list(field(1, "request", &Self::request), field(2, "start", &Self::start),
                       field(3, "inputs", &Self::inputs),
                       field(4, "bundle_workflow_id", &Self::bundle_workflow_id),
-                      field(5, "client", &Self::client));
+                      field(5, "client", &Self::client), field(6, "is_probe", &Self::is_probe));
   }
 };
 

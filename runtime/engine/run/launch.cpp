@@ -94,10 +94,10 @@ status run_processor::store_copied_steps(const std::vector<copied_step>& steps) 
       return attempt.error();
     const auto& source = *mem_.run->spec.single_step;
     attempt->step_uuid = ctx_.make_uuid();
-    attempt->timeline = {model::log_event(ctx_.now, model::log_level::info,
-                                          "The result is copied from instance "
-                                            + std::to_string(source.instance_id) + " of workflow ["
-                                            + source.workflow_id + "].")};
+    attempt->timeline
+      = {model::log_event(ctx_.now, model::log_level::info,
+                          "The result is copied from instance " + std::to_string(source.instance_id)
+                            + " of workflow [" + source.workflow_id + "].")};
     const auto id = step_at(mem_.run->workflow->position(step.summary.step_id));
     write_row(rows::step(id, attempt->attempt), *attempt);
     if (attempt->has_params)

@@ -129,7 +129,8 @@ public:
     if (const auto below = run_below(state))
       return add_from_run(*below, source, target);
     const auto name = target.ends_with('/') ? last_component(source) : "";
-    if (add_outputs(state.files, file_scope(view, position), source, target + std::string{name}) == 0)
+    if (add_outputs(state.files, file_scope(view, position), source, target + std::string{name})
+        == 0)
       return bad_request(fmt::format("step [{}] has not stored [{}]", id, source));
     return found_.files.size() > input_files_max ? too_many() : status{unit{}};
   }

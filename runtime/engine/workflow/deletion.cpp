@@ -70,7 +70,7 @@ void workflow_processor::begin_deletion(const std::string& author) {
                           : state.retention.removed_end_time;
   if (state.retention.since != 0)
     send(census_entity(shard_of(workflow_entity(state.workflow_id), ctx_.options->shards)),
-         count_workflow{.change = -1, .removed_end_time = last_end});
+         count_workflow{.change = is_probe(state) ? 0 : -1, .removed_end_time = last_end});
   if (state.backfills.armed)
     disarm(timer_kind::backfill, state.backfills.due);
   set_deadline_timer(0);

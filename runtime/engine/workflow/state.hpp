@@ -241,13 +241,15 @@ struct backfill_index {
 struct trial_state {
   time_ms lifetime_ms = 0; ///< after its last change or run
   time_ms due = 0;         ///< of its timer; 0 = it is being deleted
+  bool is_probe = false;   ///< for connection tests or previews, so lists of workflows omit it
 
   bool operator==(const trial_state&) const = default;
 
   template <class Self = trial_state>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "lifetime_ms", &Self::lifetime_ms), field(2, "due", &Self::due));
+    return field_list(field(1, "lifetime_ms", &Self::lifetime_ms), field(2, "due", &Self::due),
+                      field(3, "is_probe", &Self::is_probe));
   }
 };
 
@@ -369,6 +371,10 @@ struct workflow_memory {
   /// A client or a parent has asked for a run since it was loaded, so more may follow soon.
   bool in_demand = false;
 };
+
+inline bool is_probe(const workflow_state& state) {
+  return state.trial && state.trial->is_probe;
+}
 
 /// Whether a failed run stands in the way of others (raw status FAILED of the original).
 inline bool blocks(const workflow_state& state, const run_summary& run) {

@@ -95,7 +95,11 @@ void workflow_processor::mark_trial(const model::workflow_create_request& reques
   const auto& retention = request.properties ? request.properties->retention : std::nullopt;
   const auto age = retention && retention->max_age ? model::retention_age_ms(*retention->max_age)
                                                    : std::nullopt;
-  auto& trial = mem_.state.trial ? *mem_.state.trial : mem_.state.trial.emplace();
+  // The census has counted a workflow that had versions before.
+  if (!mem_.state.trial)
+    mem_.state.trial.emplace().is_probe = trial_ && trial_->is_probe
+                                          && mem_.state.latest_version == 1;
+  auto& trial = *mem_.state.trial;
   trial.lifetime_ms = std::min(age.value_or(trial_lifetime_ms), trial_lifetime_ms);
   if (trial.due == 0 || trial.due > ctx_.now + trial.lifetime_ms)
     set_trial_timer(ctx_.now + trial.lifetime_ms);

@@ -28,7 +28,8 @@ std::string shortened_for_trial(std::string_view text, std::size_t size_max) {
 std::string trial_user_name(std::string_view user) {
   constexpr std::size_t name_max = 100;
   std::string name{user};
-  std::ranges::replace_if(name, [](char c) { return !is_trial_name_char(c); }, '_');
+  std::ranges::replace_if(
+    name, [](char c) { return !is_trial_name_char(c); }, '_');
   return name.empty() ? "_" : shortened_for_trial(name, name_max);
 }
 

@@ -2,6 +2,8 @@
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/signal/state.hpp"
+#include "runtime/engine/trial/single_step_run.hpp"
+#include "runtime/engine/views/rows.hpp"
 #include "test/scenario/support/world.hpp"
 
 #include <boost/json.hpp>
@@ -111,14 +113,16 @@ void world::check_run(const rows::run_key& key) const {
   if (!overview)
     return;
   auto listed = views::run_steps(reader(), name);
-  // Hooks are not in the graph, and so not in its overview.
+  // Hooks and copied steps are not in the graph, and so not in its overview.
   if (listed) {
     auto& all = listed->as_array();
-    const auto is_hook = [](const auto& x) {
+    const auto spec = views::read_run(reader(), name).value().run->spec;
+    const auto is_outside = [&](const auto& x) {
       const std::string_view id = x.at("step_id").as_string();
-      return id.starts_with("on_") || id.find("_on_") != std::string_view::npos;
+      return id.starts_with("on_") || id.find("_on_") != std::string_view::npos
+             || is_copied_step(spec, id);
     };
-    all.erase(std::remove_if(all.begin(), all.end(), is_hook), all.end());
+    all.erase(std::remove_if(all.begin(), all.end(), is_outside), all.end());
   }
   auto steps = counts_of(listed);
   CHECK(shown(counts_of(overview->as_object().at("step_overview").as_object())) == shown(steps));

@@ -26,6 +26,10 @@ struct push_outcome {
 push_outcome push_definitions(const invocation& call, const server_link& link,
                               const definition_set& definitions, bool if_changed);
 
+/// The same, but stores them as the caller's trials.
+push_outcome push_trials(const invocation& call, const server_link& link,
+                         const definition_set& definitions);
+
 /// Prints each diagnostic as a line on standard error.
 void print_diagnostics(const invocation& call, const std::string& file, std::string_view severity,
                        const std::vector<diagnostic>& all);

@@ -73,7 +73,7 @@ result<json_value> start_run(const server_link& link, const version_name& what,
     return why;
   }
   if (number_of(*answer, "workflow_instance_id") == 0)
-    return find_started(link, what.workflow_id, request_id);
+    return find_started(link, text_of(*answer, "workflow_id"), request_id);
   return answer;
 }
 

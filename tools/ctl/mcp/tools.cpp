@@ -1,6 +1,7 @@
 #include "tools/ctl/mcp/tools.hpp"
 
 #include "tools/ctl/api/start_run.hpp"
+#include "tools/ctl/api/trials.hpp"
 #include "tools/ctl/mcp/definition_tools.hpp"
 #include "tools/ctl/mcp/manual.hpp"
 #include "tools/ctl/run_param.hpp"
@@ -129,6 +130,14 @@ result<json_value> restart_instance(const session& agent, const json_value& argu
                                compact(body), "application/json");
 }
 
+result<json_value> test_named_connection(const session& agent, const json_value& arguments) {
+  return test_connection(agent.link, text_of(arguments, "name"), {});
+}
+
+result<json_value> preview_copy_source(const session& agent, const json_value& arguments) {
+  return preview_source(agent.link, text_of(arguments, "workflow"), member(arguments, "from"), {});
+}
+
 result<json_value> stop_instance(const session& agent, const json_value& arguments) {
   return agent.link.send("PUT", instance_route(arguments) + "/actions/stop");
 }
@@ -216,6 +225,17 @@ std::vector<tool> authoring_tools() {
       {"only", "string", "Run only this step. Needs from"},
       {"from", "integer", "The instance of the real workflow that supplies the step's inputs"}},
      start_trial,
+     "allow-trial"},
+    {"test_connection",
+     "Log in to a connection from a node, as a step would. Waits for the result.",
+     {{"name", "string", "The name of the connection", true}},
+     test_named_connection,
+     "allow-trial"},
+    {"preview_source",
+     "Read the first rows and the column types of a table, file or query. Waits for the result.",
+     {{"workflow", "string", "A workflow that you may edit; it need not exist", true},
+      {"from", "object", "The from of a Copy step, such as connection and table", true}},
+     preview_copy_source,
      "allow-trial"},
   };
 }

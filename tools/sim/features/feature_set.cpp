@@ -25,6 +25,7 @@ constexpr std::array feature_entries{
   feature_entry{{"operations", ""}, make_operations},
   feature_entry{{"plans", "no-preconditions"}, make_plans},
   feature_entry{{"sinks", "lost-events"}, make_sinks},
+  feature_entry{{"trials", "leaky-trials"}, make_trials},
 };
 
 constexpr time_ms feature_poll_ms = 250;

@@ -92,11 +92,11 @@ public:
 
 private:
   status no_result(const carried_step& step) const {
-    return bad_request(
-      fmt::format("step [{}] has no result in instance {}: {}", step.step_id,
-                  source_.name.instance_id,
-                  step.run_id == 0 ? "it has not run there, or was another call"
-                                   : "it is " + std::string{to_string(step.status)}));
+    return bad_request(fmt::format("step [{}] has no result in instance {}: {}", step.step_id,
+                                   source_.name.instance_id,
+                                   step.run_id == 0
+                                     ? "it has not run there, or was another call"
+                                     : "it is " + std::string{to_string(step.status)}));
   }
 
   status check_outputs(const std::string& id, const model::param_map& values) const {
@@ -207,9 +207,8 @@ json_result probe_result(const shard_reader& from, const run_name& name) {
   const auto value = load_step_param(step, "value", from.of(step));
   if (!value)
     return value.error();
-  out["message"] = *value && (*value)->evaluated_result
-                     ? model::to_json(*(*value)->evaluated_result)
-                     : text("");
+  out["message"]
+    = *value && (*value)->evaluated_result ? model::to_json(*(*value)->evaluated_result) : text("");
   if (const auto* data = attempt.artifacts ? attempt.artifacts->find("tutti_data") : nullptr)
     out["data"] = model::to_json(*data);
   return json::value(std::move(out));

@@ -19,6 +19,7 @@ _EXPORTS = {
     "Fatal": "errors",
     "HttpResponse": "steps.http",
     "Job": "_api.job",
+    "ProbeResult": "client.responses",
     "Reason": "client.responses",
     "Run": "client.sync_client",
     "RunFailed": "errors",
@@ -91,6 +92,7 @@ if TYPE_CHECKING:
     from tutti._values.stored import Stored as Stored
     from tutti.client.async_client import AsyncClient as AsyncClient
     from tutti.client.async_client import AsyncRun as AsyncRun
+    from tutti.client.responses import ProbeResult as ProbeResult
     from tutti.client.responses import Reason as Reason
     from tutti.client.responses import RunStatus as RunStatus
     from tutti.client.responses import StepStatus as StepStatus

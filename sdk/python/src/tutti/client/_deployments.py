@@ -23,14 +23,14 @@ _OLD_SERVERS = ("0.1.", "0.2.")  # Release 0.3.0 reports 0.2.0.
 _PAUSED_VERSIONS_MAX = 100
 
 
-def _set_pointer(document: Any, pointer: str, value: Any) -> None:
+def set_pointer(document: Any, pointer: str, value: Any) -> None:
     *parents, last = pointer.split("/")[1:]
     for key in parents:
         document = document[int(key) if isinstance(document, list) else key]
     document[last] = value
 
 
-def _version_of(stored: Json) -> int:
+def version_of(stored: Json) -> int:
     return int(stored["metadata"]["workflow_version_id"])
 
 
@@ -47,7 +47,7 @@ def _are_same_triggers(new: Json, deployed: Json) -> bool:
                for one, other in zip(ours, theirs, strict=True))
 
 
-def _notify(*lines: str) -> None:
+def notify(*lines: str) -> None:
     for line in lines:
         print(f"tutti: {line}", file=sys.stderr)
 
@@ -73,13 +73,13 @@ def _push_definition(api: Api, definition: Json, user: str, notices: list[str]) 
             raise
         response = yield from _post_definition(api, definition | {"properties": {**definition["properties"], "owner": user}})
     if not response.get("unchanged"):
-        _notify(*notices, *(f"warning: {warning}" for warning in response.get("warnings", ())))
-    return _version_of(response["workflow_definition"])
+        notify(*notices, *(f"warning: {warning}" for warning in response.get("warnings", ())))
+    return version_of(response["workflow_definition"])
 
 
 def _paused_triggers(api: Api, latest: Json) -> Operation[Json]:
     """Of a workflow without an active version. Earlier starts may have added inactive versions after the one that was deployed."""
-    newest = _version_of(latest)
+    newest = version_of(latest)
     for version in range(newest, max(newest - _PAUSED_VERSIONS_MAX, 0), -1):
         with contextlib.suppress(NotFound):
             stored = yield from api.call("GET", api_path("workflows", latest["workflow"]["id"], "versions", version))
@@ -108,11 +108,11 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
     if _are_same_triggers(_triggers(workflow), triggers) and not (triggers and is_switched):
         return (yield from _push_definition(api, definition, user, notices))
     latest = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "latest"))
-    version = _version_of(latest)
+    version = version_of(latest)
     if latest["workflow"] != workflow:
         # Properties, such as the run strategy, belong to all versions.
         version = yield from _push_definition(api, {"tutti": 1, "workflow": definition["workflow"], "is_active": False}, user, notices)
-    _notify(f"warning: the deployed workflow {workflow['id']} has other triggers, so it stays as it is, and this run uses version {version}. "
+    notify(f"warning: the deployed workflow {workflow['id']} has other triggers, so it stays as it is, and this run uses version {version}. "
             "To deploy that code, call Client.push. To keep the two apart, give one another ID with id=")
     return version
 
@@ -132,6 +132,6 @@ def push(api: Api, exported: list[Exported], user: str, for_start: bool) -> Oper
         if entry.bundle:
             yield from upload(api, {"workflow_id": compiled.workflow.id}, io.BytesIO(entry.bundle.data))
         for pointer, child in compiled.version_pointers():
-            _set_pointer(compiled.definition, pointer, str(versions[child]))
+            set_pointer(compiled.definition, pointer, str(versions[child]))
         versions[compiled.workflow.id] = yield from send(api, compiled.definition, user, entry.notices)
     return versions[exported[-1].compiled.workflow.id]

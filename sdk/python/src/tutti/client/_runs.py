@@ -42,10 +42,11 @@ def _plain_schema(params: Mapping[str, Any]) -> Schema:
 
 
 class RunOperations:
-    def __init__(self, api: Api, workflow: Workflow[..., Any] | str, instance_id: int, run_id: int) -> None:
+    def __init__(self, api: Api, workflow: Workflow[..., Any] | str, instance_id: int, run_id: int, workflow_id: str = "") -> None:
+        """`workflow_id` is that of the run, which for a trial is not that of the function."""
         self.api = api
         self.workflow = workflow
-        self.workflow_id = workflow if isinstance(workflow, str) else workflow.id
+        self.workflow_id = workflow_id or (workflow if isinstance(workflow, str) else workflow.id)
         self.instance_id = instance_id
         self.run_id = run_id
 
@@ -128,14 +129,14 @@ class RunOperations:
         policy = "RESTART_FROM_BEGINNING" if from_beginning else "RESTART_FROM_INCOMPLETE"
         used_version = version or ((yield from self.get())["workflow_version_id"] if params else "default")
         body: dict[str, Any] = {"request_id": request_uuid(None), "restart_policy": policy,
-                                "run_params": (yield from run_params(self.api, self.workflow, used_version, params))}
+                                "run_params": (yield from run_params(self.api, self.workflow, self.workflow_id, used_version, params))}
         if version is not None:
             body["version"] = version
         response = yield from post_with_params(self.api, self._instance_path("actions", "restart", validate=True), body)
         for warning in response.get("warnings", ()):
             print(f"tutti: warning: {warning}", file=sys.stderr)
         restarted = yield from self.api.call("GET", api_path("workflows", self.workflow_id, "requests", body["request_id"]))
-        return RunOperations(self.api, self.workflow, self.instance_id, restarted["workflow_run_id"])
+        return RunOperations(self.api, self.workflow, self.instance_id, restarted["workflow_run_id"], self.workflow_id)
 
     def watch(self, show: Callable[[dict[str, Any]], None]) -> Operation[RunStatus]:
         """Calls `show` with each change of the progress. A stream that breaks is opened again."""

@@ -11,11 +11,11 @@ from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
-from tutti.client import _bulk, _deployments, _workflows
+from tutti.client import _bulk, _deployments, _trials, _workflows
 from tutti.client._bulk import BulkKind, BulkTarget
 from tutti.client._display import live_display
 from tutti.client._runs import RunOperations, find_run
-from tutti.client.responses import Reason, RunStatus, StepStatus
+from tutti.client.responses import ProbeResult, Reason, RunStatus, StepStatus
 from tutti.client.sync_client import Client, Run
 
 if TYPE_CHECKING:
@@ -140,8 +140,22 @@ class AsyncClient:
                      version: int | str | None = None, run_time: dt.datetime | None = None) -> AsyncRun[R]:
         version = version or ("active" if isinstance(workflow, str) else await self._push(workflow, for_start=True))
         operation = _workflows.start(self._api, workflow, version, params or {}, request_id, run_time)
-        _, instance_id, run_id = await self._connection.run(operation)
-        return AsyncRun(self._connection, RunOperations(self._api, workflow, instance_id, run_id))
+        workflow_id, instance_id, run_id = await self._connection.run(operation)
+        return AsyncRun(self._connection, RunOperations(self._api, workflow, instance_id, run_id, workflow_id))
+
+    async def trial(self, workflow: Workflow[..., R], params: Mapping[str, Any] | None = None, *, only: str | None = None,
+                    from_instance: int | str = "latest") -> AsyncRun[R]:
+        from tutti._project.export import export
+
+        exported = await asyncio.to_thread(export, [workflow])
+        operation = _trials.start_trial(self._api, workflow, exported, params or {}, only, from_instance)
+        return AsyncRun(self._connection, await self._connection.run(operation))
+
+    async def test_connection(self, name: str) -> ProbeResult:
+        return await self._connection.run(_trials.test_connection(self._api, name))
+
+    async def preview(self, workflow_id: str, source: Mapping[str, Any]) -> ProbeResult:
+        return await self._connection.run(_trials.preview(self._api, workflow_id, source))
 
     async def get_run(self, workflow: Workflow[..., R] | str, instance_id: int | str = "latest", run_id: int | str = "latest") -> AsyncRun[R]:
         return AsyncRun(self._connection, await self._connection.run(find_run(self._api, workflow, instance_id, run_id)))

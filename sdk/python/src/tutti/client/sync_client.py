@@ -10,11 +10,11 @@ from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
-from tutti.client import _bulk, _deployments, _workflows
+from tutti.client import _bulk, _deployments, _trials, _workflows
 from tutti.client._bulk import BulkKind, BulkTarget
 from tutti.client._display import live_display, progress_html
 from tutti.client._runs import RunOperations, find_run
-from tutti.client.responses import Reason, RunStatus, StepStatus
+from tutti.client.responses import ProbeResult, Reason, RunStatus, StepStatus
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -229,8 +229,51 @@ class Client:
             WorkflowNotFound: No workflow has this ID, or it has no such version.
         """
         version = version or ("active" if isinstance(workflow, str) else self._push(workflow, for_start=True))
-        _, instance_id, run_id = self._connection.run(_workflows.start(self._api, workflow, version, params or {}, request_id, run_time))
-        return Run(self._connection, RunOperations(self._api, workflow, instance_id, run_id))
+        workflow_id, instance_id, run_id = self._connection.run(_workflows.start(self._api, workflow, version, params or {}, request_id, run_time))
+        return Run(self._connection, RunOperations(self._api, workflow, instance_id, run_id, workflow_id))
+
+    def trial(self, workflow: Workflow[..., R], params: Mapping[str, Any] | None = None, *, only: str | None = None,
+              from_instance: int | str = "latest") -> Run[R]:
+        """Starts a workflow function as your trial: without deploying it, and without triggers, hooks or signals.
+
+        Args:
+            workflow: A function with `@tutti.workflow`.
+            params: The arguments of the workflow, by name. Default: none.
+            only: The ID of the one step to run. It reads the results of an instance of the deployed workflow. Default: all steps run.
+            from_instance: That instance. Default: "latest".
+
+        Raises:
+            DefinitionError: The workflow function cannot be traced.
+            InvalidDefinition: The server rejects the definition.
+            BadRequest: The step does not exist, or the instance lacks a result that it reads.
+        """
+        from tutti._project.export import export
+
+        operation = _trials.start_trial(self._api, workflow, export([workflow]), params or {}, only, from_instance)
+        return Run(self._connection, self._connection.run(operation))
+
+    def test_connection(self, name: str) -> ProbeResult:
+        """Logs in to a connection from a node, as a step of yours would, and waits for the result.
+
+        Args:
+            name: The name of the connection.
+
+        Raises:
+            PermissionDenied: You lack the `run` role on the connection.
+        """
+        return self._connection.run(_trials.test_connection(self._api, name))
+
+    def preview(self, workflow_id: str, source: Mapping[str, Any]) -> ProbeResult:
+        """Reads the first rows and the column types of a source on a node, and waits for the result.
+
+        Args:
+            workflow_id: A workflow that you may edit. It need not exist.
+            source: The `from` of a Copy step, such as {"connection": "dwh", "table": "orders"}.
+
+        Raises:
+            BadRequest: The source is invalid.
+        """
+        return self._connection.run(_trials.preview(self._api, workflow_id, source))
 
     def get_run(self, workflow: Workflow[..., R] | str, instance_id: int | str = "latest", run_id: int | str = "latest") -> Run[R]:
         """Returns an existing run.
