@@ -112,7 +112,8 @@ result<engine::start_trial> make_probe(const api_deps& deps, const request& aske
   job["retry"] = object{{"errors", 0}, {"platform", 0}};
   object workflow{{"id", workflow_id}, {"timeout", "10min"}};
   workflow["jobs"].emplace_array().emplace_back(object{{"job", std::move(job)}});
-  auto definition = dsl::read_workflow(model::to_text(object{{"workflow", std::move(workflow)}}));
+  auto definition
+    = dsl::read_workflow(model::to_text(object{{"tutti", 1}, {"workflow", std::move(workflow)}}));
   if (!definition)
     return definition.error();
   engine::start_trial trial{.is_probe = true};
@@ -176,7 +177,7 @@ void add_trial_routes(route_table& to, const deps_ptr& deps) {
                     [deps, make](const request& asked, const responder& answer) {
                       start_trial_of(*deps, make(*deps, asked), answer);
                     },
-                    kind});
+                    kind, true});
   };
   add(needs::edit_workflow, workflow_path + "/versions/{version}/actions/start-step",
       body_kind::json, make_step_trial);

@@ -137,7 +137,10 @@ void take_time_trigger(run_spec& spec, const model::workflow& definition, std::i
 status keep_checked_inputs(run_spec& spec, const run_spec& previous,
                            const restart_instance& request, const model::workflow& definition) {
   const auto& owner = spec.properties.owner;
-  if (!request.child || request.child->parent_owner.value_or(owner) == owner)
+  // A trial's copy belongs to the parent's owner, but the original may not.
+  const auto is_copy = !previous.properties.bundle_workflow_id.empty();
+  if (!request.child || !request.child->parent_owner
+      || (*request.child->parent_owner == owner && !is_copy))
     return unit{};
   // The start may have dropped inputs that the child does not declare.
   spec.run_params.erase_if([&](const auto& entry) {

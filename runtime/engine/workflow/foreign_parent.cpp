@@ -37,7 +37,7 @@ status workflow_processor::start_for_parent(const start_run& x) {
   const auto version = resolve(x.version);
   if (state.latest_version == 0 || !version)
     return start(x, arrival::latest);
-  const auto level = role_of_parent(user);
+  const auto level = role_on_version(user, *version);
   if (!level)
     return postpone();
   if (*level >= access::role::edit)

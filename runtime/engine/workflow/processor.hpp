@@ -120,6 +120,7 @@ private:
 
   // trials.cpp
   status pass_to_trial(const start_run& request, std::int64_t version);
+  result<access::role> role_on_version(const std::string& parent_owner, std::int64_t version) const;
   status store_trial(const start_trial& request);
   status check_trial_push(const model::workflow& definition);
   void mark_trial(const model::workflow_create_request& request);

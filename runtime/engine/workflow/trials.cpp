@@ -7,6 +7,27 @@
 /// other workflow only hands its definition to them, and stores nothing about it.
 namespace tutti::engine {
 
+namespace {
+
+constexpr auto trial_copy_author = "maestro";
+
+} // namespace
+
+/// The owner of a trial's copy may have had only `run` on the original, and gets no more on the
+/// copy.
+result<access::role> workflow_processor::role_on_version(const std::string& parent_owner,
+                                                         std::int64_t version) const {
+  const auto level = role_of_parent(parent_owner);
+  if (!level || !mem_.state.trial)
+    return level;
+  const auto row
+    = read_row<model::workflow_version>(rows::version(mem_.state.workflow_id, version));
+  if (!row)
+    return row.error();
+  const auto author = *row ? (*row)->metadata.version_author : std::nullopt;
+  return author && author->name == trial_copy_author ? std::min(*level, access::role::run) : *level;
+}
+
 /// Passes a trial's start on to the user's trial of this workflow.
 status workflow_processor::pass_to_trial(const start_run& request, std::int64_t version) {
   const auto definition = definition_of(version);
@@ -50,7 +71,9 @@ status workflow_processor::on(const start_trial& request) {
 status workflow_processor::store_trial(const start_trial& request) {
   auto& state = mem_.state;
   const auto& owner = *request.request.properties->owner;
-  const push_definition definition{request.request, owner};
+  const auto is_copy = !request.bundle_workflow_id.empty();
+  const push_definition definition{request.request,
+                                   is_copy ? model::user{trial_copy_author, {}, false} : owner};
   if (state.trial && merged(definition).properties == state.snapshot.properties) {
     const auto latest = definition_of(state.latest_version);
     if (!latest)
