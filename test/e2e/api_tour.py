@@ -292,6 +292,18 @@ def visit_blobs(call):
         call(f"download_{kind}", sha256=digest)
 
 
+def visit_trials(call):
+    call("push_trial", {"workflow": {"id": "draft", "steps": [{"step": {"id": "load", "type": "NoOp"}}]}})
+    trial = call("push_trial_yaml", ORDERS)["workflow_definition"]["metadata"]["workflow_id"]
+    call("start_trial_step", MANUAL, workflowId=trial, step_id="load", instance_id=1)
+    call.wait(workflowId=trial)
+    # There is no such connection, so no driver is installed.
+    call.wait(workflowId=call("preview_source", {"from": {"connection": "crm", "table": "orders"}})["workflow_id"])
+    test = call("test_connection", name="crm")["workflow_id"]
+    call.wait(workflowId=test)
+    call("get_test_result", workflowId=test)
+
+
 def visit_roles(call):
     grant = {"subject": "group:sales", "role": "run", "scope": "namespace:sales."}
     call("grant_role", grant)
@@ -381,7 +393,7 @@ def visit_backups(call):
 def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
-                  visit_services, visit_executors, visit_approvals, visit_blobs, visit_security, visit_sinks, visit_backups,
+                  visit_services, visit_executors, visit_approvals, visit_blobs, visit_trials, visit_security, visit_sinks, visit_backups,
                   visit_node):
         visit(tour)
     return tour

@@ -55,6 +55,11 @@ TABLE = [
         unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill upload_blob"""),
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, """push_workflow push_workflow_yaml update_properties
         add_tag remove_tag activate_version deactivate_workflow upload_outputs upload_bundle"""),
+    ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, "start_trial_step preview_source"),
+    # The ID of the neighbour's trial is in the neighbour's namespace.
+    ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner", "neighbour"}, "push_trial push_trial_yaml"),
+    ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "get_test_result"),
+    ("run on connection", from_role("run", "connection"), "test_connection"),
     ("admin on workflow", from_role("admin", *WORKFLOW) | {"owner"}, "delete_workflow"),
     ("admin on scope", from_role("admin", *WORKFLOW) | {"owner"}, "grant_role revoke_role"),
     ("view on signal", from_role("view", *SIGNAL), "list_signal_instances get_signal_instance"),
@@ -86,6 +91,7 @@ YAML = "workflow: {id: shop.orders, jobs: [{job: {id: load, type: noop}}]}"
 BODIES = {
     "create_bulk_action": {"action": "resume", "workflows": ["shop.orders"]},
     "push_workflow": definition("shop.orders"),
+    "push_trial": definition("shop.orders"),
     "validate_workflow": definition("shop.orders"),
     "get_inline_workflow_id": [{"workflow_id": "shop.orders", "instance_id": 1, "run_id": 1, "step_id": "load"}],
     "add_breakpoint": {"workflow_id": "shop.orders", "step_id": "load"},
