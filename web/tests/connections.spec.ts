@@ -159,3 +159,11 @@ test('controls that the role forbids are disabled and name the missing role', as
     await node.stop();
   }
 });
+
+test('the test of a connection shows why it fails', async ({ page, node }) => {
+  const connection = { name: 'tested', url: 'sqlite:////nonexistent/shop.db' };
+  await node.call('POST', '/connections', { connection });
+  await page.goto('/connections?prefix=tested');
+  await button(page, 'Test tested').click();
+  await expect(region(page, 'Connections')).toContainText(/Failed: .*cannot open/);
+});
