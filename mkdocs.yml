@@ -53,6 +53,7 @@ nav:
           - guide/metaflow.md
           - guide/jupyter.md
           - guide/workflows.md
+          - guide/trials.md
           - guide/schedules.md
           - guide/pipelines.md
           - guide/passing-data.md
