@@ -2,6 +2,7 @@
 
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
+#include "actors/http/errors.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/trial/definition.hpp"
 #include "runtime/engine/views/trials/trials.hpp"

@@ -24,8 +24,8 @@ result<access::role> workflow_processor::role_on_version(const std::string& pare
     = read_row<model::workflow_version>(rows::version(mem_.state.workflow_id, version));
   if (!row)
     return row.error();
-  const auto author = *row ? (*row)->metadata.version_author : std::nullopt;
-  return author && author->name == trial_copy_author ? std::min(*level, access::role::run) : *level;
+  const auto is_copy = *row && (*row)->metadata.version_author.name == trial_copy_author;
+  return is_copy ? std::min(*level, access::role::run) : *level;
 }
 
 /// Passes a trial's start on to the user's trial of this workflow.
