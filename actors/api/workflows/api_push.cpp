@@ -4,6 +4,7 @@
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/routes.hpp"
 #include "actors/api/workers/routes.hpp"
+#include "actors/api/workflows/approver_warnings.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/editor.hpp"
 #include "actors/api/workflows/risky_settings.hpp"
@@ -176,12 +177,14 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
                    [x, then] { then(*x, std::move(x->verdict)); }});
 }
 
-std::vector<std::string> warnings_of_hooks(const submission& x) {
+std::vector<std::string> warnings_of_steps(const submission& x) {
   if (!x.readable || !x.deps->hook_warnings)
     return {};
   const auto& properties = x.body.properties;
-  return x.deps->hook_warnings(x.asked, x.body.workflow,
-                               properties && properties->owner ? properties->owner->name : "");
+  auto out = x.deps->hook_warnings(x.asked, x.body.workflow,
+                                   properties && properties->owner ? properties->owner->name : "");
+  std::ranges::move(approver_warnings(x.asked, x.body), std::back_inserter(out));
+  return out;
 }
 
 std::string_view yaml_of(const submission& x) {
@@ -220,7 +223,7 @@ void push(submission& sent, push_verdict verdict) {
   auto warnings = dsl::dropped_triggers(sent.stored, pushed);
   for (auto& x : dsl::reactivated_triggers(sent.stored, pushed))
     warnings.push_back(std::move(x));
-  std::ranges::move(warnings_of_hooks(sent), std::back_inserter(warnings));
+  std::ranges::move(warnings_of_steps(sent), std::back_inserter(warnings));
   const auto unserved = unserved_types(deps, sent.body.workflow);
   warnings.insert(warnings.end(), unserved.begin(), unserved.end());
   auto advice = sent.hints;
@@ -290,7 +293,7 @@ json::value details_json(const submission& x, const push_verdict& verdict,
     out["warnings"].get_array().emplace_back(warning);
   if (!retention_warning.empty())
     out["warnings"].get_array().emplace_back(retention_warning);
-  for (const auto& warning : warnings_of_hooks(x))
+  for (const auto& warning : warnings_of_steps(x))
     out["warnings"].as_array().emplace_back(warning);
   return out;
 }
@@ -320,7 +323,7 @@ void validate(submission& x, push_verdict verdict) {
   auto answer = model::to_json(event);
   if (auto hints = x.yaml ? hints_json(x) : json::array{}; !hints.empty())
     answer.get_object()["hints"] = std::move(hints);
-  auto warnings = warnings_of_hooks(x);
+  auto warnings = warnings_of_steps(x);
   if (!retention_warning->empty())
     warnings.push_back(*retention_warning);
   if (!warnings.empty())

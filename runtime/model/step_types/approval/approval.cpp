@@ -272,6 +272,19 @@ result<request> read_request(const param_map& evaluated) {
   return settings ? request_from(*settings) : settings.error();
 }
 
+std::vector<std::string> constant_approvers(const step& definition) {
+  const auto* map = definition.type == type_id && definition.params
+                      ? definition.params->find("approval")
+                      : nullptr;
+  const auto* entries = map != nullptr && map->literal ? map->literal->as<param_map>() : nullptr;
+  const auto* listed = entries != nullptr ? entries->find("approvers") : nullptr;
+  value_map known;
+  if (auto constant = listed != nullptr ? constant_value(*listed) : std::nullopt)
+    known.append("approvers", std::move(*constant));
+  request out;
+  return read_approvers(out, known) ? out.approvers : std::vector<std::string>{};
+}
+
 std::string_view type_name(const input& wanted) {
   for (const auto& [name, type] : input_types)
     if (type == wanted.type)

@@ -53,6 +53,9 @@ struct request {
 /// Reads the evaluated params of an approval step.
 result<request> read_request(const param_map& evaluated);
 
+/// The approvers of a definition, as in `request`. Empty if they are known only when it runs.
+std::vector<std::string> constant_approvers(const step& definition);
+
 /// `string`, `integer`, `number` or `boolean`.
 std::string_view type_name(const input& wanted);
 
