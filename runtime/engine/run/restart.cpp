@@ -1,6 +1,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/approval/actions.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -35,6 +36,13 @@ const std::string* step_of(const restart_instance& x) {
 
 error bad(std::string why) {
   return {ec::bad_request, std::move(why)};
+}
+
+/// No initiator of a new run records this caller, whom an approval below may have to exclude.
+restart_instance with_caller_on_path(restart_instance x, const surroundings& ctx) {
+  if (all_speak(protocol_5, ctx))
+    x.restart->caller = x.caller;
+  return x;
 }
 
 /// What a client gives to the run or step that it restarts.
@@ -96,7 +104,7 @@ status run_processor::on(const restart_instance& x) {
   if (auto ok = check_given(x, ctx_); !ok)
     return refuse(ok.error());
   if (!over() && step_of(x) && !x.child && !x.version)
-    return restart_step(x);
+    return restart_step(with_caller_on_path(x, ctx_));
   if (!over())
     return refuse(with_reason(bad("Cannot restart workflow instance " + to_string(mem_.id)
                                   + " in status " + std::string{to_string(mem_.state.status)}
@@ -177,10 +185,13 @@ status run_processor::restart_step(const restart_instance& x) {
   if (mem_.state.ending || mem_.state.verdict)
     return refuse({ec::conflict, "Cannot manually RESTART the step " + to_string(step)
                                    + " as its run is being stopped; please try again"});
+  if (auto ok = check_restart_in_progress(*mem_.run, {id, 0, *x.restart, x.run_params, x.caller});
+      !ok)
+    return refuse(ok.error());
   auto& progress = mem_.steps[at];
   if (!progress.started) {
-    auto status = progress.dormant && mem_.state.launched ? status_before(mem_.run->spec, id)
-                                                          : step_status::not_created;
+    const auto is_ready = progress.dormant && progress.parents_left == 0 && mem_.state.launched;
+    auto status = is_ready ? status_before(mem_.run->spec, id) : step_status::not_created;
     if (!may_begin_again(status))
       return refuse(not_restartable(step, status));
     begin_again(at, {}, x);

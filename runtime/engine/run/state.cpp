@@ -1,3 +1,4 @@
+#include "runtime/engine/approval/asked_again.hpp"
 #include "runtime/engine/step/state.hpp"
 
 #include "runtime/base/invariant.hpp"
@@ -68,7 +69,8 @@ result<bool> is_selected(const instance_memory& memory, std::size_t at, const su
   const auto repeated = [&](auto parent) { return memory.steps[parent].in_dag; };
   const auto is_root = std::none_of(parents.begin(), parents.end(), repeated);
   const auto* named = restarted_step(spec);
-  if ((named && *named == id) || (!is_root && memory.steps[at].selected))
+  if ((named && *named == id) || (!is_root && memory.steps[at].selected)
+      || (asks_again(spec, id) && must_be_approved(*memory.run, id)))
     return true;
   const auto load = [&](const carried_step& x) {
     return load_latest_attempt(step_entity(spec.workflow_id, spec.instance_id, x.run_id, x.step_id),

@@ -1,5 +1,6 @@
 #include "runtime/engine/run/version_change.hpp"
 
+#include "runtime/engine/approval/asked_again.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/run/changed_params.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
@@ -134,15 +135,17 @@ model::param_map params_for_version(const model::param_map& values, const model:
 
 void leave_out_complete_steps(const run_context& run, std::vector<bool>& in_dag) {
   auto named = run.spec.start_steps;
+  const auto* requested = restarted_step(run.spec);
   std::erase_if(named, [&](const auto& id) {
     const auto* earlier = find_carried(run.spec, id);
-    return !earlier || !model::is_complete(earlier->status);
+    return !earlier || !model::is_complete(earlier->status)
+           || (asks_again(run.spec, id) && !(requested && *requested == id));
   });
   const auto again = steps_from(*run.workflow, named);
   for (const auto& earlier : run.spec.carried)
     if (const auto at = run.workflow->position(earlier.step_id);
         at != compiled_workflow::npos && model::is_complete(earlier.status))
-      in_dag[at] = again[at];
+      in_dag[at] = again[at] || asks_again(run.spec, earlier.step_id);
 }
 
 result<bool> new_transition_holds(const run_context& run, const carried_step& from,

@@ -1,5 +1,6 @@
 #include "runtime/engine/step/subworkflow.hpp"
 
+#include "runtime/engine/approval/asked_again.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -256,6 +257,7 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
                              explicit_params, around.options->default_params.get());
   params.erase("template_version");
   auto order = order_of(mem, explicit_params, replacement);
+  bind_approvals(order, mem, around);
   if (around.options->checks_rights())
     order.parent_owner = mem.run->properties().owner;
   child_state child;

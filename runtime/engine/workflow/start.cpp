@@ -1,5 +1,6 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/approval/older_version.hpp"
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -183,6 +184,12 @@ status workflow_processor::on(const admit_restart& x) {
   if (spec.properties.bundle_workflow_id.empty())
     if (auto ok = require_bundles((*definition)->workflow); !ok || out_.refusal)
       return ok;
+  const auto current = version_to_match(spec, state.active_version, state.latest_version);
+  const auto newer = definition_of(current);
+  if (!newer)
+    return newer.error();
+  if (auto ok = check_older_version(spec, *definition, (*newer)->workflow, current); !ok)
+    return refuse(ok.error());
   renew_properties(spec, state.snapshot, (*definition)->workflow, ctx_.now);
   if (blocks(state, **summary))
     clear_failure(**latest, **summary);
