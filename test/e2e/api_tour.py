@@ -280,6 +280,7 @@ def visit_approvals(call):
         run = call.start("release", "RUNNING")
         call.each("list_approvals get_attention")
         call("explain_run", **run)
+        call("get_approval", **run)
         call(action, body, **run)
         call.wait(**run)
 
