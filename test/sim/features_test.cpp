@@ -13,6 +13,7 @@ namespace {
 const std::map<std::string_view, std::string_view> expected_violations{
   {"lost-answers", "is lost"},
   {"no-backfill-limit", "its concurrency is"},
+  {"kept-approvals", "which the approver did not see"},
   {"careless-driver", "was stopped by a bulk restart"},
   {"double-alerts", "on_late has started twice"},
   {"double-hooks", "has started twice"},

@@ -19,6 +19,7 @@ struct feature_entry {
 constexpr std::array feature_entries{
   feature_entry{{"approvals", "lost-answers"}, make_approvals},
   feature_entry{{"backfills", "no-backfill-limit"}, make_backfills},
+  feature_entry{{"bound-approvals", "kept-approvals"}, make_bound_approvals},
   feature_entry{{"bulk", "careless-driver"}, make_bulk},
   feature_entry{{"deadlines", "double-alerts"}, make_deadlines},
   feature_entry{{"job-hooks", "double-hooks"}, make_job_hooks},
