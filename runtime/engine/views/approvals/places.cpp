@@ -4,8 +4,8 @@
 
 namespace tutti::engine::views {
 
-result<std::vector<step_place>> enclosing_steps(const shard_reader& from, const run_context& run) {
-  std::vector<step_place> out;
+result<std::vector<placed_step>> enclosing_steps(const shard_reader& from, const run_context& run) {
+  std::vector<placed_step> out;
   if (!run.loop && !run.spec.is_child)
     return out;
   const auto& ancestors = run.initiator().ancestors;
@@ -22,7 +22,7 @@ result<std::vector<step_place>> enclosing_steps(const shard_reader& from, const 
   return out;
 }
 
-result<counted_attempt> read_counted_attempt(const shard_reader& from, const step_place& place) {
+result<counted_attempt> read_counted_attempt(const shard_reader& from, const placed_step& place) {
   const auto& spec = place.run->spec;
   auto id = step_entity(spec.workflow_id, spec.instance_id, spec.run_id, place.step().id);
   auto state = load_latest_attempt(id, from.of(id));

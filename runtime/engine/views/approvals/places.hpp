@@ -8,7 +8,7 @@
 namespace tutti::engine::views {
 
 /// A step of a run, by position.
-struct step_place {
+struct placed_step {
   run_ptr run{};
   std::size_t at = 0;
 
@@ -17,7 +17,7 @@ struct step_place {
 
 /// The loop and subworkflow steps that the run belongs to, the closest first. Ends at a run that
 /// has been removed.
-result<std::vector<step_place>> enclosing_steps(const shard_reader& from, const run_context& run);
+result<std::vector<placed_step>> enclosing_steps(const shard_reader& from, const run_context& run);
 
 struct counted_attempt {
   entity_id step{};
@@ -25,6 +25,6 @@ struct counted_attempt {
 };
 
 /// The latest attempt of the step in its run, or else the one that the run has kept.
-result<counted_attempt> read_counted_attempt(const shard_reader& from, const step_place& place);
+result<counted_attempt> read_counted_attempt(const shard_reader& from, const placed_step& place);
 
 } // namespace tutti::engine::views

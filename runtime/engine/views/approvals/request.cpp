@@ -19,8 +19,8 @@ constexpr std::size_t approval_summary_bytes_max = 4000;
 constexpr int unanswered_runs_max = 100;
 
 /// The approval step, then the steps that enclose it.
-result<std::vector<step_place>> levels_of_approval(const shard_reader& from,
-                                                   const open_approval& approval) {
+result<std::vector<placed_step>> levels_of_approval(const shard_reader& from,
+                                                    const open_approval& approval) {
   auto run = load_run(run_of(approval.step), from.of(approval.step));
   auto levels = run ? enclosing_steps(from, **run) : run.error();
   if (levels)
@@ -29,7 +29,7 @@ result<std::vector<step_place>> levels_of_approval(const shard_reader& from,
 }
 
 /// The steps upstream of the level's step, and the side branches that its answer covers.
-step_flags steps_before_answer(const step_place& level) {
+step_flags steps_before_answer(const placed_step& level) {
   auto steps = upstream_steps(level.run->workflow->dag, level.at);
   for (const auto& gate : approval_gates(level.run->workflow->workflow.steps))
     for (std::size_t at = 0; gate.at == level.at && at < steps.size(); ++at)
@@ -59,7 +59,7 @@ public:
       warnings.push_back(text(warning));
   }
 
-  status add_upstream(const step_place& level, json::array& out) {
+  status add_upstream(const placed_step& level, json::array& out) {
     const auto shown = steps_before_answer(level);
     for (std::size_t at = 0; at < shown.size(); ++at) {
       if (!shown[at])
@@ -152,7 +152,7 @@ status add_starters(const shard_reader& from, run_ptr run, std::set<std::string>
 }
 
 /// Those who changed a step before the answer while its run was in progress.
-status add_step_changers(const shard_reader& from, const step_place& level,
+status add_step_changers(const shard_reader& from, const placed_step& level,
                          std::set<std::string>& users) {
   auto steps = steps_before_answer(level);
   steps[level.at] = true;

@@ -13,16 +13,16 @@ namespace tutti::engine::views {
 
 namespace {
 
-bool level_has_approvals(const step_place& level) {
+bool level_has_approvals(const placed_step& level) {
   return std::ranges::any_of(level.run->workflow->workflow.steps, contains_approval);
 }
 
-bool skip_changes_level(const step_place& level) {
+bool skip_changes_level(const placed_step& level) {
   return level.at != compiled_workflow::npos && skip_replaces_values(*level.run, level.at);
 }
 
 /// A retry of chosen iterations also repeats ignored failures, and the steps after them.
-result<bool> retries_only_failures(const shard_reader& from, const step_place& loop,
+result<bool> retries_only_failures(const shard_reader& from, const placed_step& loop,
                                    const model::restart_config& restart) {
   if (restart.iterations.empty())
     return true;
@@ -41,7 +41,7 @@ result<bool> retries_only_failures(const shard_reader& from, const step_place& l
 }
 
 /// Checks each level with the part of the path that leads to it, except the level `receiver`.
-status check_other_levels(const std::vector<step_place>& levels, std::size_t receiver,
+status check_other_levels(const std::vector<placed_step>& levels, std::size_t receiver,
                           model::restart_config restart) {
   const auto path = std::exchange(restart.restart_path, {});
   for (std::size_t index = 0; index < levels.size(); ++index) {
@@ -60,7 +60,7 @@ status check_other_levels(const std::vector<step_place>& levels, std::size_t rec
 
 status check_route_against_approvals(const shard_reader& from, const restart_route& route,
                                      model::restart_config& restart) {
-  std::vector<step_place> levels;
+  std::vector<placed_step> levels;
   for (const auto& run : route.runs)
     levels.push_back(
       {run, run->workflow->position(restart.restart_path[levels.size()].step_id.value_or(""))});
