@@ -31,6 +31,8 @@ enum class timer_kind : std::uint8_t {
   trial_expiry = 230,
   /// A workflow with `on_late` checks its deadlines.
   deadline = 240,
+  /// Permits that were held or reserved for a step become available to others.
+  permit_hold = 250,
 };
 
 /// Timers fire late, twice, or for attempts long gone. None of it is an error.
