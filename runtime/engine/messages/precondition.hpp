@@ -39,6 +39,24 @@ struct precondition {
   }
 };
 
+/// The state of a workflow that a change was prepared for. Absent: not compared. 0: there is none.
+/// Stored: append only.
+struct workflow_precondition {
+  std::optional<std::int64_t> latest_version{};
+  std::optional<std::int64_t> active_version{};
+  std::optional<std::int64_t> properties_version{}; ///< the `create_time` of their snapshot
+
+  bool operator==(const workflow_precondition&) const = default;
+
+  template <class Self = workflow_precondition>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "latest_version", &Self::latest_version),
+                      field(2, "active_version", &Self::active_version),
+                      field(3, "properties_version", &Self::properties_version));
+  }
+};
+
 /// The error of a request whose precondition does not hold. `change` is a sentence without its
 /// period, and `changed_by` a user, if one is known.
 error state_changed(const std::string& change, std::string_view changed_by = {});

@@ -28,6 +28,7 @@ struct push_definition {
   model::user author;
   std::string request_id{}; ///< a push that repeats one changes nothing; may be empty
   std::optional<version_source> source{};
+  std::optional<workflow_precondition> expected{};
 
   bool is_idempotent() const { return !request_id.empty(); }
 
@@ -36,7 +37,7 @@ struct push_definition {
     using model::field;
     return field_list(field(1, "request", &self::request), field(2, "author", &self::author),
                       field(30, "request_id", &self::request_id),
-                      field(430, "source", &self::source));
+                      field(430, "source", &self::source), field(501, "expected", &self::expected));
   }
 };
 
@@ -55,6 +56,7 @@ struct start_run {
   std::int64_t time_trigger = 0;
   /// A trial of this user asks for it, so it runs as that user's trial of the workflow.
   std::string trial_user{};
+  std::optional<std::int64_t> expected_version{}; ///< the number that `version` must resolve to
 
   bool is_idempotent() const { return !uuid.empty(); }
 
@@ -65,6 +67,7 @@ struct start_run {
                       field(3, "uuid", &self::uuid), field(4, "child", &self::child),
                       field(370, "time_trigger", &self::time_trigger),
                       field(530, "trial_user", &self::trial_user),
+                      field(501, "expected_version", &self::expected_version),
                       field(10, "signals", &self::signals));
   }
 };
@@ -209,17 +212,19 @@ struct admit_restart {
 
 /// Makes a version the active one, or none (`version` empty).
 struct change_activation {
-  static constexpr message_traits traits{.name = "change_activation",
-                                         .protocol = 1,
-                                         .idempotent = true};
+  static constexpr message_traits traits{.name = "change_activation", .protocol = 1};
 
   std::string version;
   std::string caller;
+  std::optional<workflow_precondition> expected{};
+
+  bool is_idempotent() const { return !expected; }
 
   template <class self = change_activation>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "version", &self::version), field(2, "caller", &self::caller));
+    return field_list(field(1, "version", &self::version), field(2, "caller", &self::caller),
+                      field(501, "expected", &self::expected));
   }
 };
 
