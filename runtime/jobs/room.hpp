@@ -45,6 +45,8 @@ struct node_room {
   bool operator==(const node_room&) const = default;
 
   void take(const needs& what);
+  /// Counts capacity as used that a job must leave free. Jobs without memory needs still fit.
+  void set_aside(std::int64_t slot_count, std::int64_t aside_mb);
 };
 
 /// The node is fit for it, if it were empty.

@@ -1,3 +1,4 @@
+#include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -170,6 +171,11 @@ void world::check_timers() const {
     if (x.what.kind == timer_kind::deadline) {
       auto workflow = load_workflow(x.entity.workflow_id, reader().of(x.entity));
       CHECK((workflow && workflow->state.deadlines.check_time == x.what.due));
+      continue;
+    }
+    if (x.what.kind == timer_kind::permit_hold) {
+      auto permits = load_permits(x.entity, reader().of(x.entity));
+      CHECK((permits && permits->state.next_wake() == x.what.due));
       continue;
     }
     if (x.entity.kind == entity_kind::output_data || x.what.kind == timer_kind::bundle_expiry)
