@@ -61,4 +61,19 @@ struct workflow_precondition {
 /// period, and `changed_by` a user, if one is known.
 error state_changed(const std::string& change, std::string_view changed_by = {});
 
+/// The present version of a connection, a secret or another record, and who stored it.
+struct versioned_record {
+  std::int64_t number = 0; ///< 0: the record does not exist
+  std::string author{};
+};
+
+/// `state_changed` unless the record has the expected version, or none is expected. `kind` and
+/// `name` are for the message.
+status check_record_version(std::string_view kind, std::string_view name,
+                            std::optional<std::int64_t> expected, const versioned_record& present);
+
+/// The error for a write that was refused with `failure`, after `check_record_version` had passed.
+error explain_lost_write(std::string_view kind, std::string_view name,
+                         std::optional<std::int64_t> expected, error failure);
+
 } // namespace tutti::engine

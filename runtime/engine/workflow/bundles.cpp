@@ -1,3 +1,5 @@
+#include "runtime/engine/workflow/bundles.hpp"
+
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/blob/chunks.hpp"
 #include "runtime/engine/blob/reasons.hpp"
@@ -40,14 +42,14 @@ void collect_bundles(const std::vector<model::step>& steps, std::set<std::string
   }
 }
 
+} // namespace
+
 std::set<std::string> bundles_of(const model::workflow& definition) {
   std::set<std::string> found;
   collect_bundles(definition.params, found);
   collect_bundles(definition.steps, found);
   return found;
 }
-
-} // namespace
 
 status workflow_processor::on(const put_blob_rows& part) {
   if (mem_.state.deletion)

@@ -1,4 +1,5 @@
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/workflow/precondition.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
 /// Deletion of a workflow: it is gone at once, its rows follow shard by shard, in
@@ -24,6 +25,8 @@ status workflow_processor::on(const delete_workflow& x) {
   if (state.latest_version == 0)
     return refuse({ec::not_found, "No workflow is deleted because workflow [" + state.workflow_id
                                     + "] is non-existing or has queued or running instances."});
+  if (auto conflict = unmet_precondition(state, x.expected, *ctx_.rows))
+    return refuse(std::move(*conflict));
   if (auto unfinished = state.queued_count + state.active_count; unfinished > 0)
     return refuse({ec::bad_request,
                    "Cannot delete the workflow [" + state.workflow_id

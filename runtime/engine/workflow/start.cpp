@@ -9,6 +9,7 @@
 #include "runtime/engine/step/tags.hpp"
 #include "runtime/engine/trial/single_step_run.hpp"
 #include "runtime/engine/workflow/other_runs.hpp"
+#include "runtime/engine/workflow/precondition.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 #include "runtime/model/hooks/conditions.hpp"
 
@@ -20,10 +21,20 @@ using model::run_status;
 
 status workflow_processor::on(const start_run& x) {
   mem_.in_demand = true;
-  if (const auto version = resolve(x.version); version && copies_are_going(*version))
+  const auto version = resolve(x.version);
+  if (version && copies_are_going(*version))
     return postpone();
   if (x.child && x.child->parent_owner && ctx_.options->role_on_workflow)
     return start_for_parent(x);
+  if (x.expected_version && version && *version != 0 && *version != *x.expected_version) {
+    // A repeated request gets the answer of the first one.
+    const auto known = request_of(x.uuid);
+    if (!known)
+      return known.error();
+    if (!*known)
+      return refuse(
+        unexpected_start_version(mem_.state, *version, *x.expected_version, *ctx_.rows));
+  }
   return start(x, arrival::latest);
 }
 

@@ -303,6 +303,7 @@ struct workflow_state {
   std::int64_t last_regular_instance = 0; ///< the latest one that no backfill created
   std::int64_t pause_changes = 0;         ///< pauses and resumes since protocol 5
   std::optional<trial_state> trial{};
+  std::string deactivated_by{}; ///< since protocol 5; empty while it is active
 
   bool operator==(const workflow_state&) const = default;
 
@@ -315,7 +316,7 @@ struct workflow_state {
       field(4, "active_version", &self::active_version),
       field(5, "activate_time", &self::activate_time),
       field(6, "activated_by", &self::activated_by), field(7, "modify_time", &self::modify_time),
-      field(8, "snapshot", &self::snapshot),
+      field(502, "deactivated_by", &self::deactivated_by), field(8, "snapshot", &self::snapshot),
       field(9, "latest_instance_id", &self::latest_instance_id),
       field(10, "queued_count", &self::queued_count), field(105, "queue_floor", &self::queue_floor),
       field(11, "active_count", &self::active_count),
