@@ -4,6 +4,7 @@
 #include "actors/api/blobs/routes.hpp"
 #include "actors/api/executors/routes.hpp"
 #include "actors/api/insight/survey.hpp"
+#include "actors/api/preconditions.hpp"
 #include "actors/api/runs/approvals.hpp"
 #include "actors/api/runs/backfill.hpp"
 #include "actors/api/runs/event_texts.hpp"
@@ -61,6 +62,7 @@ api::api(api_deps deps) {
   add_output_routes(*table, shared);
   add_file_routes(*table, shared);
   add_openapi_routes(*table);
+  add_capability_route(*table, shared);
   add_survey_routes(*table, shared);
   add_bulk_pause_routes(*table, shared);
   add_event_routes(*table, shared);
@@ -78,6 +80,7 @@ api::api(api_deps deps) {
   deps_ = shared;
   resolve_instances(*table, shared);
   add_event_texts(*table);
+  reject_unsupported_options(*table);
   routes_ = std::move(table);
 }
 

@@ -1,4 +1,5 @@
 #include "actors/api/api_parts.hpp"
+#include "actors/api/preconditions.hpp"
 #include "actors/api/runs/planned_action.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
@@ -192,6 +193,10 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
   if (!trial_user)
     return to(to_response(trial_user.error()));
   order.trial_user = std::move(*trial_user);
+  const auto expected = read_expected_version(deps, asked);
+  if (!expected)
+    return to(to_response(expected.error()));
+  order.expected_version = *expected;
   const auto with_ids = read.flag("existing_ids", false);
   if (read.refusal())
     return to(*read.refusal());
@@ -290,9 +295,13 @@ void end_workflow(const deps_ptr& deps, stop_kind kind, const request& asked, co
 void activate(const api_deps& deps, const request& asked, const responder& to) {
   param_reader read{asked};
   auto id = read.required_text("workflowId");
+  const auto expected = read_workflow_precondition(deps, asked,
+                                                   &engine::workflow_precondition::active_version);
+  if (!expected)
+    return to(to_response(expected.error()));
   deps.ask(engine::workflow_entity(id),
            engine::make_message(
-             engine::change_activation{read.required_text("version"), asked.user}),
+             engine::change_activation{read.required_text("version"), asked.user, *expected}),
            [then = behind_triggers(deps, id, to), to](result<engine::answer> got) {
              if (got)
                then(answer_of(*got));
@@ -303,8 +312,12 @@ void activate(const api_deps& deps, const request& asked, const responder& to) {
 
 void deactivate(const api_deps& deps, const request& asked, const responder& to) {
   param_reader read{asked};
+  const auto expected = read_workflow_precondition(deps, asked,
+                                                   &engine::workflow_precondition::active_version);
+  if (!expected)
+    return to(to_response(expected.error()));
   ask(deps, engine::workflow_entity(read.required_text("workflowId")),
-      engine::make_message(engine::change_activation{{}, asked.user}), to);
+      engine::make_message(engine::change_activation{{}, asked.user, *expected}), to);
 }
 
 void pause(const api_deps& deps, bool paused, const request& asked, const responder& to) {

@@ -162,12 +162,8 @@ void serve_approval_answer(const api_deps& deps, bool approved, const request& r
   const auto step_id = read.required_text("stepId");
   const engine::expectations expected{.run_id = read.int64("expected_run_id"),
                                       .attempt = read.int64("expected_attempt_id")};
-  const auto is_dry_run = read.flag("dry_run", false);
   if (read.refusal())
     return to(*read.refusal());
-  if (is_dry_run)
-    return to(
-      to_response(bad_request("an answer has no dry run; read the step's approval instead")));
   const auto open = find_open_approval(deps, instance, step_id);
   if (!open)
     return to(to_response(open.error()));

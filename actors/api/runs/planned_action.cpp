@@ -62,14 +62,6 @@ result<action_request> read_action_request(const request& req, engine::views::ru
   if (read.refusal())
     return bad_request("dry_run must be true or false, and expected_run_id, expected_attempt_id "
                        "and expected_version must be integers");
-  // An empty value is more likely an unset variable than a wish for no dry run or no precondition.
-  for (const auto name : action_option_names)
-    if (const auto* value = read.text(name); value && value->empty())
-      return bad_request("the query parameter " + std::string{name} + " is empty");
-  if (target.instance_id == 0 && given.expected != engine::expectations{})
-    return bad_request("an action on a whole workflow takes plan_id as its precondition");
-  if (step_id.empty() && given.expected.attempt)
-    return bad_request("expected_attempt_id applies only to actions on a step");
   if (const auto* id = read.text("plan_id"))
     given.plan_id = *id;
   auto options = engine::with_plan_expectations(std::move(given));

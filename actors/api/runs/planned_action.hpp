@@ -17,7 +17,6 @@ struct action_request {
   engine::visibility visible{};
 };
 
-/// Rejects a precondition that cannot apply to the target.
 result<action_request> read_action_request(const request& req, engine::views::run_name target,
                                            std::string step_id = {});
 

@@ -1,5 +1,6 @@
 #include "actors/api/security/connection_routes.hpp"
 
+#include "actors/api/preconditions.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
@@ -87,36 +88,74 @@ void set_connection_limit(const api_deps& deps, const std::string& name,
   deps.ask(engine::permits_entity(), engine::make_message(std::move(change)), std::move(done));
 }
 
-void store_connection(actors::record_store& records, const model::connection& connection,
-                      std::int64_t expected, const responder& to) {
-  records.write({{actors::connections_table, connection.name, model::encode(connection), expected}},
-                [to, connection](const result<std::int64_t>& written) {
-                  to(written ? json_response(connection_json(connection))
-                             : to_response(written.error()));
-                });
-}
+/// The stored connection that a request changes.
+struct connection_target {
+  std::string name;
+  std::int64_t version = 0;        ///< 0: there is none
+  std::int64_t record_version = 0; ///< in the record store
+  std::optional<std::int64_t> expected_version{};
 
-/// The limit is set first, so that no step finds the connection without it.
-void push_connection(const api_deps& deps, const request& asked, const responder& to) {
-  auto connection = dsl::read_connection(asked.body);
-  const auto allowed = connection ? check_connection_push(deps, asked, *connection)
-                                  : connection.error();
-  const auto stored = allowed ? deps.records->get(actors::connections_table, connection->name)
-                              : allowed.error();
+  response failure(const error& cause) const {
+    return to_response(engine::explain_lost_write("connection", name, expected_version, cause));
+  }
+};
+
+/// Fails unless the connection has the version that the request expects.
+result<connection_target> read_connection_target(const api_deps& deps, const request& asked,
+                                                 const std::string& name) {
+  const auto expected = read_expected_version(deps, asked);
+  const auto stored = expected ? deps.records->get(actors::connections_table, name)
+                               : expected.error();
   if (!stored)
-    return to(to_response(stored.error()));
-  connection->version = 1;
+    return stored.error();
+  engine::versioned_record present;
   if (*stored)
     if (const auto before = model::decode<model::connection>((*stored)->value))
-      connection->version += before->version;
-  connection->modify_time = deps.now();
+      present = {before->version, before->modified_by};
+  if (auto ok = engine::check_record_version("connection", name, *expected, present); !ok)
+    return ok.error();
+  return connection_target{name, present.number, *stored ? (*stored)->version : 0, *expected};
+}
+
+/// With a precondition, the limit follows the record, so that a rejected push does not change it.
+void store_connection(const deps_ptr& deps, const model::connection& connection,
+                      const connection_target& target, const responder& to) {
+  const auto respond = [to, connection](const result<engine::answer>& limited) {
+    to(limited ? json_response(connection_json(connection)) : to_response(limited.error()));
+  };
+  deps->records->write({{actors::connections_table, connection.name, model::encode(connection),
+                         target.record_version}},
+                       [deps, to, connection, target,
+                        respond](const result<std::int64_t>& written) {
+                         if (!written)
+                           to(target.failure(written.error()));
+                         else if (target.expected_version)
+                           set_connection_limit(*deps, connection.name, connection.max_steps,
+                                                connection.modified_by, respond);
+                         else
+                           to(json_response(connection_json(connection)));
+                       });
+}
+
+void push_connection(const deps_ptr& deps, const request& asked, const responder& to) {
+  auto connection = dsl::read_connection(asked.body);
+  const auto allowed = connection ? check_connection_push(*deps, asked, *connection)
+                                  : connection.error();
+  const auto target = allowed ? read_connection_target(*deps, asked, connection->name)
+                              : allowed.error();
+  if (!target)
+    return to(to_response(target.error()));
+  connection->version = target->version + 1;
+  connection->modify_time = deps->now();
   connection->modified_by = asked.user;
-  set_connection_limit(deps, connection->name, connection->max_steps, asked.user,
-                       [records = deps.records, pushed = *connection, to,
-                        expected = *stored ? (*stored)->version
-                                           : 0](const result<engine::answer>& limited) {
+  if (target->expected_version && (target->version != 0 || !connection->max_steps))
+    return store_connection(deps, *connection, *target, to);
+  // The limit is set first, so that no step finds the connection without it.
+  set_connection_limit(*deps, connection->name, connection->max_steps, asked.user,
+                       [deps, pushed = *connection, target = *target,
+                        to](const result<engine::answer>& limited) {
                          if (limited)
-                           store_connection(*records, pushed, expected, to);
+                           store_connection(deps, pushed, target, to);
                          else
                            to(to_response(limited.error()));
                        });
@@ -126,19 +165,23 @@ void delete_connection(const deps_ptr& deps, const request& asked, const respond
   const auto* name = find_value(asked.query, "name");
   const auto found = name ? actors::find_connection(*deps->records, *name)
                           : bad_request("the parameter 'name' is missing");
-  if (!found)
-    return to(to_response(found.error()));
+  const auto target = found ? read_connection_target(*deps, asked, *name) : found.error();
+  if (!target)
+    return to(to_response(target.error()));
   const auto respond = [to, name = *name](const result<engine::answer>& limited) {
     to(limited ? json_response(boost::json::object{{"name", name}, {"deleted", true}})
                : to_response(limited.error()));
   };
-  deps->records->write({{actors::connections_table, *name, std::nullopt}},
-                       [deps, to, respond, name = *name,
+  engine::record_change erasure{.table = actors::connections_table, .key = *name};
+  if (target->expected_version)
+    erasure.expected = target->record_version;
+  deps->records->write({std::move(erasure)},
+                       [deps, to, respond, target = *target,
                         user = asked.user](const result<std::int64_t>& written) {
                          if (written)
-                           set_connection_limit(*deps, name, std::nullopt, user, respond);
+                           set_connection_limit(*deps, target.name, std::nullopt, user, respond);
                          else
-                           to(to_response(written.error()));
+                           to(target.failure(written.error()));
                        });
 }
 
@@ -155,7 +198,7 @@ void add_connection_routes(route_table& to, const deps_ptr& deps) {
           }});
   to.add(needs::in_handler(access::role::edit, resource),
          {"POST", path, [deps](const request& asked, const responder& answer) {
-            push_connection(*deps, asked, answer);
+            push_connection(deps, asked, answer);
           }});
   to.add(needs::named(access::role::edit, resource, "name"),
          {"DELETE", path, [deps](const request& asked, const responder& answer) {

@@ -1,5 +1,6 @@
 #include "actors/api/sources/routes.hpp"
 
+#include "actors/api/preconditions.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/sources/webhooks.hpp"
 #include "actors/http/errors.hpp"
@@ -93,6 +94,9 @@ result<model::source> read_source_body(const api_deps& deps, const request& aske
 
 void push_source(const api_deps& deps, source_checks& checks, const request& asked,
                  const responder& to) {
+  const auto expected = read_expected_version(deps, asked);
+  if (!expected)
+    return to(to_response(expected.error()));
   auto definition = read_source_body(deps, asked);
   if (!definition)
     return to(to_response(definition.error()));
@@ -100,7 +104,7 @@ void push_source(const api_deps& deps, source_checks& checks, const request& ask
                                    {"type", definition->type},
                                    {"owner", definition->owner}};
   const auto entity = engine::signal_entity(definition->signal);
-  deps.ask(entity, engine::make_message(engine::put_source{std::move(*definition)}),
+  deps.ask(entity, engine::make_message(engine::put_source{std::move(*definition), *expected}),
            [to, pushed, wake = checks.waker()](const result<engine::answer>& stored) {
              if (!stored)
                return to(to_response(stored.error()));
@@ -114,7 +118,11 @@ void push_source(const api_deps& deps, source_checks& checks, const request& ask
 
 void erase_source(const api_deps& deps, const request& asked, const responder& to) {
   const auto& signal = *find_value(asked.path_vars, "signalName");
-  deps.ask(engine::signal_entity(signal), engine::make_message(engine::delete_source{}),
+  const auto expected = read_expected_version(deps, asked);
+  if (!expected)
+    return to(to_response(expected.error()));
+  deps.ask(engine::signal_entity(signal),
+           engine::make_message(engine::delete_source{.expected_version = *expected}),
            [to, signal](const result<engine::answer>& deleted) {
              to(deleted ? json_response(boost::json::object{{"signal", signal}, {"deleted", true}})
                         : to_response(deleted.error()));
