@@ -8,6 +8,7 @@
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/dsl/connections/reader.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/model/connections/public_view.hpp"
 
 namespace tutti::http {
 
@@ -26,6 +27,29 @@ boost::json::object connection_json(const model::connection& connection) {
   out["version"] = connection.version;
   out["modify_time"] = connection.modify_time;
   out["modified_by"] = connection.modified_by;
+  return out;
+}
+
+/// A role that can use the connection in a step can also print its options there.
+boost::json::object listed_connection_json(const request& asked,
+                                           const model::connection& connection) {
+  auto out = connection_json(connection);
+  if (may(asked, {access::role::run, access::resource::connection, connection.name}))
+    return out;
+  out["url"] = model::public_url(connection.url);
+  out["options"] = model::public_options(connection.kind, out["options"].as_object());
+  return out;
+}
+
+boost::json::object pushed_connection_json(const model::connection& connection) {
+  auto out = connection_json(connection);
+  boost::json::array warnings;
+  for (const auto& path : model::plain_credentials(out["options"].as_object()))
+    warnings.emplace_back("the option " + path
+                          + " is stored unencrypted and is not masked in logs; store it with "
+                            "'tutti secret set', and write {secret: NAME}");
+  if (!warnings.empty())
+    out["warnings"] = std::move(warnings);
   return out;
 }
 
@@ -54,7 +78,7 @@ engine::views::json_result list_connections(const api_deps& deps, const request&
     if (!connection)
       return connection.error();
     page_info["end_cursor"] = name;
-    elements.emplace_back(connection_json(*connection));
+    elements.emplace_back(listed_connection_json(asked, *connection));
   }
   return boost::json::value(
     boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
@@ -121,7 +145,7 @@ result<connection_target> read_connection_target(const api_deps& deps, const req
 void store_connection(const deps_ptr& deps, const model::connection& connection,
                       const connection_target& target, const responder& to) {
   const auto respond = [to, connection](const result<engine::answer>& limited) {
-    to(limited ? json_response(connection_json(connection)) : to_response(limited.error()));
+    to(limited ? json_response(pushed_connection_json(connection)) : to_response(limited.error()));
   };
   deps->records->write({{actors::connections_table, connection.name, model::encode(connection),
                          target.record_version}},
@@ -133,7 +157,7 @@ void store_connection(const deps_ptr& deps, const model::connection& connection,
                            set_connection_limit(*deps, connection.name, connection.max_steps,
                                                 connection.modified_by, respond);
                          else
-                           to(json_response(connection_json(connection)));
+                           to(json_response(pushed_connection_json(connection)));
                        });
 }
 

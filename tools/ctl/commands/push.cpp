@@ -23,6 +23,8 @@ exit_code push_document(const invocation& call, const definition_file& file) {
                                          file.content_type());
   if (!response)
     return report_definition_error(call, file, response.error());
+  for (const auto& warning : strings_of(*response, "warnings"))
+    call.err() << one_line(file.name + ": warning: " + warning) << "\n";
   const auto name = one_line(text_of(*response, kind.name_field));
   print(call, *response,
         "pushed " + key + " " + name + " version " + text_of(*response, "version")
