@@ -47,15 +47,16 @@ engine::views::json_result list_sources(const api_deps& deps, const request& ask
     boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
 }
 
-/// A source reads with the permissions of its owner, and its events show what it has read.
+/// A source reads with the permissions of its owner, and its events and tests show what it has
+/// read. `keeps_owner`: the stored source has the same owner.
 status require_source_rights(const api_deps& deps, const request& asked,
-                             const model::source& definition) {
+                             const model::source& definition, bool keeps_owner) {
   using access::resource;
   using access::role;
   if (!asked.rights)
     return unit{};
   std::vector<access::demand> demands{{{role::edit, resource::signal, definition.signal}, ""}};
-  if (definition.owner != asked.caller.user)
+  if (definition.owner != asked.caller.user && !keeps_owner)
     demands.push_back({{role::admin, resource::cluster},
                        fmt::format("run a source as its owner [{}]", definition.owner)});
   if (!definition.connection.empty())
@@ -85,9 +86,15 @@ result<model::source> read_source_body(const api_deps& deps, const request& aske
   if (!definition)
     return definition;
   definition->modified_by = asked.user.empty() ? "unknown" : asked.user;
+  const auto stored = engine::views::find_source(deps.rows, definition->signal);
+  if (!stored)
+    return stored.error();
+  // A source that was pushed without a user has no owner to keep.
+  const auto has_owner = *stored && (*stored)->definition.owner != "unknown";
   if (definition->owner.empty())
-    definition->owner = definition->modified_by;
-  if (auto allowed = require_source_rights(deps, asked, *definition); !allowed)
+    definition->owner = has_owner ? (*stored)->definition.owner : definition->modified_by;
+  const auto keeps_owner = has_owner && (*stored)->definition.owner == definition->owner;
+  if (auto allowed = require_source_rights(deps, asked, *definition, keeps_owner); !allowed)
     return allowed.error();
   return definition;
 }
@@ -149,6 +156,8 @@ result<model::source> stored_source(const api_deps& deps, const request& asked) 
   auto source = engine::views::find_source(deps.rows, signal);
   if (!source || !*source)
     return source ? engine::source_not_found(signal) : source.error();
+  if (auto allowed = require_source_rights(deps, asked, (*source)->definition, true); !allowed)
+    return allowed.error();
   return std::move((*source)->definition);
 }
 
