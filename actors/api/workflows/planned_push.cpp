@@ -28,11 +28,14 @@ result<engine::workflow_state> present_workflow(const api_deps& deps, const std:
 }
 
 status add_plan_precondition(push_options& options, const std::string& plan_id,
-                             const std::string& digest) {
+                             const model::workflow_create_request& body, bool if_changed) {
   auto planned = engine::parse_push_plan_id(plan_id);
   if (!planned)
     return planned.error();
-  if (planned->request_digest != digest)
+  // Clients add an owner to a new workflow only after the server has asked for one.
+  const auto lacks_owner = planned->state.latest_version == 0
+                           && !(body.properties && body.properties->owner);
+  if (!lacks_owner && planned->request_digest != push_request_digest(body, if_changed))
     return engine::state_changed("The plan was made for another definition, or with other options");
   if (options.expected && options.expected->latest_version != planned->state.latest_version)
     return engine::state_changed("The plan was made for another version than expected_version");
@@ -96,7 +99,7 @@ result<push_options> read_push_options(const api_deps& deps, const request& req,
   if (const auto* plan_id = read.text("plan_id")) {
     auto ok = require_preconditions(deps);
     if (ok)
-      ok = add_plan_precondition(options, *plan_id, push_request_digest(body, if_changed));
+      ok = add_plan_precondition(options, *plan_id, body, if_changed);
     if (!ok)
       return ok.error();
   }

@@ -1,6 +1,7 @@
 #include "tools/ctl/actions/bulk.hpp"
 
 #include "runtime/base/error_reasons.hpp"
+#include "tools/ctl/actions/planned.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/bulk_actions.hpp"
 
@@ -155,9 +156,11 @@ exit_code act_on_all_runs(const invocation& call, std::string_view action) {
   // The actions themselves also succeed for a workflow that does not exist.
   auto answer = link.get(workflow_path(id) + "/overview");
   if (answer)
-    answer = link.send("PUT", workflow_path(id) + "/actions/" + std::string{action});
+    answer = send_action(call, "PUT", workflow_path(id) + "/actions/" + std::string{action});
   if (!answer)
     return report(call, answer.error(), "tutti ps --all");
+  if (is_plan(*answer))
+    return print_action_plan(call, *answer);
   const auto& event = member(*answer, "timeline_event");
   print(call, *answer, one_line(text_of(event.is_null() ? *answer : event, "message")) + "\n");
   return exit_code::ok;

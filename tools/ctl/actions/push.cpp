@@ -10,6 +10,7 @@
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/python_export.hpp"
 
+#include <algorithm>
 #include <fstream>
 
 namespace tutti::ctl {
@@ -86,16 +87,25 @@ std::string text_with_source(const definition_file& file) {
 
 result<json_value> push_definition(const invocation& call, const server_link& link,
                                    const definition_file& file, bool if_changed,
+                                   const plan_options& options,
                                    const std::vector<json_value>& earlier) {
   if (file.incomplete)
     return *file.incomplete;
-  const auto workflow_id = file.bundles.empty() ? "" : text_of(workflow_of(file), "id");
+  const auto target = with_plan_options(link,
+                                        std::string{"/api/v3/workflows"}
+                                          + (file.json ? "" : "/yaml")
+                                          + (if_changed ? "?if_changed=true" : ""),
+                                        options);
+  if (!target)
+    return target.error();
+  const auto is_dry_run = std::ranges::count(options, "dry_run", &plan_options::value_type::first)
+                          > 0;
+  const auto workflow_id = file.bundles.empty() || is_dry_run ? ""
+                                                              : text_of(workflow_of(file), "id");
   if (auto uploaded = upload_bundles(call, link, file, workflow_id); !uploaded)
     return uploaded.error();
-  const auto target = std::string{file.json ? "/api/v3/workflows" : "/api/v3/workflows/yaml"}
-                      + (if_changed ? "?if_changed=true" : "");
-  return file.traced ? push_traced(call, link, target, file, earlier)
-                     : link.send("POST", target, text_with_source(file), file.content_type());
+  return file.traced ? push_traced(call, link, *target, file, earlier)
+                     : link.send("POST", *target, text_with_source(file), file.content_type());
 }
 
 /// Makes a trial call the trials of the subworkflows that come from the same file.
@@ -150,8 +160,9 @@ push_outcome push_each(const invocation& call, const definition_set& definitions
       outcome.failure = response.error();
       break;
     }
-    print_diagnostics(call, file.name, "warning",
-                      diagnostics_of(strings_of(*response, "warnings")));
+    if (!is_plan(*response))
+      print_diagnostics(call, file.name, "warning",
+                        diagnostics_of(strings_of(*response, "warnings")));
     outcome.responses.push_back(std::move(*response));
   }
   return outcome;
@@ -190,9 +201,11 @@ exit_code report_load_error(const invocation& call, const error& why) {
 }
 
 push_outcome push_definitions(const invocation& call, const server_link& link,
-                              const definition_set& definitions, bool if_changed) {
+                              const definition_set& definitions, bool if_changed,
+                              const std::vector<plan_options>& options) {
   return push_each(call, definitions, [&](const auto& file, const auto& earlier) {
-    return push_definition(call, link, file, if_changed, earlier);
+    return push_definition(call, link, file, if_changed,
+                           options.empty() ? plan_options{} : options.at(earlier.size()), earlier);
   });
 }
 
@@ -219,7 +232,10 @@ exit_code report_definition_error(const invocation& call, const definition_file&
   auto shown = why;
   if (why.code != ec::bad_request && why.code != ec::unprocessable && why.code != ec::too_large) {
     shown.message = file.name + ": " + why.message;
-    return report(call, shown, "tutti node" + again);
+    return report(call, shown,
+                  why.reason == error_reason::state_changed
+                    ? "tutti push " + shell_operand(file.name) + " --dry-run"
+                    : "tutti node" + again);
   }
   const auto mistakes = mistakes_of(file, why);
   if (call.json && call.form_named) {

@@ -1,5 +1,6 @@
 #include "tools/ctl/mcp/tools.hpp"
 
+#include "tools/ctl/api/plans.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/api/trials.hpp"
 #include "tools/ctl/mcp/definition_tools.hpp"
@@ -121,13 +122,25 @@ result<json_value> start_workflow(const session& agent, const json_value& argume
   return start_run(agent.link, {workflow, "active"}, *params, new_uuid());
 }
 
+/// The route of an action on the instance, with the dry run and the preconditions that are asked
+/// for.
+result<std::string> action_route(const session& agent, const json_value& arguments,
+                                 const std::string& action) {
+  plan_options options;
+  for (const std::string name : {"dry_run", "plan_id", "expected_run_id"})
+    if (const auto& value = member(arguments, name); !value.is_null() && value != false)
+      options.emplace_back(name, argument_text(value));
+  return with_plan_options(agent.link, instance_route(arguments) + "/actions/" + action, options);
+}
+
 result<json_value> restart_instance(const session& agent, const json_value& arguments) {
   boost::json::object body{{"restart_policy", "RESTART_FROM_INCOMPLETE"},
                            {"request_id", new_uuid()}};
   if (!member(arguments, "version").is_null())
     body["version"] = text_of(arguments, "version");
-  return agent.link.send_again("POST", instance_route(arguments) + "/actions/restart",
-                               compact(body), "application/json");
+  const auto route = action_route(agent, arguments, "restart");
+  return route ? agent.link.send_again("POST", *route, compact(body), "application/json")
+               : route.error();
 }
 
 result<json_value> test_named_connection(const session& agent, const json_value& arguments) {
@@ -139,7 +152,8 @@ result<json_value> preview_copy_source(const session& agent, const json_value& a
 }
 
 result<json_value> stop_instance(const session& agent, const json_value& arguments) {
-  return agent.link.send("PUT", instance_route(arguments) + "/actions/stop");
+  const auto route = action_route(agent, arguments, "stop");
+  return route ? agent.link.send("PUT", *route) : route.error();
 }
 
 std::vector<tool> inspection_tools() {
@@ -242,6 +256,12 @@ std::vector<tool> authoring_tools() {
 
 std::vector<tool> run_control_tools() {
   constexpr tool_argument required_instance{"instance", "integer", "The instance number", true};
+  constexpr tool_argument dry_run{"dry_run", "boolean",
+                                  "Change nothing, and return the plan with its plan_id"};
+  constexpr tool_argument plan_id{"plan_id", "string",
+                                  "From a dry run. The call fails if that plan no longer holds"};
+  constexpr tool_argument expected_run{"expected_run_id", "integer",
+                                       "The call fails unless this is the instance's latest run"};
   return {
     {"start_run",
      "Start a run of a workflow's active version.",
@@ -253,12 +273,15 @@ std::vector<tool> run_control_tools() {
      "pushed, pass the version latest.",
      {workflow_argument,
       required_instance,
-      {"version", "string", "A number, latest or active. Default: the instance's own version"}},
+      {"version", "string", "A number, latest or active. Default: the instance's own version"},
+      dry_run,
+      plan_id,
+      expected_run},
      restart_instance,
      "allow-write"},
     {"stop_run",
      "Stop an instance.",
-     {workflow_argument, required_instance},
+     {workflow_argument, required_instance, dry_run, plan_id, expected_run},
      stop_instance,
      "allow-write"},
   };
