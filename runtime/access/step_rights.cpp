@@ -39,6 +39,7 @@ std::set<std::string_view> downstream_ids(const std::vector<model::step>& steps,
 /// False if the step is neither among `steps` nor inside one of them.
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the loops
 bool add_reached_steps(const std::vector<model::step>& steps, std::string_view id, step_list& out) {
+  auto is_found = false;
   for (const auto& step : steps) {
     if (step.id != id && !(step.steps && add_reached_steps(*step.steps, id, out)))
       continue;
@@ -49,9 +50,9 @@ bool add_reached_steps(const std::vector<model::step>& steps, std::string_view i
     for (const auto& other : steps)
       if (other.runs_on || downstream.contains(other.id))
         add_with_inner_steps(other, out);
-    return true;
+    is_found = true;
   }
-  return false;
+  return is_found;
 }
 
 void add_right(std::vector<right>& rights, std::set<std::string>& known, right wanted) {

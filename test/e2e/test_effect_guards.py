@@ -6,12 +6,13 @@ import pytest
 from harness import eventually
 from login_harness import LoginNode
 from role_harness import MANUAL, User, grant, texts
+from secret_harness import set_secret
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     started = LoginNode(tmp_path_factory.mktemp("node"), "--shards", 2, "--sandbox", "off")
-    started.tutti("secret", "set", "s/key", stdin="hunter2")
+    set_secret(started, "s/key", "hunter2")
     started.ok("POST", "/connections", {"connection": {"name": "s/db", "url": "sqlite:///:memory:", "max_steps": 1}})
     yield started
     started.stop()
@@ -97,7 +98,7 @@ def test_a_source_keeps_its_owner_and_its_test_needs_the_connection(node, ana, n
     for user, keys, owner in [(ana, {}, "ana"), (nora, {}, "ana"), (nora, {"owner": "ana"}, "ana"), (nora, {"owner": "nora"}, "nora")]:
         assert user.ok("POST", "/sources", {"source": files | keys})["owner"] == owner
     nora.lacks("admin on cluster", "POST", "/sources", {"source": files | {"owner": "ana"}})
-    rows = {"source": {"signal": "s.rows", "every": "1h", "sql": {"connection": "s/db", "query": "select 1 as id"}}}
+    rows = {"source": {"signal": "s.rows", "every": "1h", "sql": {"connection": "s/db", "query": "select 1 as id where 1 > :cursor", "cursor": "id", "start": 0}}}
     ana.ok("POST", "/sources", rows)
     nora.lacks("run on connection:s/db", "POST", "/sources/s.rows/actions/test")
     nora.lacks("run on connection:s/db", "POST", "/sources/actions/test", rows)
