@@ -137,11 +137,14 @@ class Tour:
 def visit_definitions(call):
     call("validate_workflow_yaml", ORDERS, details="true")
     call("validate_workflow", REPORT)
+    call("get_capabilities")
     call("push_workflow", REPORT)
     for text in (ORDERS, SEARCH, WAITING):
         call("push_workflow_yaml", text)
     call("validate_workflow_yaml", ORDERS.replace("5", "6") + "        timout: 1h\n", details="true")
     call("validate_workflow_yaml", "workflow: [", details="true")
+    call("push_workflow_yaml", ORDERS.replace("5", "6"), dry_run="true")
+    call("push_workflow", REPORT, dry_run="true")
     call("update_properties", {"properties": {"step_concurrency": 5, "retention": {"max_age": "30d"}}})
     call("add_tag", {"name": "daily"})
     call.each("get_version get_version_yaml get_properties remove_tag deactivate_workflow activate_version "

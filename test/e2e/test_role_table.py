@@ -31,7 +31,7 @@ TABLE = [
         get_login_methods start_oidc_login finish_oidc_login redeem_oidc_code"""),
     ("login", USERS, """get_openapi get_openapi_at_root get_yaml_schema get_run_actions get_step_actions list_grants
         check_right list_own_roles list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
-        renew_step_token"""),
+        renew_step_token get_capabilities"""),
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
         list_approvals list_planned_starts get_lineage list_stale_runs stream_events get_changes list_failure_causes list_all_breakpoints"""),
     ("run on each workflow", USERS, "pause_workflows resume_workflows cancel_bulk_action"),
@@ -81,7 +81,7 @@ TABLE = [
         make_executor_token drain_executor uncordon_executor list_audit_entries"""),
 ]
 # What a step of another workflow may do, although its owner is an admin of the cluster.
-OPEN_TO_STEPS = """get_caller start_run get_version find_run_by_request get_run_status get_progress stream_progress explain_run
+OPEN_TO_STEPS = """get_capabilities get_caller start_run get_version find_run_by_request get_run_status get_progress stream_progress explain_run
     renew_step_token upload_outputs announce_signal list_signal_instances get_signal_instance download_bundle download_blob"""
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
 
