@@ -15,7 +15,7 @@ def test_a_planned_action_is_applied_to_runs_and_list_elements(node):
     runs = [node.start("bulk-sleep") for _ in range(2)]
     plan = node.plan_bulk_action("kill", runs)
     assert plan["summary"] == "Kills 2 runs."
-    with pytest.raises(errors.ApiError, match="plan"):
+    with pytest.raises(errors.StateChanged):
         node.start_bulk_action("kill", runs[:1], plan_id=plan["plan_id"])
     with pytest.raises(TypeError):
         node.start_bulk_action("pause", "bulk-sleep")
