@@ -12,7 +12,6 @@ namespace tutti::engine {
 namespace {
 
 namespace json = boost::json;
-using views::text;
 
 constexpr std::size_t planned_value_bytes_max = std::size_t{16} << 10U;
 constexpr std::size_t planned_values_bytes_max = std::size_t{2} << 20U;
@@ -30,7 +29,7 @@ std::string_view admission_name(admission how) {
 }
 
 json::object run_reference_json(const entity_id& run) {
-  return {{"workflow_id", text(run.workflow_id)},
+  return {{"workflow_id", views::text(run.workflow_id)},
           {"workflow_instance_id", run.instance_id},
           {"workflow_run_id", run.run_id}};
 }
@@ -86,7 +85,7 @@ private:
   json::array params_json(const std::vector<planned_param>& params) {
     json::array all;
     for (const auto& param : params) {
-      json::object out{{"name", text(param.name)},
+      json::object out{{"name", views::text(param.name)},
                        {"known", param.value.has_value()},
                        {"changed", param.value && param.previous},
                        {"overridden", param.overridden}};
@@ -102,12 +101,12 @@ private:
   }
 
   json::object step_json(const planned_step& step) {
-    json::object out{{"step_id", text(step.step_id)},
-                     {"step_type", text(to_string(step.type))},
-                     {"status", text(to_string(step.status))},
-                     {"effect", text(effect_name(step.effect))},
-                     {"reason", text(step.reason)},
-                     {"message", text(step.message)},
+    json::object out{{"step_id", views::text(step.step_id)},
+                     {"step_type", views::text(to_string(step.type))},
+                     {"status", views::text(to_string(step.status))},
+                     {"effect", views::text(effect_name(step.effect))},
+                     {"reason", views::text(step.reason)},
+                     {"message", views::text(step.message)},
                      {"conditional", step.conditional}};
     out["params"] = params_json(step.params);
     if (step.iterations)
@@ -152,13 +151,13 @@ std::string plan_summary(const action_command& command, const action_plan& plan)
 }
 
 json::value plan_json(const action_command& command, const action_plan& plan) {
-  json::object out{{"plan_id", text(plan.id)},
-                   {"action", text(to_string(command.kind))},
-                   {"summary", text(plan_summary(command, plan))}};
+  json::object out{{"plan_id", views::text(plan.id)},
+                   {"action", views::text(to_string(command.kind))},
+                   {"summary", views::text(plan_summary(command, plan))}};
   if (plan.run)
     out["run"] = plan_writer{}.run_json(*plan.run);
   if (plan.admission)
-    out["admission"] = text(admission_name(*plan.admission));
+    out["admission"] = views::text(admission_name(*plan.admission));
   if (plan.active_version != 0)
     out["active_version_id"] = plan.active_version;
   json::array stopped;
