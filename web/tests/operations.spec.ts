@@ -160,17 +160,21 @@ test('a workflow is retried, restarted with other params, deactivated and delete
   await button(page, 'Deactivate…').click();
   await button(page, 'Deactivate').click();
   await expect(page.locator('.title')).toContainText('No active version');
-  await expect(region(page, 'Next starts')).toContainText('activate the workflow first');
-  await button(page, 'Activate version 1').click();
   await button(page, 'Add a schedule').click();
   await page.getByLabel('Repeat').selectOption('Cron expression');
   await page.getByLabel('Expression', { exact: true }).fill('0 6 29 2 *');
   await button(page, 'Save schedule').click();
   await button(page, 'Remove…').waitFor();
   expect(await node.get('/workflows/batches/versions/2')).toMatchObject({
-    is_active: true,
+    is_active: false,
     metadata: { ticket: 'DATA-7' },
   });
+  await button(page, 'Activate version 2').click();
+  await expect(button(page, 'Deactivate…')).toBeVisible();
+  await button(page, 'Remove…').click();
+  await button(page, 'Remove').click();
+  await expect(region(page, 'Next starts')).toContainText('has no schedule');
+  expect(await node.get('/workflows/batches/versions/3')).toMatchObject({ is_active: true });
   await button(page, 'Delete…').click();
   await button(page, 'Delete workflow').click();
   await expect(page).toHaveURL('/w');

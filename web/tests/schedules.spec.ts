@@ -101,13 +101,47 @@ test('adding a schedule asks before it changes anything else', async ({ page, no
   expect(await node.get('/workflows/zoned/overview')).toMatchObject({ latest_version_id: 1 });
 });
 
+test('a JSON definition gets and loses a schedule, and stays active or not', async ({
+  page,
+  node,
+}) => {
+  const params = { price: { type: 'DOUBLE', value: 1.5 }, text: { type: 'STRING', value: '$$a' } };
+  const time_triggers = [{ type: 'CRON', cron: '0 6 29 2 *' }];
+  const steps = [{ step: { id: 'a', type: 'NoOp', timeout: '1h' } }];
+  const workflow = { id: 'in_json', params, time_triggers, steps };
+  const properties = { owner: 'tim', run_strategy: 'LAST_ONLY' };
+  await node.push({ properties, workflow, ticket: 'DATA-8' });
+  const stored = (version: number) =>
+    node.get<WorkflowDefinition>(`/workflows/in_json/versions/${version}`);
+  const first = await stored(1);
+  const kept = {
+    metadata: { ticket: 'DATA-8' },
+    properties_snapshot: { run_strategy: { rule: 'LAST_ONLY' } },
+  };
+  await page.goto('/w/in_json');
+  await button(page, 'Add a schedule').click();
+  await enter(page, { cron: '30 2 29 3 *', timezone: 'Europe/Berlin' });
+  await button(page, 'Save schedule').click();
+  await expect(button(page, 'Remove…')).toHaveCount(2);
+  expect(await stored(2)).toMatchObject({
+    ...kept,
+    is_active: true,
+    workflow: { time_triggers: [...time_triggers, { cron: '30 2 29 3 *', run_in_gap: true }] },
+  });
+  await node.call('PUT', '/workflows/in_json/actions/deactivate');
+  await button(page, 'Remove…').last().click();
+  await button(page, 'Remove').click();
+  await expect(button(page, 'Remove…')).toHaveCount(1);
+  expect(await stored(3)).toMatchObject({ ...kept, is_active: false });
+  expect((await stored(3)).workflow).toEqual(first.workflow);
+});
+
 test('a workflow that lives in code or files is not changed in the UI', async ({ page, node }) => {
   const time_triggers = [{ type: 'CRON', cron: '0 6 29 2 *' }];
   const definition = (id: string) => ({
     properties: { owner: 'tim' },
     workflow: { id, time_triggers, steps: [{ step: { id: 'a', type: 'NoOp' } }] },
   });
-  await node.push(definition('in_json'));
   await node.push({
     ...definition('in_python'),
     tutti_source: { language: 'python', text: 'pass' },
@@ -121,7 +155,7 @@ workflow: {id: in_files, owner: tim, schedule: 0 6 29 2 *, jobs: [job: {id: a, t
   execFileSync(`${BIN}/tutti`, ['push', `${node.folder}/in_files.yaml`], {
     env: { ...process.env, TUTTI_SERVER: node.server },
   });
-  for (const id of ['in_json', 'in_python', 'in_files']) {
+  for (const id of ['in_python', 'in_files']) {
     await page.goto(`/w/${id}`);
     await expect(region(page, 'Next starts')).toContainText('To change the schedule, edit the');
     await expect(region(page, 'Next starts').getByRole('button')).toHaveCount(0);

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { useApi } from '../../api/queries';
 import { workflowPath } from '../../api/routes';
-import type { VersionSource, WorkflowDefinition } from '../../api/types';
+import type { WorkflowDefinition } from '../../api/types';
 import { clock, day, relative } from '../../lib/format';
 import { signalHref } from '../../lib/links';
 import {
@@ -22,21 +22,12 @@ import { useSource } from './history';
 /** The edits need a YAML library, which is not in the initial bundle. */
 const loadEdits = () => import('./scheduleEdits');
 
-/** Why the buttons cannot edit the schedules of a version, or nothing if they can. */
-function whyFixed(source: VersionSource, isActive?: boolean) {
-  if (source.language === 'python' || source.needs_files)
-    return 'To change the schedule, edit the source file and push it.';
-  if (source.generated) return 'To change the schedule, edit the definition and push it.';
-  // A push would also activate the workflow.
-  return isActive ? undefined : 'To change the schedule here, activate the workflow first.';
-}
-
 export function NextStarts({ version }: { version: WorkflowDefinition }) {
-  const { workflow, metadata, is_active } = version;
+  const { workflow, metadata } = version;
   const { id, time_triggers: triggers = [] } = workflow;
   const source = useSource(id, metadata.workflow_version_id).data;
-  const note = source && whyFixed(source, is_active);
-  const isEditable = !!source && !note;
+  const isInFiles = source?.language === 'python' || !!source?.needs_files;
+  const isEditable = !!source && !isInFiles;
   const remove = async (position: number) =>
     (await (await loadEdits()).removeSchedule(version, position))
       ? 'The schedule is removed'
@@ -82,7 +73,9 @@ export function NextStarts({ version }: { version: WorkflowDefinition }) {
           </div>
         ))}
         {isEditable && <NewSchedule version={version} />}
-        {note && <p className="note">{note}</p>}
+        {isInFiles && (
+          <p className="note">To change the schedule, edit the source file and push it.</p>
+        )}
       </div>
     </Panel>
   );
@@ -128,7 +121,8 @@ function NewSchedule({ version }: { version: WorkflowDefinition }) {
   const save = async (entry: ScheduleEntry) => {
     if (!(await (await loadEdits()).addSchedule(version, entry))) return 'Nothing has changed';
     setSchedule(undefined);
-    return `${id} is scheduled: ${describeTrigger(entry)}`;
+    const when = version.is_active ? 'is scheduled' : 'is scheduled once you activate it';
+    return `${id} ${when}: ${describeTrigger(entry)}`;
   };
   return (
     <>

@@ -1,63 +1,104 @@
-// Adds or removes a schedule by editing the source of the active version and pushing it.
-import { get } from '../../api/client';
+// Adds or removes a schedule by pushing a new version, which is active only if the workflow is.
+import { get, request } from '../../api/client';
 import { versionPath } from '../../api/routes';
 import type { TimeTrigger, WorkflowDefinition } from '../../api/types';
 import { confirm } from '../../lib/feedback';
 import { toJson } from '../../lib/json';
 import type { ScheduleEntry } from '../../lib/schedule';
 import { plainMessage, push, validate } from '../editor/validation';
-import { withoutSchedule, withSchedule } from './scheduleText';
+import { withActivation, withoutSchedule, withSchedule } from './scheduleText';
+
+interface Edit {
+  ofYaml: (text: string) => string;
+  /** The fields that replace those of a workflow without a stored source. */
+  fields: { schedule?: ScheduleEntry; time_triggers?: TimeTrigger[] };
+  isExpected: (triggers: TimeTrigger[]) => boolean;
+}
+
+/** The other fields of a version's metadata are those that its author has pushed. */
+const SERVER_METADATA = [
+  'workflow_id',
+  'workflow_version_id',
+  'create_time',
+  'version_author',
+  'git_info',
+];
 
 const timingOf = ({ cron, expression, interval, timezone }: TimeTrigger) =>
   toJson([cron, expression, interval, timezone]);
 
+async function prepareYaml(text: string) {
+  return { checked: await validate(text), send: () => push(text) };
+}
+
+async function prepareJson({ workflow, metadata, is_active }: WorkflowDefinition, edit: Edit) {
+  const extraInfo = Object.entries(metadata).filter(([name]) => !SERVER_METADATA.includes(name));
+  const body = {
+    ...Object.fromEntries(extraInfo),
+    is_active,
+    workflow: { ...workflow, ...edit.fields },
+  };
+  const query = { details: true };
+  return {
+    checked: await request('PUT', '/workflows/actions/validate', { query, body }),
+    send: () => request('POST', '/workflows', { body }),
+  };
+}
+
 /** The server checks that the edit has the expected effect. Returns false if the user cancels. */
-async function pushEdit(
-  { workflow: { id }, metadata: { workflow_version_id: version } }: WorkflowDefinition,
-  edit: (text: string) => string,
-  isExpected: (triggers: TimeTrigger[]) => boolean,
-) {
-  const text = edit((await get(`${versionPath(id, version)}/source`)).text);
-  const { errors, definition, base_version_id, changes } = await validate(text);
+async function pushEdit({ workflow: { id }, metadata }: WorkflowDefinition, edit: Edit) {
+  const version = metadata.workflow_version_id;
+  const [stored, source] = await Promise.all([
+    get(versionPath(id, version)),
+    get(`${versionPath(id, version)}/source`),
+  ]);
+  const isActive = !!stored.is_active;
+  const { checked, send } = source.generated
+    ? await prepareJson(stored, edit)
+    : await prepareYaml(withActivation(edit.ofYaml(source.text), isActive));
+  const { errors = [], definition, base_version_id, changes = [] } = checked;
   if (errors.length) throw new Error(errors.map(plainMessage).join('. '));
   if (base_version_id !== version)
     throw new Error(`${id} has changed since this page was loaded. Try again.`);
-  if (definition?.is_active === false || !isExpected(definition?.workflow.time_triggers ?? []))
-    throw new Error(`This form cannot change the schedules in the YAML of ${id}. Use the editor.`);
+  if (
+    (definition?.is_active ?? true) !== isActive ||
+    !edit.isExpected(definition?.workflow.time_triggers ?? [])
+  )
+    throw new Error(`This form cannot change the schedules of ${id}. Use the editor.`);
   const others = changes
     .map(({ path }) => path)
     .filter((path) => path !== 'workflow.time_triggers');
   const question = {
     title: 'Push anyway?',
-    text: `Pushing the YAML of version ${version} with this edit also changes ${others.join(', ')}.`,
+    text: `Pushing version ${version} with this edit also changes ${others.join(', ')}.`,
     verb: 'Push',
   };
   if (others.length && !(await confirm(question))) return false;
-  await push(text);
+  await send();
   return true;
 }
 
 export function addSchedule(version: WorkflowDefinition, entry: ScheduleEntry) {
   const before = version.workflow.time_triggers ?? [];
   const distinct = (triggers: TimeTrigger[]) => new Set(triggers.map(timingOf)).size;
-  return pushEdit(
-    version,
-    (text) => withSchedule(text, entry),
-    (after) => {
+  return pushEdit(version, {
+    ofYaml: (text) => withSchedule(text, entry),
+    fields: { schedule: entry },
+    isExpected(after) {
       if (after.length !== before.length + 1) return false;
       if (distinct(after) > distinct(before)) return true;
       throw new Error(`${version.workflow.id} already has this schedule.`);
     },
-  );
+  });
 }
 
 export function removeSchedule(version: WorkflowDefinition, position: number) {
   const kept = (version.workflow.time_triggers ?? []).toSpliced(position, 1);
   const key = (triggers: TimeTrigger[]) =>
     triggers.map((trigger) => timingOf(trigger) + toJson(trigger.params)).join();
-  return pushEdit(
-    version,
-    (text) => withoutSchedule(text, position),
-    (after) => key(after) === key(kept),
-  );
+  return pushEdit(version, {
+    ofYaml: (text) => withoutSchedule(text, position),
+    fields: { time_triggers: kept.length ? kept : undefined },
+    isExpected: (after) => key(after) === key(kept),
+  });
 }

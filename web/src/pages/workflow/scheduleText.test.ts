@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { withoutSchedule, withSchedule } from './scheduleText';
+import { withActivation, withoutSchedule, withSchedule } from './scheduleText';
 
 const ENTRY = { cron: '*/5 2,3 * * *', timezone: 'Europe/Berlin' };
 
@@ -83,4 +83,17 @@ test('the last schedule takes the keys with it that need one', () => {
   expect(remove('id: a')).toEqual(['id']);
   expect(remove('due: "11:00"')).toEqual(['timezone', 'due']);
   expect(remove('time_triggers: [{}]')).toEqual(['timezone', 'catchup', 'time_triggers']);
+});
+
+test.each([
+  'workflow: {id: a}',
+  '# Sales\r\ntutti: 1\r\nworkflow:\r\n  id: a # one\r\n',
+  '---\n  tutti: 1\n  workflow: {id: a}\n',
+  '{"tutti": 1, "workflow": {"id": "a"}}',
+])('%j is made inactive, and active again', (text) => {
+  const inactive = withActivation(text, false);
+  expect(parse(inactive)).toEqual({ ...parse(text), is_active: false });
+  expect(withActivation(inactive, false)).toBe(inactive);
+  expect(withActivation(inactive, true)).toBe(text);
+  expect(withActivation(text, true)).toBe(text);
 });

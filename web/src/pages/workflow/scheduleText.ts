@@ -35,12 +35,11 @@ function replacePair(text: string, pair: Entry, value: unknown) {
   return text.slice(0, pair.start) + written + text.slice(trimmedEnd(text, pair));
 }
 
-function removePair(text: string, name: string) {
-  const { workflow } = readWorkflow(text);
-  const pair = pairsOf(workflow).find((each) => each.name === name);
+function removePair(text: string, name: string, map: YAMLMap = readWorkflow(text).workflow) {
+  const pair = pairsOf(map).find((each) => each.name === name);
   if (!pair) return text;
   const rest = text.slice(trimmedEnd(text, pair));
-  return workflow.flow
+  return map.flow
     ? text.slice(0, pair.start) + rest.replace(/^\s*,\s*/, '')
     : text.slice(0, lineStart(text, pair.start)) + rest.replace(/^[^\n]*\n?/, '');
 }
@@ -90,5 +89,19 @@ export function withoutSchedule(text: string, position: number) {
   // `catchup` and `timezone` are errors without a key that they apply to.
   const hasDue = pairs.some(({ name }) => name === 'due');
   const dependent = entries.length > 1 ? [] : hasDue ? ['catchup'] : ['catchup', 'timezone'];
-  return [pair.name, ...dependent].reduce(removePair, text);
+  return [pair.name, ...dependent].reduce((rest, name) => removePair(rest, name), text);
+}
+
+/** Makes a push of the text activate its version, or not. */
+export function withActivation(text: string, isActive: boolean) {
+  const rootOf = (yaml: string) => readWorkflow(yaml).document.contents as YAMLMap;
+  if (isActive && String(rootOf(text).get('is_active')) === 'true') return text;
+  const rest = removePair(text, 'is_active', rootOf(text));
+  if (isActive) return rest;
+  const root = rootOf(rest);
+  const at = pairsOf(root).find(({ name }) => /^workflow$/i.test(name))?.start ?? 0;
+  const separator = root.flow
+    ? ', '
+    : ` # Remove this line to activate the next push${indentAt(rest, at)}`;
+  return `${rest.slice(0, at)}is_active: false${separator}${rest.slice(at)}`;
 }
