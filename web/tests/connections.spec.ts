@@ -73,9 +73,12 @@ test('secrets and connections are created, changed and deleted', async ({ page, 
   expect(await readFile(`${node.folder}/value`, 'utf8')).toBe('grüne Wiese');
 
   const options = { user: { secret: 'crm/password', mask: false }, port: 5433, conf: { a: '010' } };
+  await button(page, 'Edit crm').click();
   await node.call('POST', '/connections', {
     connection: { name: 'crm', url: 'sc://spark', ...options },
   });
+  await button(page, 'Save').click();
+  await expect(page.getByRole('alert')).toContainText(/ana.*changed nothing/);
   await page.reload();
   await button(page, 'Edit crm').click();
   await page.getByLabel('Description').fill('Edited');

@@ -43,7 +43,13 @@ function Row({ connection, onEdit }: { connection: Connection; onEdit: () => voi
         <Time at={modify_time} /> by {modified_by}
       </td>
       <ConnectionTest name={name} />
-      <RecordActions kind="connection" name={name} editLabel="Edit" onEdit={onEdit} />
+      <RecordActions
+        kind="connection"
+        name={name}
+        version={connection.version}
+        editLabel="Edit"
+        onEdit={onEdit}
+      />
     </tr>
   );
 }
