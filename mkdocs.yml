@@ -65,6 +65,7 @@ nav:
           - guide/sources.md
           - guide/start-on.md
           - guide/partitions.md
+          - guide/rollups.md
           - guide/lineage.md
           - guide/secrets.md
           - guide/connections.md
@@ -73,6 +74,7 @@ nav:
           - guide/dbt.md
           - guide/templates.md
           - guide/copy.md
+          - guide/pods.md
           - guide/limits.md
           - guide/priorities.md
           - guide/approvals.md

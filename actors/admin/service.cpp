@@ -2,6 +2,7 @@
 
 #include "actors/admin/backup/backup_service.hpp"
 #include "actors/admin/backup/routes.hpp"
+#include "actors/admin/platform_problems.hpp"
 #include "actors/admin/shell/admin_shell.hpp"
 #include "actors/admin/shell/admin_socket.hpp"
 #include "actors/api/api.hpp"
@@ -16,6 +17,7 @@
 #include "actors/http/request_cost.hpp"
 #include "actors/http/server.hpp"
 #include "actors/node/blobs/blob_part.hpp"
+#include "actors/node/blobs/upload_router.hpp"
 #include "actors/node/bulk/bulk_runner.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/executors/executor_port.hpp"
@@ -65,6 +67,7 @@ public:
       return ok;
     if (auto ok = start_node(); !ok)
       return ok;
+    problems_ = std::make_unique<actors::platform_problems>(*node_, *backups_);
     samples_.emplace(*node_);
     if (auto* cluster = node_->cluster()) {
       changes_->unseen_shards = [this] { return shards_without_replica(); };
@@ -107,7 +110,7 @@ public:
     const http::api api{std::move(deps)};
     if (auto ok = open_service_port(api); !ok)
       return ok;
-    if (auto ok = open_executor_port(); !ok)
+    if (auto ok = open_executor_port(api); !ok)
       return ok;
     auto listening = http::server::start(
       server, on_request_threads(login_.in_front_of(api), *requests_, node_->cluster() != nullptr));
@@ -204,10 +207,12 @@ private:
 
   std::string scrape() {
     metrics::sources from{*node_, options_, request_meter_, started_, !not_ready()};
+    from.is_paused = is_paused();
     if (const auto health = backups_->health()) {
       from.backup_age_ms = health->age_ms;
       from.backup_failures = health->failures;
       from.backup_lost_blobs = health->lost_blobs;
+      from.backup_pending_blobs = health->pending_blobs;
     }
     return metrics::scrape(from);
   }
@@ -252,11 +257,14 @@ private:
     return options_.executor_listen.empty() ? 0 : node_->files().connections / 4;
   }
 
-  status open_executor_port() {
+  status open_executor_port(const http::api& api) {
     if (options_.executor_listen.empty())
       return unit{};
+    relayed_api for_steps{.serve = on_request_threads(login_.in_front_of(api), *requests_,
+                                                      node_->cluster() != nullptr),
+                          .body_max = static_cast<std::size_t>(options_.request_body_max)};
     auto opened = start_executor_port(*node_, options_.executor_listen, executor_links_max(),
-                                      std::ref(*requests_));
+                                      std::move(for_steps), std::ref(*requests_));
     if (!opened)
       return opened.error();
     executor_port_ = std::move(*opened);
@@ -312,6 +320,7 @@ private:
     deps.rights.login_required = [this] { return node_->login_required(); };
     deps.records = node_->records();
     deps.blobs = node_->blob_store().service();
+    deps.upload_blob = std::bind_front(&upload_router::upload, node_->blob_store().uploads());
     deps.on_blob_thread = std::bind_front(&blob_part::run, &node_->blob_store());
     deps.hook_warnings = [this, secrets = deps.secrets](const auto& asked, const auto& definition,
                                                         const auto& owner) {
@@ -338,7 +347,10 @@ private:
   }
 
   void describe(std::function<void(boost::json::object)> done) override {
-    node_->cluster()->describe(std::move(done));
+    node_->cluster()->describe([paused = is_paused(), done = std::move(done)](auto cluster) {
+      cluster["paused"] = paused;
+      done(std::move(cluster));
+    });
   }
 
   void make_token(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
@@ -350,12 +362,16 @@ private:
     return actors::node_status(*node_, options_.data, address(), started_);
   }
 
+  boost::json::array platform_problems() const override { return problems_->current(); }
+
   bool ending() const override { return draining_; }
 
   std::optional<error> not_ready() const override {
     if (draining_)
       return error{ec::unavailable, "this node is shutting down"};
     if (auto why = node_->trouble())
+      return why;
+    if (auto why = node_->blob_store().rejection())
       return why;
     if (!node_->is_operational())
       return error{ec::unavailable, node_->cluster()
@@ -375,9 +391,14 @@ private:
     return out;
   }
 
+  /// From the local replica, so that it needs no quorum and a list can call it for each run.
+  bool is_paused() const {
+    const auto pause = node_->store().get(0, engine::pause_key);
+    return pause && *pause;
+  }
+
   std::string describe_slots() const override {
-    // From the local replica, because a list calls this for each of its runs.
-    if (const auto pause = node_->store().get(0, engine::pause_key); pause && *pause)
+    if (is_paused())
       return "the cluster is paused after a restore; resume it with 'tutti cluster resume'";
     if (options_.executor_listen.empty())
       return describe_own_slots();
@@ -419,6 +440,7 @@ private:
   http::request_meter request_meter_;
   std::unique_ptr<node> node_;
   std::optional<backup::backup_service> backups_;
+  std::unique_ptr<actors::platform_problems> problems_;
   std::optional<sample_saver> samples_;
   std::optional<source_scheduler> sources_;
   std::optional<sink_sender> sinks_;

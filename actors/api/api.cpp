@@ -2,6 +2,7 @@
 
 #include "actors/api/api_parts.hpp"
 #include "actors/api/blobs/routes.hpp"
+#include "actors/api/coordination/declarations.hpp"
 #include "actors/api/executors/routes.hpp"
 #include "actors/api/insight/survey.hpp"
 #include "actors/api/preconditions.hpp"
@@ -47,6 +48,7 @@ api::api(api_deps deps) {
   add_unblock_routes(*table, shared);
   add_template_routes(*table, shared);
   add_signal_routes(*table, shared);
+  add_declaration_routes(*table, shared);
   add_output_data_routes(*table, shared);
   add_blob_routes(*table, shared);
   add_permit_routes(*table, shared);

@@ -31,6 +31,8 @@ class credential_source;
 namespace tutti::blobs {
 
 class blob_service;
+struct upload_piece;
+struct upload_progress;
 
 } // namespace tutti::blobs
 
@@ -94,6 +96,10 @@ public:
                                     std::int64_t offset, std::int64_t limit) const = 0;
   /// A sentence on who has the process slots of this node.
   virtual std::string describe_slots() const = 0;
+
+  /// The items of `GET /attention` about members, links, executors, backups and the blob store. It
+  /// may wait for other nodes.
+  virtual boost::json::array platform_problems() const { return {}; }
 };
 
 using answer_handler = std::function<void(result<engine::answer>)>;
@@ -158,6 +164,10 @@ struct api_deps {
   /// Null in tests of other routes. Its calls block, so they belong in `on_blob_thread`.
   std::shared_ptr<::tutti::blobs::blob_service> blobs{};
   std::function<void(std::function<void()>)> on_blob_thread{};
+  /// Stores a piece on the node that has its upload. It does not block.
+  std::function<void(::tutti::blobs::upload_piece,
+                     std::function<void(result<::tutti::blobs::upload_progress>)>)>
+    upload_blob{};
   access_deps rights{};
   /// All four are null in tests of other routes.
   std::shared_ptr<engine::credential_source> credentials{};

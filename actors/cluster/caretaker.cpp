@@ -122,6 +122,7 @@ std::vector<cluster::node_view> caretaker::nodes_now(const std::vector<surveyed_
 
 void caretaker::take(const std::vector<surveyed_node>& seen) {
   auto nodes = nodes_now(seen);
+  cluster::mark_outside_majority(nodes, broken_links_of(seen));
   auto shards = newest_views(seen);
   cluster::placement_rules rules;
   {

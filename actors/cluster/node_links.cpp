@@ -1,5 +1,6 @@
 #include "actors/cluster/node_links.hpp"
 
+#include "actors/cluster/relay_transport.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/messages/stored_message.hpp"
 
@@ -76,6 +77,14 @@ std::vector<cluster::shard_view> newest_views(const std::vector<surveyed_node>& 
   return out;
 }
 
+std::vector<cluster::broken_link> broken_links_of(const std::vector<surveyed_node>& seen) {
+  std::set<cluster::broken_link> links;
+  for (const auto& node : seen)
+    for (const auto peer : node.relayed_peers)
+      links.emplace(std::min(node.node, peer), std::max(node.node, peer));
+  return {links.begin(), links.end()};
+}
+
 result<std::unique_ptr<link::transport>> over_sockets(link::hub_options options,
                                                       link::hub_listener& listener) {
   auto made = link::hub::start(std::move(options), listener);
@@ -117,7 +126,7 @@ status node_links::open(link_targets targets) {
   options.self.incarnation = settings_.incarnation;
   options.self.version = settings_.version;
   options.self.address = settings_.reached_at;
-  auto made = settings_.connect(std::move(options), *this);
+  auto made = relay_transport::start(std::move(options), settings_.connect, *this, this->targets()->clock);
   if (!made)
     return made.error();
   {
@@ -223,6 +232,7 @@ void node_links::take_members(std::string_view payload) {
 
 /// While somebody is not heard, all others hear that.
 void node_links::watch_silence() {
+  watch_tunnels();
   const auto to = targets();
   {
     const std::lock_guard guard{lock_};
@@ -233,6 +243,30 @@ void node_links::watch_silence() {
     if (auto links = self.lock())
       links->tell_silence();
   });
+}
+
+void node_links::watch_tunnels() {
+  std::unique_lock guard{lock_};
+  if (!targets_ || !hub_ || std::exchange(watching_tunnels_, true))
+    return;
+  const auto clock = targets_->clock;
+  const auto interval = hub_->tick_interval();
+  guard.unlock();
+  clock->call_after(interval, [self = weak_from_this()] {
+    if (auto links = self.lock())
+      links->tick_tunnels();
+  });
+}
+
+void node_links::tick_tunnels() {
+  std::shared_ptr<relay_transport> hub;
+  {
+    const std::lock_guard guard{lock_};
+    watching_tunnels_ = false;
+    hub = hub_;
+  }
+  if (hub && hub->tick())
+    watch_tunnels();
 }
 
 void node_links::tell_silence() {

@@ -7,6 +7,7 @@
 #include "actors/shard/messages/shard_map.hpp"
 #include "actors/shard/messages/shard_messages.hpp"
 #include "actors/transport/peer/hub.hpp"
+#include "runtime/cluster/connectivity.hpp"
 #include "runtime/cluster/protocol.hpp"
 
 #include <atomic>
@@ -22,6 +23,8 @@
 #include <vector>
 
 namespace tutti::actors {
+
+class relay_transport;
 
 /// Begins to listen.
 using transport_maker
@@ -97,10 +100,14 @@ struct surveyed_node {
   std::vector<engine::shard_no> lost{}; ///< whose copy on the node cannot be used
   node_gauges gauges{};
   std::vector<shard_led> replicas{}; ///< as in `shards_seen`
+  std::vector<cluster::node_no> relayed_peers{}; ///< likewise
 };
 
 /// Each shard as its newest leader sees it, ascending; those that nobody leads are missing.
 std::vector<cluster::shard_view> newest_views(const std::vector<surveyed_node>& seen);
+
+/// The pairs of nodes that reach each other only through a third one.
+std::vector<cluster::broken_link> broken_links_of(const std::vector<surveyed_node>& seen);
 
 /// A node's words with the others about shards: who leads what, letters, questions, surveys.
 /// Translates between frames and actors; decides nothing. Frames may get lost, and everything here
@@ -211,6 +218,8 @@ private:
 
   std::shared_ptr<const link_targets> targets() const;
   void watch_silence();
+  void watch_tunnels();
+  void tick_tunnels();
   void tell_silence();
   void take_silence(cluster::node_no from, const silence_told& what);
   void send_letters_again(engine::shard_no shard);
@@ -243,7 +252,7 @@ private:
 
   mutable std::mutex lock_; ///< guards what follows
   std::shared_ptr<const link_targets> targets_;
-  std::shared_ptr<link::transport> hub_;
+  std::shared_ptr<relay_transport> hub_;
   std::map<std::uint64_t, survey_state> surveys_;
   std::uint64_t last_survey_ = 0;
   /// The newest word about members: term of the leader, its count, and the word itself.
@@ -251,6 +260,7 @@ private:
   std::string members_word_;
   silence_table silences_;
   bool watching_silence_ = false;
+  bool watching_tunnels_ = false;
   std::int64_t decides_alone_ms_ = 0; ///< when that was last seen to be so; 0: it is not
 };
 

@@ -70,6 +70,9 @@ void node_links::look_here(std::uint64_t number, std::function<void(shards_seen)
       out.shards.push_back(seen(x));
       out.shards.back().term = lead.term;
     }
+    for (const auto& peer : links->peers())
+      if (peer.via != 0)
+        out.relayed_peers.push_back(peer.node);
     here->listener->on_survey(out);
     done(std::move(out));
   };
@@ -100,7 +103,8 @@ void node_links::take_views(cluster::node_no from, shards_seen told) {
                      told.certificate_until_s,
                      std::move(told.lost),
                      told.gauges,
-                     std::move(told.replicas)};
+                     std::move(told.replicas),
+                     std::move(told.relayed_peers)};
   // Who heard no word of a new leader hears it here.
   for (auto& x : what.shards)
     learn(what.node, x.shard, x.term);

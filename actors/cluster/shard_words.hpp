@@ -41,6 +41,7 @@ enum class shard_word : link::frame_kind {
   room = 52,           ///< room_told
   log_wanted = 53,     ///< log_asked
   log_read = 54,       ///< log_answered
+  relayed = 55,        ///< see `relay_transport`
   batch_request = 70,  ///< read_batch_request
   batch_response = 71, ///< read_batch_response
   watch_applied = 72,  ///< empty; see `applied_watch`
@@ -49,6 +50,8 @@ enum class shard_word : link::frame_kind {
   shell_answer = 81,
   backup_request = 90, ///< see actors/admin/backup/replica_access.cpp
   backup_response = 91,
+  upload_request = 95, ///< see actors/node/blobs/upload_router.cpp
+  upload_response = 96,
 };
 
 constexpr link::frame_kind kind_of(shard_word x) {
@@ -227,6 +230,8 @@ struct shards_seen {
   node_gauges gauges{};
   /// The replicas on the node, with their voters; only while it cannot reach some member.
   std::vector<shard_led> replicas{};
+  /// The members that the node reaches only through another one.
+  std::vector<cluster::node_no> relayed_peers{};
 
   template <class self = shards_seen>
   static constexpr auto fields() {
@@ -236,7 +241,8 @@ struct shards_seen {
       model::field(5, "read_only", &self::read_only),
       model::field(6, "certificate_until_s", &self::certificate_until_s),
       model::field(7, "lost", &self::lost), model::field(8, "gauges", &self::gauges),
-      model::field(270, "replicas", &self::replicas));
+      model::field(270, "replicas", &self::replicas),
+      model::field(590, "relayed_peers", &self::relayed_peers));
   }
 };
 

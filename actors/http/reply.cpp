@@ -111,11 +111,15 @@ stream_handle::~stream_handle() {
 }
 
 bool stream_handle::send_event(std::string_view name, std::string_view data, std::string_view id) {
-  if (closed_ || state_->gone)
-    return false;
   auto events = encode_event(name, data);
   if (!id.empty())
     events.insert(0, "id: " + std::string{id} + "\n");
+  return send_encoded(std::move(events));
+}
+
+bool stream_handle::send_encoded(std::string events) {
+  if (closed_ || state_->gone)
+    return false;
   if (state_->buffered.fetch_add(events.size()) + events.size() > state_->buffer_max) {
     if (!state_->gone.exchange(true)) {
       ++count_->slow_streams_total;
@@ -207,6 +211,10 @@ bool responder::client_gone() const {
 
 bool stream::send_event(std::string_view name, std::string_view data, std::string_view id) const {
   return to_->send_event(name, data, id);
+}
+
+bool stream::send_encoded(std::string events) const {
+  return to_->send_encoded(std::move(events));
 }
 
 void stream::close() const {

@@ -108,6 +108,7 @@ public:
   ~stream_handle();
 
   bool send_event(std::string_view name, std::string_view data, std::string_view id = {});
+  bool send_encoded(std::string events);
 
   void close();
 

@@ -117,7 +117,7 @@ private:
 
   void keep_header(beast::string_view name, beast::string_view value) {
     // The source of a webhook decides which headers matter.
-    if (target.starts_with("/api/v3/hooks/")) {
+    if (target.starts_with("/api/v3/hooks/") || std::ranges::count(kept_headers, "*") > 0) {
       message.headers.emplace_back(lower(plain(name)), header_text(plain(value)));
       return;
     }

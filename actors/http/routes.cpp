@@ -196,7 +196,9 @@ std::variant<const route*, response> route_table::find(request& asked) const {
       asked.segments[hook_segments - 1] += "/" + asked.segments[i];
     asked.segments.resize(hook_segments);
   }
-  if (!is_hook && !asked.path.starts_with("/api/v3/sources/") && has_encoded_slash(asked.path))
+  const auto names_signal = asked.path.starts_with("/api/v3/sources/")
+                            || asked.path.starts_with("/api/v3/signal-declarations/");
+  if (!is_hook && !names_signal && has_encoded_slash(asked.path))
     return to_response(
       {ec::bad_request, "path '" + asked.path + "': an encoded slash (%2F) is not allowed"});
   if (asked.segments.size() >= by_size_.size())

@@ -27,6 +27,9 @@ public:
   /// client is gone. A client that reads so slowly that its buffer is full is dropped.
   bool send_event(std::string_view name, std::string_view data, std::string_view id = {}) const;
 
+  /// The same for events that are in their wire format already.
+  bool send_encoded(std::string events) const;
+
   /// Ends the stream in order. Further events are not sent.
   void close() const;
 
@@ -86,7 +89,7 @@ struct server_options {
   std::string tls_cert{};
   std::string tls_key{};
   std::string tls_client_ca{};
-  /// Headers to keep in `request::headers`, in lower case.
+  /// Headers to keep in `request::headers`, in lower case. `*` keeps all.
   std::vector<std::string> kept_headers{};
   /// Names by which clients reach it; see `site_guard`.
   std::vector<std::string> allowed_hosts;

@@ -4,6 +4,7 @@
 #include "actors/node/kubernetes_place.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_reads.hpp"
+#include "runtime/base/log.hpp"
 
 #include <unistd.h>
 
@@ -56,7 +57,9 @@ input_locator input_locator_of(const node& member) {
 
 file_part::file_part(const config::node_options& options, std::size_t thread_count,
                      const connections& with)
-  : thread_count_(thread_count) {
+  : thread_count_(thread_count),
+    parked_(
+      std::make_shared<files::parked_uploads>(std::bind_front(&file_part::call_aside, this))) {
   std::error_code failure;
   const auto data = std::filesystem::canonical(options.data, failure);
   runner_ = std::make_shared<files::staging_runner>(files::staging_deps{
@@ -71,6 +74,8 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
                        const auto& request) { return locate(request.step, request.files.inputs); },
     .plan_sandbox = with.plan_sandbox,
     .call_aside = [this](std::function<void()> call) { call_aside(std::move(call)); },
+    .parked = parked_,
+    .storage_timeout_ms = options.result_storage_timeout_ms,
     .on_preparing =
       [report = with.report](const std::string& uuid) {
         engine::job_update update;
@@ -78,6 +83,12 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
         update.phase = engine::job_update::phase_type::preparing;
         update.time = wall_ms();
         report(std::move(update));
+      },
+    .on_storing =
+      [report = with.report](const std::string& uuid, std::int64_t start_time,
+                             const std::string& obstacle) {
+        log::warning("step-results-waiting", {{"job", uuid}, {"why", obstacle}});
+        report(storing_job(uuid, start_time, obstacle));
       },
     .on_event =
       [report = with.report](const std::string& uuid, const worker::job_event& event,
@@ -102,6 +113,7 @@ void file_part::stop() {
     const std::scoped_lock guard{mutex_};
     stopping_ = true;
   }
+  parked_->stop();
   if (pool_)
     pool_->stop();
 }

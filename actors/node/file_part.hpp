@@ -34,6 +34,8 @@ public:
 
   const std::shared_ptr<files::staging_runner>& runner() const { return runner_; }
 
+  files::parked_uploads& parked() const { return *parked_; }
+
   /// Waits for the calls that have started. @pre the runner is stopped
   void stop();
 
@@ -42,6 +44,7 @@ public:
 
 private:
   std::size_t thread_count_;
+  std::shared_ptr<files::parked_uploads> parked_;
   std::shared_ptr<files::staging_runner> runner_;
   std::mutex mutex_;
   bool stopping_ = false;

@@ -12,6 +12,7 @@
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
+#include "actors/node/executors/pod_admission.hpp"
 #include "actors/node/file_part.hpp"
 #include "actors/node/hooks/mail_setup.hpp"
 #include "actors/node/kubernetes_place.hpp"
@@ -35,6 +36,7 @@
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/jobs/room.hpp"
 #include "storage/raft/membership.hpp"
@@ -350,8 +352,20 @@ void node::start_pool(executor_deps& work) {
                .login_required = [this] { return login_required(); },
                .credentials = credentials_,
                .post = std::bind_front(&pool_handle::post, pool_)};
-  if (cluster_)
-    cluster_->wire_up(pool_, work.pool);
+  work.pool.allows_relay = [this] {
+    return options_.step_server.empty()
+           && (!cluster_ || cluster_->protocol() >= engine::protocol_5);
+  };
+  if (!cluster_)
+    return;
+  work.is_healthy = [this] { return !read_only(); };
+  // Executors report, and store their files and logs, through their member.
+  work.pool.is_healthy = [this] {
+    const auto peers = cluster_->links().peers();
+    const auto reached = 1 + std::ranges::count_if(peers, &link::peer_state::up);
+    return 2 * reached > std::ssize(peers) && !read_only() && !blobs_->rejection();
+  };
+  cluster_->wire_up(pool_, work.pool);
 }
 
 std::shared_ptr<const engine::engine_options> node::engine_options() const {
@@ -486,6 +500,7 @@ void node::start_pods(const executor_deps& work) {
   deps.log_reads_max = limits.streams_max - 1;
   deps.tell = tell;
   deps.credentials = credentials_;
+  deps.issue_pod_token = std::bind_front(&issue_pod_token, std::cref(*this), credentials_);
   if (work.peers)
     deps.leads = std::bind_front(&job_peers::leads, work.peers);
   deps.now = wall_ms;

@@ -1,5 +1,6 @@
 #include "actors/node/pod_rules_file.hpp"
 
+#include "actors/node/kubernetes_place.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/engine/job/pod_patch.hpp"
 
@@ -46,6 +47,17 @@ read_pod_rules(const config::node_options& options) {
   if (!fields)
     return error{ec::bad_request, "kubernetes-pod-fields: " + fields.error().message};
   rules.allowed_fields = std::move(*fields);
+  rules.executor_image = options.kubernetes_executor_image;
+  if (!rules.executor_image.empty() && kubernetes_of(options, real_surroundings()).api.empty())
+    return bad_request("kubernetes-executor-image is set, but the node is not connected to "
+                       "Kubernetes; set kubernetes-api");
+  rules.executor_arguments = {"--join",
+                              options.kubernetes_executor_join,
+                              "--step-log-max-bytes",
+                              std::to_string(options.step_log_max_bytes) + "B",
+                              "--result-storage-timeout",
+                              std::to_string(options.result_storage_timeout_ms) + "ms"};
+  rules.start_timeout_ms = options.kubernetes_start_timeout_ms;
   if (const auto& file = options.kubernetes_pod_template; !file.empty()) {
     auto manifest = read_pod_template(file);
     if (!manifest) {

@@ -11,7 +11,7 @@ struct pod_rules;
 
 namespace tutti::actors {
 
-/// Reads the options `kubernetes-pod-template` and `kubernetes-pod-fields`.
+/// Reads the pod template, and the other options for the manifests of pods.
 result<std::shared_ptr<const engine::pod_rules>>
 read_pod_rules(const config::node_options& options);
 

@@ -6,7 +6,31 @@ bool is_s3_url(const std::string& location) {
   return location.starts_with("s3://");
 }
 
+status validate_s3(const blob_options& options) {
+  const auto& identity = options.s3_identity;
+  const auto& encryption = options.s3_encryption;
+  const auto uses_kms = encryption == "aws:kms" || encryption == "aws:kms:dsse";
+  if (identity != "keys" && identity != "web-identity" && identity != "container"
+      && identity != "instance")
+    return bad_request("s3-identity is '" + identity
+                       + "'; expected keys, web-identity, container or instance");
+  if (encryption != "default" && encryption != "AES256" && !uses_kms)
+    return bad_request("s3-encryption is '" + encryption
+                       + "'; expected default, AES256, aws:kms or aws:kms:dsse");
+  if (identity != "keys" && !options.s3_credentials_file.empty())
+    return bad_request("s3-credentials-file has no effect with s3-identity " + identity
+                       + "; remove one of them");
+  if (identity == "keys" && !options.s3_identity_endpoint.empty())
+    return bad_request("s3-identity-endpoint has no effect unless s3-identity is web-identity, "
+                       "container or instance");
+  if (!uses_kms && !options.s3_kms_key.empty())
+    return bad_request("s3-kms-key has no effect unless s3-encryption is aws:kms or aws:kms:dsse");
+  return unit{};
+}
+
 status validate_blobs(const blob_options& options, bool backs_up_to_s3) {
+  if (auto ok = validate_s3(options); !ok)
+    return ok;
   const auto& store = options.blob_store;
   if (is_s3_url(store))
     return unit{};

@@ -22,12 +22,27 @@ bool applies_to_executors(const option<node_options>& line) {
   const auto has = [](const auto& names, std::string_view name) {
     return std::find(names.begin(), names.end(), name) != names.end();
   };
-  return has(others, line.name) || (has(sections, line.section) && !has(of_members, line.name));
+  return has(others, line.name) || line.name == "reserve-disk-bytes"
+         || (has(sections, line.section) && !has(of_members, line.name));
 }
 
 bool has_host_and_port(const std::string& address) {
   const auto where = read_endpoint(address);
   return where && where->port != 0;
+}
+
+status validate_executor_pods(const node_options& options) {
+  const auto members = split_list(options.kubernetes_executor_join);
+  if (options.kubernetes_executor_image.empty() != members.empty())
+    return bad_request("set both kubernetes-executor-image and kubernetes-executor-join to run "
+                       "steps in pods, or neither");
+  if (!std::ranges::all_of(members, has_host_and_port))
+    return bad_request("kubernetes-executor-join is '" + options.kubernetes_executor_join
+                       + "'; expected HOST:PORT, or several separated by commas");
+  if (!members.empty() && options.executor_listen.empty())
+    return bad_request("kubernetes-executor-image requires executor-listen, the port to which the "
+                       "pods of steps connect");
+  return unit{};
 }
 
 } // namespace
@@ -36,9 +51,11 @@ std::vector<option<node_options>> executor_lines() {
   using options = node_options;
   constexpr bounds lease_bounds{5000, 3'600'000};
   return {
-    choice<options>("role", &options::role, {"member", "executor"},
-                    "'member': the node stores data and serves the API. 'executor': it only runs "
-                    "step processes for the members in 'join'. See docs/operate/executors.md."),
+    choice<options>(
+      "role", &options::role, {"member", "executor", "pod"},
+      "'member': the node stores data and serves the API. 'executor': it only runs "
+      "step processes for the members in 'join'. See docs/operate/executors.md. 'pod': "
+      "set by Tutti itself in the pod of a step."),
     text<options>("executor-name", &options::executor_name, 253,
                   "Name of this executor in lists and attempts. Empty: the host name."),
     text<options>("executor-listen", &options::executor_listen, 300,
@@ -61,7 +78,7 @@ status validate_executor(const node_options& options) {
   if (members.empty() || !std::all_of(members.begin(), members.end(), has_host_and_port))
     return bad_request("join is '" + options.join + "'; an executor needs the 'executor-listen' "
                        + "addresses of members, as HOST:PORT separated by commas");
-  if (options.token.empty() == options.token_file.empty())
+  if (!options.is_pod() && options.token.empty() == options.token_file.empty())
     return bad_request(
       "an executor needs either token or token-file; create a token with 'tutti executor token'");
   if (options.init_cluster)
@@ -79,7 +96,7 @@ status validate_executor_port(const node_options& options) {
     return bad_request("executor-name is set, but role is 'member'; add --role executor");
   if (!options.executor_listen.empty() && !has_host_and_port(options.executor_listen))
     return bad_request("executor-listen is '" + options.executor_listen + "'; expected IP:PORT");
-  return unit{};
+  return validate_executor_pods(options);
 }
 
 } // namespace tutti::config

@@ -11,7 +11,7 @@ namespace tutti::config {
 struct node_options;
 
 struct executor_options {
-  /// `member` or `executor`.
+  /// `member`, `executor` or `pod`.
   std::string role = "member";
   /// Of an executor. Empty: the host name.
   std::string executor_name{};
@@ -19,7 +19,10 @@ struct executor_options {
   std::string executor_listen{};
   std::int64_t executor_lease_ms = 60'000;
 
-  bool is_executor() const { return role == "executor"; }
+  /// The executor of one attempt.
+  bool is_pod() const { return role == "pod"; }
+
+  bool is_executor() const { return role == "executor" || is_pod(); }
 };
 
 std::vector<option<node_options>> executor_lines();

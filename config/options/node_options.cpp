@@ -62,9 +62,9 @@ lines server_lines() {
     integer("in-flight-requests-max", &self::in_flight_requests_max, {1, 1'000'000},
             "Maximum number of concurrent requests, excluding health checks and waiting clients. "
             "Further requests are rejected with a retryable error."),
-    duration("drain-timeout", &self::drain_timeout_ms, {0, hour},
-             "Time allowed for requests to finish during shutdown, and on an executor for running "
-             "steps. Step processes keep running."),
+    duration("drain-timeout", &self::drain_timeout_ms, {0, 7 * 24 * hour},
+             "Time allowed for requests to finish during shutdown. The step processes of a member "
+             "keep running. An executor waits this long for its steps, and then stops them."),
     text("outbound-proxy", &self::outbound_proxy, 1000,
          "URL of an HTTP proxy for the OpenID Connect issuer, HTTP steps and webhooks. Empty: no "
          "proxy. The variables http_proxy and https_proxy are ignored."),
@@ -146,7 +146,7 @@ lines security_lines() {
              "Validity of a step token for other systems. Tutti itself accepts the token for as "
              "long as the step runs."),
     text("step-server", &self::step_server, 1000,
-         "API URL that steps receive as $TUTTI_SERVER. Empty: the address of this node."),
+         "API URL that steps receive as $TUTTI_SERVER. Empty: the node that runs the step."),
     choice<self>("audit", &self::audit, {"auto", "all", "off"},
                  "What the audit log records. 'auto': all changes and denied requests with "
                  "authentication enabled, otherwise only administration and secrets."),
@@ -224,6 +224,9 @@ lines engine_lines() {
     duration<self>("signal-retention", &self::signal_retention_ms, {0, 3650 * day},
                    "Retention period of signal events. The ten most recent events of each signal "
                    "are always kept. 0s: unlimited."),
+    duration<self>("partition-retention", &self::partition_retention_ms, {0, 3650 * day},
+                   "Retention period of what a workflow has done for a date or key, from its last "
+                   "change. It is also kept while its latest run exists. 0s: unlimited."),
   };
 }
 
@@ -262,6 +265,10 @@ lines process_lines() {
     bytes("environment-cache", &self::environment_cache_bytes, {0, 1024 * gb},
           "Disk space for Python environments, and as much again for the cache directories of "
           "Python steps. The least recently used ones are removed first."),
+    duration(
+      "result-storage-timeout", &self::result_storage_timeout_ms, {0, 7 * 24 * hour},
+      "Time that a step which has succeeded keeps its files and logs while the blob store is "
+      "unavailable. After that, the attempt fails, or only the end of its log is kept."),
     bytes("bundle-cache", &self::bundle_cache_bytes, {0, 1024 * gb},
           "Disk space for unpacked bundles. The least recently used ones are removed first."),
     text("papermill", &self::papermill, 4096,
@@ -276,7 +283,7 @@ lines process_lines() {
 lines kubernetes_lines() {
   return {
     text("kubernetes-api", &self::kubernetes_api, 300,
-         "URL of the Kubernetes API for Kubernetes and notebook steps. Empty: the in-cluster API "
+         "URL of the Kubernetes API for the pods of steps. Empty: the in-cluster API "
          "if tuttid runs in a pod with a service account. 'none': disable Kubernetes."),
     text("kubernetes-namespace", &self::kubernetes_namespace, 63,
          "Namespace in which pods are created. Empty: the namespace of the service account, or "
@@ -293,6 +300,15 @@ lines kubernetes_lines() {
          "Comma-separated pod fields that a step may set in kubernetes.pod, such as "
          "default,spec.volumes.configMap. 'default' allows placement, resources, emptyDir volumes "
          "and reduced privileges."),
+    text("kubernetes-executor-image", &self::kubernetes_executor_image, 512,
+         "Tutti's own image, from which an init container copies the executor into the pod of a "
+         "step. Empty: Shell, Python and data steps cannot run in pods. See docs/guide/pods.md."),
+    text("kubernetes-executor-join", &self::kubernetes_executor_join, 4000,
+         "Comma-separated HOST:PORT addresses at which the pods of steps reach 'executor-listen' "
+         "of the members, or one Service in front of them."),
+    duration("kubernetes-start-timeout", &self::kubernetes_start_timeout_ms, {second, day},
+             "Time that a scheduled pod has to pull its images and connect its executor. After "
+             "that, the pod is deleted and the attempt is a platform failure."),
   };
 }
 
@@ -415,6 +431,8 @@ lines backup_lines() {
     duration<self>("backup-retention", &self::backup_retention_ms, {second, 3650 * day},
                    "Minimum time for which backups are kept. They are deleted after about twice "
                    "this time."),
+    integer<self>("backup-concurrency", &self::backup_concurrency, {1, backup_concurrency_max},
+                  "Maximum number of files that a backup copies at a time."),
   };
 }
 
@@ -442,6 +460,20 @@ lines storage_lines() {
                "$AWS_ACCESS_KEY_ID and $AWS_SECRET_ACCESS_KEY."),
     path<self>("s3-ca-file", &self::s3_ca_file,
                "PEM file with the CAs to trust for S3. Empty: the CAs of the system."),
+    choice<self>("s3-identity", &self::s3_identity,
+                 {"keys", "web-identity", "container", "instance"},
+                 "Source of the S3 credentials. 'keys': an access key. 'web-identity': a role that "
+                 "is assumed with a token file. 'container': the role of an ECS task or EKS pod. "
+                 "'instance': the role of the EC2 instance."),
+    text<self>("s3-identity-endpoint", &self::s3_identity_endpoint, 1000,
+               "URL of the service that issues the credentials of 's3-identity'. Empty: the one "
+               "that the AWS SDKs use."),
+    choice<self>("s3-encryption", &self::s3_encryption,
+                 {"default", "AES256", "aws:kms", "aws:kms:dsse"},
+                 "Server-side encryption of the objects that this node writes. 'default': that of "
+                 "the bucket."),
+    text<self>("s3-kms-key", &self::s3_kms_key, 2048,
+               "ID, ARN or alias of the KMS key for 's3-encryption'. Empty: the AWS managed key."),
   };
 }
 

@@ -91,6 +91,7 @@ struct node_options : workflow_limits,
   bool notebook_ignore_image = false;
   std::string uv = "uv";
   std::int64_t environment_cache_bytes = std::int64_t{20} << 30U;
+  std::int64_t result_storage_timeout_ms = 12LL * 3'600'000;
   std::int64_t bundle_cache_bytes = std::int64_t{2} << 30U;
 
   /// URL; empty: that of the pod's own cluster, if there is one; `none`: none.
@@ -100,6 +101,10 @@ struct node_options : workflow_limits,
   std::string kubernetes_ca_file;
   std::string kubernetes_pod_template;
   std::string kubernetes_pod_fields = "default";
+  /// Empty: there are no executor pods.
+  std::string kubernetes_executor_image{};
+  std::string kubernetes_executor_join{};
+  std::int64_t kubernetes_start_timeout_ms = 900'000;
 
   /// Names, `*.example.com` or `*`, separated by commas.
   std::string http_step_hosts;

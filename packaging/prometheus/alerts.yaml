@@ -117,3 +117,78 @@ groups:
         annotations:
           summary: Some gauges are too low, so other alerts may stay silent.
           description: "The node hangs, is overloaded, or has more queues than a scrape reads."
+      - alert: TuttiLinkBroken
+        expr: tutti_peers_relayed > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Two nodes reach each other only through a third one.
+          description: "'tutti cluster status' names the link."
+      - alert: TuttiClusterPaused
+        expr: max by (job) (tutti_paused) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster is paused after a restore, so no work runs.
+          description: "Run 'tutti cluster resume --dry-run', then 'tutti cluster resume'."
+      - alert: TuttiExecutorUnhealthy
+        expr: max by (job) (tutti_executors{state="unhealthy"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An executor gets no steps because its disk is full or failing.
+          description: "Run 'tutti executor list'."
+      - alert: TuttiExecutorLost
+        expr: max by (job) (tutti_executors_lost) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: An executor was lost without a drain, and has not returned.
+          description: "'tutti attention' names it. Its steps are retried."
+      - alert: TuttiBlobStoreFailing
+        expr: >-
+          rate(tutti_blob_failures_total{reason=~"blob_store_unavailable|disk_full"}[5m]) > 0
+          or tutti_blob_store_rejected > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The blob store fails, so steps wait for their files and logs to be stored.
+          description: "'tutti attention' and 'tutti why' give the cause."
+      - alert: TuttiBlobsLost
+        expr: >-
+          sum by (job) (increase(tutti_blob_failures_total{reason="blob_data_lost"}[1h])) > 0
+          or max by (job) (tutti_backup_lost_blobs) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Blobs are missing from the blob store.
+          description: "Look for a lifecycle rule or a second cluster that deletes objects."
+      - alert: TuttiBackupOld
+        expr: max by (job) (tutti_backup_age_seconds) > 1800
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The newest continuous backup is more than 30 minutes old.
+          description: "Run 'tutti backup status'. Raise this limit if backup-interval is longer."
+      - alert: TuttiBackupStopped
+        expr: >-
+          max by (job) (max_over_time(tutti_backup_age_seconds[1d]))
+          unless max by (job) (tutti_backup_age_seconds)
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: No node takes continuous backups any more.
+          description: "Start a node that has the option backup-to."
+      - alert: TuttiSourceFailing
+        expr: sum by (job) (tutti_sources{health=~"failing|overdue"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A source fails or is overdue, so its runs do not start.
+          description: "Run 'tutti attention'."
+      - alert: TuttiSinkBehind
+        expr: max by (job, sink) (tutti_sink_lag_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Events have waited for a sink for more than 15 minutes.
+          description: "Run 'tutti sink list'."

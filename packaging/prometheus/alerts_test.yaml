@@ -151,3 +151,83 @@ tests:
       - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
         eval_time: 1h
         exp_samples: [{labels: '{alertname="TuttiMetricsIncomplete", job="tutti-bad", instance="a"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_peers_relayed{job="tutti-bad", instance="a"}', values: '1x70'}
+      - {series: 'tutti_peers_relayed{job="tutti-good", instance="a"}', values: '0x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiLinkBroken", job="tutti-bad", instance="a"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_paused{job="tutti-bad", instance="a"}', values: '1x70'}
+      - {series: 'tutti_paused{job="tutti-good", instance="a"}', values: '0x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiClusterPaused", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_executors{job="tutti-bad", instance="a", state="unhealthy"}', values: '1x70'}
+      - {series: 'tutti_executors{job="tutti-good", instance="a", state="unhealthy"}', values: '0x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiExecutorUnhealthy", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_executors_lost{job="tutti-bad", instance="a"}', values: '1x70'}
+      - {series: 'tutti_executors_lost{job="tutti-good", instance="a"}', values: '0x59 1x10'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiExecutorLost", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_blob_failures_total{job="tutti-bad", instance="a", reason="disk_full"}', values: '0+5x70'}
+      - {series: 'tutti_blob_failures_total{job="tutti-good", instance="a", reason="disk_full"}', values: '5x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiBlobStoreFailing", job="tutti-bad", instance="a", reason="disk_full"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_backup_lost_blobs{job="tutti-bad", instance="a"}', values: '3x70'}
+      - {series: 'tutti_backup_lost_blobs{job="tutti-good", instance="a"}', values: '0x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiBlobsLost", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_backup_age_seconds{job="tutti-bad", instance="a"}', values: '0+60x70'}
+      - {series: 'tutti_backup_age_seconds{job="tutti-good", instance="a"}', values: '20x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiBackupOld", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_backup_age_seconds{job="tutti-bad", instance="a"}', values: '20x10'}
+      - {series: 'tutti_backup_age_seconds{job="tutti-good", instance="a"}', values: '20x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiBackupStopped", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_sources{job="tutti-bad", instance="a", health="failing"}', values: '1x70'}
+      - {series: 'tutti_sources{job="tutti-good", instance="a", health="failing"}', values: '0x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiSourceFailing", job="tutti-bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'tutti_sink_lag_seconds{job="tutti-bad", instance="a", sink="s"}', values: '1000x70'}
+      - {series: 'tutti_sink_lag_seconds{job="tutti-good", instance="a", sink="s"}', values: '5x70'}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="TuttiSinkBehind", job="tutti-bad", sink="s"}', value: 1}]

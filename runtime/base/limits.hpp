@@ -21,6 +21,8 @@ struct workflow_limits {
   std::int64_t leaf_steps_max = 10'000'000;
   std::int64_t depth_max = 10;                           ///< a child of this depth is refused
   std::int64_t signal_retention_ms = 400LL * 86'400'000; ///< 0 = for ever
+  /// How long the record of a key outlives its last change; 0 = permanently.
+  std::int64_t partition_retention_ms = 800LL * 86'400'000;
 
   /// Takes over the limits of another struct, and leaves the members of a derived one alone.
   void set_limits(const workflow_limits& from) { *this = from; }

@@ -21,6 +21,7 @@ inline constexpr std::string_view previous_run = "previous_run";
 inline constexpr std::string_view permit = "permit";
 inline constexpr std::string_view process_slot = "process_slot";
 inline constexpr std::string_view environment = "environment";
+inline constexpr std::string_view blob_store = "blob_store";
 inline constexpr std::string_view worker_unassigned = "worker_unassigned";
 inline constexpr std::string_view pod_pending = "pod_pending";
 inline constexpr std::string_view sleeping = "sleeping";
@@ -35,5 +36,8 @@ inline constexpr std::string_view scheduled = "scheduled";
 inline constexpr std::string_view trigger_inactive = "trigger_inactive";
 inline constexpr std::string_view trigger_delayed = "trigger_delayed";
 inline constexpr std::string_view signal_dropped = "signal_dropped";
+inline constexpr std::string_view key_waiting = "key_waiting";
+inline constexpr std::string_view key_missed = "key_missed";
+inline constexpr std::string_view interval_gap = "interval_gap";
 
 } // namespace tutti::wait_reason

@@ -94,7 +94,8 @@ private:
 
   bool may_lead(node_no node) const {
     auto* x = find(node);
-    return x && acts(*x) && (x->mode == node_mode::active || x->mode == node_mode::cordoned);
+    return x && acts(*x) && !x->is_outside_majority
+           && (x->mode == node_mode::active || x->mode == node_mode::cordoned);
   }
 
   void count(const shard_view& x) {

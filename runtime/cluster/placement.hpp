@@ -35,6 +35,8 @@ struct node_view {
   std::int64_t read_only_ms = 0; ///< for how long it has been so
   std::string zone{};            ///< empty: none
   std::uint64_t group = 0;       ///< see replica_groups.hpp
+  /// It lacks a direct link to one of a fully connected majority, which takes over its shards.
+  bool is_outside_majority = false;
 };
 
 /// A shard as its leader sees it.

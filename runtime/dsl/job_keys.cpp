@@ -161,6 +161,7 @@ private:
     const auto hands_on = x_.step.kind == step_kind::subworkflow || (type && !built_in)
                           || built_in == step_type::notebook;
     const auto isolates = key == "run_as"
+                          || (is_process && key == "kubernetes" && names_pod_image(item))
                           || (is_process && key == "container" && item.value.find("image"));
     const auto runs_no_process = x_.step.kind == step_kind::step && !hands_on && built_in
                                  && !is_process && !item_.value.find("sub_type");
@@ -177,6 +178,12 @@ private:
     if (key == "kubernetes"
         && (built_in == step_type::kubernetes || built_in == step_type::notebook))
       return params_.add(kubernetes_as_params(item), where_);
+    if (key == "kubernetes" && built_in == step_type::shell
+        && (in_.strict || names_pod_image(item))) {
+      auto pod = kubernetes_as_params(item);
+      pod.key.text += "<pmap>";
+      return params_.add(pod, where_);
+    }
     if (built_in != step_type::shell || key != "env")
       return params_.add(item, where_);
     auto texts = item;

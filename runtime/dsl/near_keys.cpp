@@ -68,7 +68,7 @@ constexpr foreign_key foreign_in_job[]
      {" steptype ", "type"}};
 constexpr foreign_key foreign_in_process[]
   = {{" image container docker cpu gpu resources ", "",
-      "write container: {image: ...} and sandbox: {cpu: ...}; a pod needs type: kubernetes"},
+      "write container: {image: ...} and sandbox: {cpu: ...}; for a pod, kubernetes: {image: ...}"},
      {" envvars environment envs variables ", "env"},
      {" cwd workdir workingdirectory ", "working_dir"},
      {" cmd commandline commands bash bashcommand run args ", "command"},

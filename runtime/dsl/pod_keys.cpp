@@ -43,4 +43,8 @@ entry kubernetes_as_params(entry kubernetes) {
   return kubernetes;
 }
 
+bool names_pod_image(const entry& kubernetes) {
+  return kubernetes.value.find("image") != nullptr || kubernetes.value.find("!image") != nullptr;
+}
+
 } // namespace tutti::dsl

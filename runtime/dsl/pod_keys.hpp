@@ -8,4 +8,7 @@ namespace tutti::dsl {
 /// `env` become strings, and each list of maps in `pod` becomes a map with the keys `_0`, `_1`.
 entry kubernetes_as_params(entry kubernetes);
 
+/// Whether the map has an image. Otherwise it is an ordinary param of a shell job.
+bool names_pod_image(const entry& kubernetes);
+
 } // namespace tutti::dsl

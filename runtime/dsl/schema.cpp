@@ -202,7 +202,7 @@ timeTrigger:
 signalTrigger:
   type: object
   properties:
-    definitions: {additionalProperties: {properties: {match_params: {}, join_keys: {}}}}
+    definitions: {additionalProperties: {properties: {match_params: {}, join_keys: {}, within: {}}}}
     params: *params
     condition: {}
     dedup_expr: {}
@@ -212,6 +212,7 @@ signalDependency:
   type: object
   properties:
     name: {}
+    any_date_format: {}
     match_params:
       additionalProperties: {properties: {param: *param, operator: {enum: ["=", ">", ">=", "<", "<="]}}}
 signalOutput: {type: object, properties: {name: {}, params: *params, payload: *params}}

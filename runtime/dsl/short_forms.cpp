@@ -303,8 +303,13 @@ json::value signal_list(const node& x, const path& where, const form_context& ct
                                     : signal_param(*key, item, here, ctx, false);
       }
       json::object made{{"name", signal.key.text}};
+      const auto has_equality = waits && std::ranges::any_of(params, [](const auto& condition) {
+                                  return condition.value().at("operator") == "=";
+                                });
       if (!params.empty())
         made[waits ? "match_params" : "params"] = std::move(params);
+      if (has_equality)
+        made["any_date_format"] = true;
       all.push_back(std::move(made));
     }
   return all;

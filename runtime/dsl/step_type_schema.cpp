@@ -6,6 +6,8 @@
 #include <boost/json/array.hpp>
 #include <boost/json/value.hpp>
 
+#include <array>
+
 namespace tutti::dsl {
 
 namespace {
@@ -55,6 +57,11 @@ boost::json::array catalog_of(const std::vector<param_spec>& specs) {
   return out;
 }
 
+const char* pod_support_name(model::step_types::pod_support support) {
+  constexpr std::array names{"none", "plain", "executor", "optional_executor"};
+  return names.at(static_cast<std::size_t>(support));
+}
+
 } // namespace
 
 void add_step_type_properties(boost::json::object& properties) {
@@ -81,6 +88,7 @@ boost::json::object step_type_catalog() {
                                              {"summary", type.summary},
                                              {"map", type.map},
                                              {"accepts_pod", model::step_types::accepts_pod(type)},
+                                             {"pod", pod_support_name(type.pod)},
                                              {"example", type.example},
                                              {"params", catalog_of(type.params)}});
   boost::json::object catalog{{"types", std::move(types)},

@@ -74,13 +74,16 @@ struct signal_match_param_def {
 struct signal_dependency_definition {
   std::string name;
   std::optional<ordered_map<signal_match_param_def>> match_params;
+  /// `=` takes `20260105` and `2026-01-05` for one another. `wait_for` sets it.
+  std::optional<bool> any_date_format{};
 
   bool operator==(const signal_dependency_definition&) const = default;
 
   template <class self = signal_dependency_definition>
   static constexpr auto fields() {
     return field_list(field(1, "name", &self::name, emit::not_empty),
-                      field(2, "match_params", &self::match_params, emit::not_empty));
+                      field(2, "match_params", &self::match_params, emit::not_empty),
+                      field(650, "any_date_format", &self::any_date_format, emit::not_empty));
   }
 };
 
@@ -106,13 +109,16 @@ struct signal_output_definition {
 struct signal_trigger_entry {
   std::optional<ordered_map<signal_match_param>> match_params;
   std::optional<std::vector<std::string>> join_keys;
+  /// Of a rollup: one of the `join_keys`, with the `day`, `week` or `month` that stands for it.
+  std::optional<ordered_map<std::string>> within{};
 
   bool operator==(const signal_trigger_entry&) const = default;
 
   template <class self = signal_trigger_entry>
   static constexpr auto fields() {
     return field_list(field(1, "match_params", &self::match_params, emit::not_empty),
-                      field(2, "join_keys", &self::join_keys, emit::not_empty));
+                      field(2, "join_keys", &self::join_keys, emit::not_empty),
+                      field(650, "within", &self::within, emit::not_empty));
   }
 };
 

@@ -3,6 +3,7 @@
 #include "runtime/base/error.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/instance.hpp"
+#include "runtime/model/signals/run_interval.hpp"
 
 #include <cstdint>
 #include <string>
@@ -33,6 +34,7 @@ struct instance_facts {
   const model::access_control* param_access = nullptr;
   /// Defines the data interval; null = each day.
   const model::time_trigger* schedule = nullptr;
+  const model::run_interval* interval = nullptr; ///< takes precedence; may be null
 };
 
 /// Every step has this BOOLEAN: whether its conditions allowed it to run (spec 02 §7.7).

@@ -76,8 +76,12 @@ result<model::value> interval_date(std::string_view name, const instance_facts& 
   daily.cron = "0 0 * * *";
   daily.timezone = to_text(*zone_name);
   daily.run_in_gap = true;
-  const auto interval = cron::interval_of_run(
-    instance.schedule ? cron::trigger_of(*instance.schedule) : daily, run_ms);
+  const auto* stored = instance.interval;
+  const auto interval
+    = stored && stored->run_ts == run_ms
+        ? cron::data_interval{.start = stored->start, .end = stored->end}
+        : cron::interval_of_run(instance.schedule ? cron::trigger_of(*instance.schedule) : daily,
+                                run_ms);
   if (!interval)
     return interval.error();
   const auto ms = name.starts_with("DATA_INTERVAL_START") ? interval->start : interval->end;

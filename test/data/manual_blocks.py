@@ -10,7 +10,7 @@ from markdown_pages import all_pages, code_blocks, comment_before
 MARKER = "not run: "
 # The root key that identifies each kind of document.
 DOCUMENT_KINDS = {"by_type": "default_params", "definition": "template", "connection": "connection", "source": "source", "sink": "sink",
-                  "workflow": "workflow"}
+                  "signal": "signal", "workflow": "workflow"}
 # Prometheus and Kubernetes.
 FOREIGN_KEYS = {"scrape_configs", "rules", "spec"}
 PROGRAM = "/opt/example/work"
@@ -35,7 +35,8 @@ def name_of(value):
     """The ID of the workflow or of the first job, the name of another document, or else the first key."""
     if isinstance(value, list):
         return next(iter(value[0].values()))["id"]
-    for key, field in (("workflow", "id"), ("connection", "name"), ("source", "signal"), ("sink", "name"), ("definition", "job_type")):
+    for key, field in (("workflow", "id"), ("connection", "name"), ("source", "signal"), ("sink", "name"), ("signal", "name"),
+                       ("definition", "job_type")):
         if field in value.get(key, ()):
             return value[key][field]
     return next(iter(value))

@@ -88,6 +88,20 @@ def queue_upload(trial):
     trial.connect("aws", url="sqs://aws", **trial.world.aws_options)
 
 
+def send_partitions(trial, signal, partitions, events):
+    trial.node.ok("POST", "/signal-declarations", {"signal": {"name": trial.prefix + signal, "partitions": partitions | {"region": ["eu", "us"]}}})
+    for params in events:
+        trial.node.ok("POST", "/signals", {"name": trial.prefix + signal, "params": params})
+
+
+def send_hours(trial):
+    send_partitions(trial, "db/raw", {"hour": "hourly"}, [{"hour": f"2026-01-05T{hour:02}", "region": "eu"} for hour in range(24)])
+
+
+def send_days(trial):
+    send_partitions(trial, "db/daily", {"day": "daily"}, [{"day": 20260105 + day, "region": name} for day in range(7) for name in ("eu", "us")])
+
+
 def produce_batch(trial):
     """The broker is librdkafka's mock, which runs as long as the producer exists."""
     trial.producer = Producer({"test.mock.num.brokers": 1})
@@ -180,6 +194,9 @@ CASES = {
     "guide/sql:regions": Case(("north sold 42", "south sold 15")),
     "guide/sql:newest": Case('"archive": {"row_count": 2}'),
     "guide/sql:no_orphans": Case('"volume": …"check_passed": false'),
+    "guide/rollups:db/raw": Case("timezone Europe/Berlin, freshness 2h"),
+    "guide/rollups:daily": Case("adding up the hours of 20260105 in eu", during=send_hours),
+    "guide/rollups:weekly": Case("reporting on 2026-W02", during=send_days),
     "guide/start-on:sessions": Case("building the sessions of 20260101",
                                     signals={"db/clicks": {"day": 20260101, "rows": 8}, "db/users": {"date": 20260101}}),
     "guide/start-on:revenue": Case(signals={"db/orders": {"day": 20260101, "region": "eu"}, "db/rates": {"day": 20260101}}),

@@ -156,6 +156,10 @@ class Trial:
         assert written["url"] in self.node.tutti("connection", "list", written["name"]).stdout
         return ""
 
+    def _run_signal(self, file):
+        self._push(file)
+        return self.node.tutti("partitions", yaml.safe_load(file.read_text())["signal"]["name"], "-o", "text").stdout
+
     def _run_sink(self, file):
         self._push(file)
         self.node.tutti("sink", "test", yaml.safe_load(file.read_text())["sink"]["name"])

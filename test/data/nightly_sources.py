@@ -1,12 +1,13 @@
 """Sources with a real Kafka, and with drivers that the node installs from PyPI."""
 
 import json
+import shlex
 
 import deltalake
 import pyarrow as pa
 import pytest
 from confluent_kafka import TopicPartition
-from harness import ROOT
+from harness import PATIENCE, ROOT, eventually
 from kafka_harness import Kafka
 from source_harness import Source
 
@@ -64,8 +65,26 @@ def test_deleted_messages_and_a_missing_topic_are_errors(node, kafka):
     for deletion in kafka.admin.delete_records([TopicPartition("short", 0, 1)]).values():
         deletion.result()
     source.push(kafka=settings)
-    assert "may be lost" in source.when(health="failing")["error"]
+    error = source.when(health="failing")["error"]
+    assert "may be lost" in error
+    node.tutti(*shlex.split(error.split("'")[1])[1:])
+    assert source.events(1) == [{"n": 3}]
     assert "missing" in Source(node, "missing", kafka=settings | {"topic": "missing"}).when(health="failing")["error"]
+
+
+def test_a_topic_that_is_created_again_is_read_from_its_beginning(node, kafka):
+    kafka.create_topic("again")
+    send(kafka.producer(), "again", *range(0, 15, 3))
+    keys = {"kafka": {"connection": "events", "topic": "again"}, "from": "beginning"}
+    source = Source(node, "again", every="300d", **keys)
+    source.events(5)
+    kafka.admin.delete_topics(["again"])["again"].result()
+    eventually(lambda: "again" not in kafka.admin.list_topics(timeout=PATIENCE).topics)
+    kafka.create_topic("again")
+    send(kafka.producer(), "again", *range(30, 54, 3))
+    source.push(**keys)
+    assert [event["n"] for event in source.events(13)[5:]] == list(range(30, 54, 3))
+    source.delete()
 
 
 def test_a_node_installs_the_driver_of_a_source(start_node, tmp_path):

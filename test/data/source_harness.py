@@ -1,11 +1,13 @@
 """Sources on a real node, and their checks without one."""
 
 import json
+import time
 import urllib.parse
 
 from harness import eventually
 
 from tutti._data.connection import Connection
+from tutti._data.sources import backlog, host
 from tutti._data.sources.check import Check
 
 
@@ -58,18 +60,38 @@ class Source:
 
 
 class Poller:
-    """Runs the checks of a source type in this process, and drops repeated IDs as the server does."""
+    """Runs the checks of a source type in this process. It stores the cursor and drops repeated IDs as the server does.
+
+    With `pages=None`, it stands for a cluster that still has a member of release 0.3."""
 
     def __init__(self, run, settings, connection=None, **options):
         self._run = run
-        self._options = {"settings": settings, "connection": connection and Connection(**connection), "from_beginning": True} | options
+        self.options = {"settings": settings, "connection": connection and Connection(**connection), "from_beginning": True, "pages": {}} | options
         self.cursor = None
         self.ids = set()
         self.repeats = 0
 
+    def seek(self, to, now_ms=None):
+        self.cursor = None
+        self.options |= {"pages": {}, "from_beginning": to == "beginning", "position": None if to in ("beginning", "now") else to,
+                         "create_time": now_ms or time.time_ns() // 1_000_000}
+
     def check(self):
-        report = json.loads(json.dumps(self._run(Check(cursor=self.cursor, **self._options)).report()))
-        self.cursor = report["cursor"]
+        pages = self.options["pages"]
+        first = min((name for name in pages or () if name.startswith(backlog.PREFIX)), default=None)
+        check = Check(cursor=self.cursor, **self.options | ({"pages": {first: pages[first]}} if first else {}))
+        report = json.loads(json.dumps(host.report_of(self._run, check)))
+        assert len(report["events"]) <= check.limit
+        report["more"] &= report.get("cursor", self.cursor) != self.cursor or bool(report.get("pages"))
+        self.cursor = report.get("cursor", self.cursor)
+        if pages is not None:
+            self.options["pages"] = {name: text for name, text in (pages | report["pages"]).items() if text is not None}
+        report["sent"] = []
+        for event in report["events"]:
+            is_repeat = event["id"] in self.ids and not report.get("recurrence")
+            self.repeats += is_repeat
+            report["sent"] += [] if is_repeat else [event["params"]]
+            self.ids.add(event["id"])
         return report
 
     def drain(self):
@@ -77,9 +99,6 @@ class Poller:
         found = []
         while True:
             report = self.check()
-            for event in report["events"]:
-                self.repeats += event["id"] in self.ids
-                found += [] if event["id"] in self.ids else [event["params"]]
-                self.ids.add(event["id"])
+            found += report["sent"]
             if not report["more"]:
                 return found

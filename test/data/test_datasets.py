@@ -6,7 +6,7 @@ import pytest
 from host_harness import Host
 
 from tutti._data import scanner
-from tutti._data.table_names import tables_of
+from tutti._data.table_names import lineage_of
 
 CASES = [
     ('select * from a, s.b x join "C d" on f(x.k, y) = 1 left join e using (k), g where z in (1, 2) order by p, q', "a|s.b|C d|e|g", ""),
@@ -20,11 +20,21 @@ CASES = [
     ("create temp table w as select * from a; create or replace view v as select * from w", "a", "v"),
     ("create table if not exists T (k int); create index i on u (k); drop table old", "", "t"),
     ("select * from identifier(:table)", "s.bound", ""),
+    ("with orders as (select * from orders where paid) insert into mart select * from orders", "orders", "mart"),
+    ("insert into mart select id from orders union all select * from (with orders as (select 1) select * from orders) x", "orders", "mart"),
+    ("with a as (select * from b), b as (select * from a) select * from b", "b", ""),
+    ("with recursive r(n) as (select 1 from a union all select n + 1 from r) select * from r", "a", ""),
+    ("create table fresh as select id from orders; drop table mart; alter table fresh rename to mart", "orders", "mart"),
+    ("create table s.n as select * from a; alter table s.m rename to o; alter table s.n rename to m; drop table s.o", "a", "s.m"),
+    ("create table n as select * from a; rename table m to o, n to m", "a", "o|m"),
+    ("alter table if exists staged rename to mart; alter table t rename column x to y", "staged", "mart"),
+    ("drop table if exists w; create table w as select * from a; insert into t select * from w; drop table w", "a", "t"),
+    ("drop table if exists t; create table t as select * from a", "a", "t"),
 ]
 
 
 def names(query):
-    return ["|".join(map(".".join, found)) for found in tables_of(scanner.split(query, scanner.POSTGRESQL), lambda _: "s.bound")]
+    return ["|".join(map(".".join, found)) for found in lineage_of(scanner.split(query, scanner.POSTGRESQL), lambda _: "s.bound")]
 
 
 @pytest.mark.parametrize(("query", "reads", "writes"), CASES)
@@ -36,7 +46,7 @@ def test_no_sequence_of_tokens_fails_the_step():
     dice = random.Random(1)
     tokens = [token.text for query, *_ in CASES for statement in scanner.split(query, scanner.POSTGRESQL) for token in statement.tokens]
     for _ in range(2000):
-        assert len(names("select " + " ".join(dice.choices(tokens, k=dice.randrange(12))))) == 2
+        assert len(names(dice.choice(["select ", "alter ", "rename ", "drop "]) + " ".join(dice.choices(tokens, k=dice.randrange(12))))) == 2
 
 
 @pytest.mark.parametrize("kind", ["postgresql", "duckdb", "sqlite"])

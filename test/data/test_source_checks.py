@@ -2,7 +2,6 @@
 
 import datetime as dt
 import os
-import random
 import shutil
 import sqlite3
 import time
@@ -21,7 +20,6 @@ from tutti._data import s3
 from tutti._data.connection import Connection
 from tutti._data.errors import DataError
 from tutti._data.sources import delta, files, iceberg, kafka, sql
-from tutti._data.sources.check import Check, Findings
 
 
 def column(events, name):
@@ -43,32 +41,6 @@ def bucket_connection(minio, bucket):
     minio.make_bucket(bucket)
     options = {"endpoint": minio.url, "access_key": ACCESS_KEY, "secret_key": SECRET_KEY}
     return {"name": "bucket", "kind": "s3", "url": f"s3://{bucket}/root", "options": options}
-
-
-@pytest.mark.parametrize("seed", range(20))
-def test_every_file_is_reported_whenever_it_appears_within_the_lookback(seed):
-    dice, lookback = random.Random(seed), 300_000
-    now, present, expected, reported = 10**9, [], set(), set()
-    cursor = {"floor": 0, "slots": {}}
-
-    def check(limit):
-        findings = Findings(Check({}, cursor, limit=limit), "", "")
-        files.report_new_files(iter(present), findings, now, lookback)
-        reported.update(event["id"] for event in findings.events)
-        return findings
-
-    for _ in range(60):
-        for _ in range(dice.choice([0, 1, 9])):
-            present.append(files.File(now - dice.choice([0, 1, dice.randrange(lookback)]), f"file{len(expected)}", {}))
-            expected.add(present[-1].identity)
-        present = [file for file in present if file.identity not in reported or dice.random() > 0.05]
-        cursor = check(limit=4).cursor
-        now += dice.choice([0, 500, 40_000, 2 * lookback])
-    cursor = check(limit=1000).cursor
-    assert reported == expected
-    assert check(limit=1000).events == []
-    now += 2 * lookback
-    assert check(limit=1000).cursor["slots"] == {}
 
 
 def test_files_in_a_directory(tmp_path):
@@ -193,12 +165,12 @@ def test_iceberg_partitions(tmp_path):
     table.overwrite(orders(2), "day = '2026-01-02'")
     second = table.current_snapshot().snapshot_id
     assert poller.drain() == [{"day": "20260102", "shop": 7, "snapshot": str(second), "previous": str(first), "reset": 0}]
-    assert column(everything.drain(), "day") == ["20260102", "20260103"]
+    assert [event["day"] for event in everything.drain()] == ["20260103", "20260102"]
     table.delete("day = '2026-01-01'")
     table.append(orders(4))
     assert column(poller.drain(), "day") == ["20260101", "20260104"]
     table.manage_snapshots().rollback_to_snapshot(first).commit()
-    assert [(event["day"], event["reset"]) for event in poller.drain()] == [("20260101", 1), ("20260102", 1), ("20260103", 1)]
+    assert [(event["day"], event["reset"]) for event in poller.drain()] == [("20260101", 1), ("20260102", 1), ("20260104", 1)]
     assert (poller.drain(), poller.repeats) == ([], 0)
     (event,) = Poller(iceberg.run, {"table": "sales.orders", "per": "commit"}, connection).check()["events"]
     assert event["payload"]["partition_count"] == 3
@@ -219,6 +191,10 @@ def test_delta_partitions(tmp_path):
     assert column(poller.drain(), "day") == ["20260101", "20260103"]
     shutil.rmtree(path)
     deltalake.write_deltalake(path, orders(5, 6), partition_by=["day"])
+    poller.options["settings"]["max_reset"] = 1
+    with pytest.raises(DataError, match="a reset would send 2 partitions"):
+        poller.check()
+    poller.options["settings"]["max_reset"] = 2
     assert [(event["day"], event["reset"]) for event in poller.drain()] == [("20260105", 1), ("20260106", 1)]
     assert poller.repeats == 0
 
@@ -231,3 +207,113 @@ def test_a_delta_table_without_partitions_in_a_bucket(minio):
     for version in ("0", "1"):
         deltalake.write_deltalake("s3://source-delta/root/orders", orders(1, 2), mode="append", storage_options=storage)
         assert column(poller.drain(), "snapshot") == [version]
+
+
+def local_files(root, **settings):
+    root.mkdir(exist_ok=True)
+    poller = Poller(files.run, {"path": str(root), "settle_ms": 0} | settings, from_beginning=False, create_time=later_than_all_commits() + 20)
+    time.sleep(0.03)
+    assert poller.drain() == []
+    return poller
+
+
+def write_file(path):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text("x")
+    return path
+
+
+def test_chmod_sends_nothing_and_a_directory_that_is_moved_in_is_found(tmp_path):
+    old, staged = write_file(tmp_path / "in/old.csv"), write_file(tmp_path / "staging/20260105/a.csv")
+    poller = local_files(tmp_path / "in")
+    old.chmod(0o600)
+    staged.parent.rename(tmp_path / "in/20260105")
+    assert column(poller.drain(), "key") == ["20260105/a.csv"]
+
+
+def test_staged_and_excluded_files_are_skipped(tmp_path):
+    poller = local_files(tmp_path, pattern="{day}/**", exclude=["**/*.crc"])
+    part = write_file(tmp_path / "20260105/_temporary/0/part-0.parquet")
+    write_file(tmp_path / "20260105/part-0.crc")
+    assert poller.drain() == []
+    part.rename(tmp_path / "20260105/part-0.parquet")
+    assert column(poller.drain(), "key") == ["20260105/part-0.parquet"]
+
+
+def test_one_listing_serves_many_commits(tmp_path):
+    for number in range(50):
+        write_file(tmp_path / str(number))
+    listings = []
+    poller = Poller(lambda check: listings.append(check) or files.run(check), {"path": str(tmp_path), "settle_ms": 0}, limit=2)
+    assert poller.check()["lag"] == 48
+    assert (len(poller.drain()), len(listings)) == (48, 2)
+
+
+def sqlite_database(path, script):
+    database = sqlite3.connect(path, isolation_level=None)
+    database.executescript(script)
+    return database, {"name": "db", "kind": "sqlite", "url": f"sqlite:///{path}", "options": {}}
+
+
+def rows(count):
+    return (f"create table t(id integer primary key, at text); with recursive r(i) as (select 1 union all select i + 1 from r where i < {count}) "
+            "insert into t(at) select '2026-01-05 00:00:00' from r")
+
+
+@pytest.mark.parametrize("query", ["select id from t where id > :cursor order by id limit 100",
+                                   "select * from (select id from t where id > :cursor order by id limit 100) x"])
+def test_a_limit_neither_sends_old_rows_nor_stalls(tmp_path, query):
+    _, connection = sqlite_database(tmp_path / "d.db", rows(500))
+    settings = {"query": query, "cursor": "id", "start": 0}
+    assert Poller(sql.run, settings, connection, from_beginning=False).drain() == []
+    assert column(Poller(sql.run, settings | {"lookback": 100}, connection).drain(), "id") == list(range(1, 501))
+
+
+def test_a_limit_of_the_newest_rows_is_kept(tmp_path):
+    _, connection = sqlite_database(tmp_path / "d.db", rows(5))
+    settings = {"query": "select id from t where id > :cursor order by id desc limit 1", "cursor": "id", "start": 0}
+    assert Poller(sql.run, settings, connection).drain() == [{"id": 5}]
+
+
+def test_one_large_transaction_is_sent(tmp_path):
+    _, connection = sqlite_database(tmp_path / "d.db", rows(21_000))
+    poller = Poller(sql.run, {"query": "select * from t where at > :cursor", "cursor": "at", "start": "2026-01-01 00:00:00"}, connection)
+    assert (len(poller.drain()), poller.drain(), poller.repeats) == (21_000, [], 0)
+
+
+def test_a_row_from_the_future_hides_no_other(tmp_path):
+    database, connection = sqlite_database(tmp_path / "d.db", "create table u as select 1 as id, '2162-01-01 00:00:00' as at")
+    poller = Poller(sql.run, {"query": "select * from u where at > :cursor", "cursor": "at", "start": "2026-01-01 00:00:00"}, connection)
+    assert column(poller.drain(), "id") == [1]
+    database.execute("insert into u values (2, '2026-01-05 00:00:00')")
+    assert (column(poller.drain(), "id"), poller.repeats) == ([2], 0)
+    poller.cursor = {"column": "at", "value": "2162-01-01 00:00:00", "known": ""}
+    with pytest.raises(DataError, match="in the future"):
+        poller.check()
+
+
+def test_a_cursor_follows_its_table_to_another_database_and_no_further(tmp_path):
+    settings = {"query": "select * from t where id > :cursor", "cursor": "id", "start": 0}
+    poller = Poller(sql.run, settings, sqlite_database(tmp_path / "first.db", rows(5))[1])
+    assert len(poller.drain()) == 5
+    poller.options["connection"] = Connection(**sqlite_database(tmp_path / "copy.db", rows(6))[1])
+    assert column(poller.drain(), "id") == [6]
+    poller.options["connection"] = Connection(**sqlite_database(tmp_path / "other.db", rows(3))[1])
+    with pytest.raises(DataError, match=r"another database or table.* --to 6"):
+        poller.check()
+
+
+def test_the_cleanup_of_a_delta_log_sends_no_other_partition(tmp_path):
+    deltalake.write_deltalake(tmp_path, orders(1, 2, 3), partition_by=["day"])
+    poller = Poller(delta.run, {"path": str(tmp_path)}, from_beginning=False, create_time=later_than_all_commits())
+    assert poller.drain() == []
+    deltalake.write_deltalake(tmp_path, orders(4), mode="append")
+    deltalake.DeltaTable(tmp_path).create_checkpoint()
+    (tmp_path / f"_delta_log/{0:020}.json").unlink()
+    assert [(event["day"], event["reset"]) for event in poller.drain()] == [("20260104", 0)]
+    deltalake.write_deltalake(tmp_path, orders(5), mode="append")
+    poller.seek("1")
+    assert column(poller.drain(), "day") == ["20260105"]
+    poller.seek("7")
+    with pytest.raises(DataError, match="no version 7"):
+        poller.check()

@@ -5,6 +5,8 @@ import hashlib
 import hmac
 import json
 import random
+import time
+import urllib.parse
 
 import pytest
 import standardwebhooks
@@ -34,9 +36,23 @@ def post(source, body, headers=BEARER):
 
 
 def signed(message_id, body, age=0):
-    time = dt.datetime.now(dt.timezone.utc) - dt.timedelta(seconds=age)
-    return {"webhook-id": message_id, "webhook-timestamp": str(int(time.timestamp())),
-            "Webhook-Signature": "v1,b2xk " + standardwebhooks.Webhook(SECRET).sign(message_id, time, body)}
+    sent = dt.datetime.now(dt.timezone.utc) - dt.timedelta(seconds=age)
+    return {"webhook-id": message_id, "webhook-timestamp": str(int(sent.timestamp())),
+            "Webhook-Signature": "v1,b2xk " + standardwebhooks.Webhook(SECRET).sign(message_id, sent, body)}
+
+
+def mac(text):
+    return hmac.new(SECRET.encode(), text.encode(), hashlib.sha256).hexdigest()
+
+
+def from_stripe(body, age=0):
+    sent = int(time.time()) - age
+    return {"Stripe-Signature": f"t={sent},v1={mac('an earlier secret')},v1={mac(f'{sent}.{body}')},v0=00"}
+
+
+def from_slack(body, age=0):
+    sent = int(time.time()) - age
+    return {"X-Slack-Request-Timestamp": str(sent), "X-Slack-Signature": "v0=" + mac(f"v0:{sent}:{body}")}
 
 
 def s3_record(key, name="ObjectCreated:Put"):
@@ -58,12 +74,53 @@ def test_a_signed_delivery_starts_one_run_however_often_it_comes(node):
 def test_an_hmac_header_and_an_id_header(node):
     source = webhook(node, "hooks.hmac", verify="hmac", signature_header="X-Hub-Signature-256", id_header="X-Delivery")
     body = '{"ref": "main", "forced": false, "share": 1.50, "commits": [], "base": null}'
-    headers = {"X-Hub-Signature-256": "sha256=" + hmac.new(SECRET.encode(), body.encode(), hashlib.sha256).hexdigest()}
+    headers = {"X-Hub-Signature-256": "sha256=" + mac(body)}
     assert post(source, body + " ", headers | {"X-Delivery": "1"}).status == 401
     assert post(source, body, headers).json["accepted"] == 0
     for delivery in "112":
         assert post(source, body, headers | {"X-Delivery": delivery}).status == 200
     assert source.events(2) == [{"ref": "main", "forced": "false", "share": "1.50"}] * 2
+
+
+@pytest.mark.parametrize(("sign", "settings"), [
+    (from_stripe, {"verify": "stripe"}), (from_stripe, {"verify": "hmac", "signature_header": "Stripe-Signature"}),
+    (from_slack, {"verify": "slack"}), (from_slack, {"verify": "hmac", "signature_header": "X-Slack-Signature"})])
+def test_stripe_and_slack_sign_a_time_with_the_body(node, sign, settings):
+    source = webhook(node, f"hooks.{sign.__name__}.{settings['verify']}", params={"n": "/n"}, **settings)
+    first, second = (json.dumps({"id": f"evt_{n}", "event_id": f"Ev{n}", "n": n}) for n in (1, 2))
+    for headers in ({}, sign(second), sign(first, age=400)):
+        assert post(source, first, headers).status == 401
+    for body, age in [(first, 0), (first, 10), (second, 0)]:
+        assert post(source, body, sign(body, age)).json["accepted"] == 1
+    assert source.events(2) == [{"n": 1}, {"n": 2}]
+
+
+def test_slack_verifies_the_url_and_sends_commands_as_forms(node):
+    source = webhook(node, "hooks.slack", verify="slack")
+    challenge, command = json.dumps({"type": "url_verification", "challenge": "3eZ"}), "command=%2Fload&text=a+%C3%A4"
+    assert post(source, challenge, from_slack(challenge)).json["challenge"] == "3eZ"
+    post(source, command, from_slack(command) | {"Content-Type": "application/x-www-form-urlencoded"})
+    assert source.events(1) == [{"command": "/load", "text": "a ä"}]
+
+
+def test_github_sends_json_or_a_form(node):
+    source = webhook(node, "hooks.github", verify="github")
+    body = '{"ref": "a b"}'
+    for delivery, text, kind in [("1", body, "json"), ("1", body, "json"), ("2", urllib.parse.urlencode({"payload": body}), "x-www-form-urlencoded")]:
+        headers = {"X-Hub-Signature-256": f"sha256={mac(text)}", "X-GitHub-Delivery": delivery, "Content-Type": f"application/{kind}"}
+        assert post(source, text, headers).json["accepted"] == 1
+    assert source.events(2) == [{"ref": "a b"}] * 2
+
+
+def test_a_webhook_that_rejects_every_request_is_failing(node):
+    source = webhook(node, "hooks.rotated")
+    post(source, {})
+    for health in ("ok", "ok", "failing"):
+        assert post(source, {}, {"Authorization": "Bearer the-old-secret"}).status == 401
+        assert node.get(source.path)["health"] == health
+    assert "rejected the last 3 requests" in source.when(rejected_count=3)["error"]
+    post(source, {})
+    source.when(health="ok", rejected_count=3)
 
 
 def test_cloudevents_in_all_three_modes(node):
@@ -80,13 +137,13 @@ def test_cloudevents_in_all_three_modes(node):
 
 def test_unreadable_messages_are_counted_and_kept_and_block_nothing(node):
     source = webhook(node, "hooks.unreadable", params={"n": "/n"})
-    bodies = ["", "{", '{"n": 1}\n{"n": 2}', "7", '{"m": 1}', '{"n": null}', '{"n": [1]}', '{"n": "\\u0000"}', json.dumps({"n": "x" * 5000})] * 3
+    bodies = ["", "{", '{"n": 1}\n{"n": 2}', "7", '{"m": 1}', '{"n": [1]}', json.dumps({"m": "x" * 5000})] * 3
     for body in bodies:
         assert len(post(source, body).json["unreadable"]) == 1, body
     assert post(source, '\ufeff{"n": 5}\r\n').json["accepted"] == 1
     assert source.events(1) == [{"n": 5}]
-    shown = source.when(unreadable_count=len(bodies), health="ok")
-    assert (len(shown["unreadable"]), len(shown["unreadable"][0]["body"]), shown["unreadable"][7]["body"]) == (20, 4096, "{")
+    shown = source.when(unreadable_count=len(bodies), kept_count=len(bodies), health="ok")
+    assert (len(shown["unreadable"]), len(shown["unreadable"][0]["body"]), shown["unreadable"][5]["body"]) == (20, 4096, "{")
     assert "there is no value at /n" in node.tutti("source", "show", source.signal, "-o", "text").stdout
     assert source.signal in [item.get("source") for item in node.get("/attention")["elements"]]
     source.delete()

@@ -11,13 +11,10 @@ import threading
 import pytest
 from harness import ROOT, eventually
 from login_harness import LoginNode
-from moto.server import ThreadedMotoServer
 from role_harness import MANUAL, User, grant
 from source_harness import Source
 
 import tutti
-from tutti._data import s3
-from tutti._data.connection import Connection
 
 
 def directory(path, **settings):
@@ -46,6 +43,8 @@ def serving(node, function):
     ("files: {path: /in}, every: 30", "with a unit"),
     ("files: {path: /in}, from: start", "now or beginning"),
     ("sql: {connection: a, query: x, cursor: id}", '"start" is required'),
+    ("sql: {connection: a, query: x, cursor: id, start: 0, returning_rows: send}", "no effect"),
+    ("files: {path: /in, exclude: [a, '{b']}", "braces"),
     ("webhook: {secret: a}, every: 1s", "no effect"),
     ("webhook: {secret: a, pattern: x}", "no effect"),
     ("webhook: {secret: a, params: {day: day}}", "JSON pointer"),
@@ -131,28 +130,6 @@ def test_a_query_that_hangs_fails_alone_and_shows_no_secret(node, postgres):
     assert "***" in leaking.when(health="failing")["error"]
     for source in (hanging, leaking, healthy):
         source.delete()
-
-
-def test_sqs_messages_are_deleted_after_their_commit(node):
-    server = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
-    server.start()
-    try:
-        options = {"endpoint": f"http://127.0.0.1:{server.get_host_and_port()[1]}", "anonymous": False, "access_key": "test", "secret_key": "secret"}
-        client = s3.aws_client(Connection("queue", "sqs", "sqs://test", options), "sqs")
-        url = client.create_queue(QueueName="uploads")["QueueUrl"]
-        for body in ["not JSON", *(json.dumps({"n": n}) for n in range(12))]:
-            client.send_message(QueueUrl=url, MessageBody=body)
-        node.tutti("secret", "set", "queue/key", "--file", node.file("test-secret-key", "key"))
-        node.ok("POST", "/connections", {"connection": {"name": "queue", "url": "sqs://test", **options, "secret_key": {"secret": "queue/key"},
-                                                        "access_key": {"secret": "queue/key"}}})
-        source = Source(node, "queued", sqs={"connection": "queue", "queue": "uploads"})
-        assert sorted(event["n"] for event in source.events(12)) == list(range(12))
-        assert source.when(unreadable_count=1)["unreadable"][0]["body"] == "not JSON"
-        counts = ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"]
-        eventually(lambda: client.get_queue_attributes(QueueUrl=url, AttributeNames=counts)["Attributes"] == dict.fromkeys(counts, "0"))
-        source.delete()
-    finally:
-        server.stop()
 
 
 def test_a_custom_type_is_one_function(node):

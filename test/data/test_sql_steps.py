@@ -109,7 +109,7 @@ def test_duckdb_steps_start_warm_and_paste_only_with_references(node, tmp_path):
     ("sql: {connection: a, query: select 1, expect: false}", "sql.expect must be"),
     ("sql: {connection: a, query: select 1, expect: {minimum: 1}}", "sql.expect.minimum is unknown"),
     ("sql: {connection: a, query: select 1, severity: warn}", "requires sql.expect"),
-    ("sql: {connection: a, query: select 1}, kubernetes: {image: python}", "pod"),
+    ("sql: {connection: a, query: select 1}, kubernetes: {image: python, args: [a]}", "kubernetes.args"),
 ])
 def test_a_push_rejects_wrong_settings(node, job, named):
     done = node.tutti("push", node.file(workflow("sql-wrong", job)), code=None)

@@ -256,7 +256,10 @@ def visit_waiting_runs(call):
     eventually(lambda: call.node.get("/late")["elements"])
     call("list_late_runs")
     call("get_lineage", focus="orders_ready")
-    call("list_partitions", signal="orders_ready")
+    call("push_signal_declaration", {"signal": {"name": "orders_ready", "partitions": {"day": "daily"}, "freshness": "6h"}})
+    call.each("list_signal_declarations")
+    call("list_partitions", signal="orders_ready", first=3)
+    call.each("get_signal_declaration delete_signal_declaration", signalName="orders_ready")
     call("list_stale_runs", focus="signal:orders_ready")
     call.each("stop_all_runs kill_all_runs", workflowId="waiting")
     for action in ("stop_instance", "kill_instance", "stop_run", "kill_run", "stop_step", "kill_step", "skip_step",
@@ -325,16 +328,23 @@ def visit_sinks(call):
 
 def visit_sources(call):
     webhook = {"source": {"signal": "exports.done", "webhook": {"secret": "db/password", "verify": "bearer"}}}
+    call.node.push("workflow: {id: export, owner: ana, start_on: {exports.done: {}}, jobs: [job: {id: load, type: noop}]}")
     call("push_source", webhook)
     call("test_source_document", webhook)
     call("deliver_webhook", {"day": "20260105"}, bearer("correct horse"), signalName="exports.done")
+    call("deliver_webhook", [7], bearer("correct horse"), signalName="exports.done")
     call("list_sources")
-    call.each("get_source test_source delete_source", signalName="exports.done")
+    call.each("get_source test_source list_source_messages decode_source_messages discard_source_messages delete_source",
+              signalName="exports.done")
+    eventually(lambda: call.node.get("/workflows/export/instances/1/runs/1/status")["status"] == "SUCCEEDED")
+    call("list_instance_events", workflowId="export")
+    eventually(lambda: call.node.call("DELETE", "/workflows/export").status == 200)
     call("push_source", {"source": {"signal": "tickets.opened", "type": "tickets", "tickets": {"project": "DATA"}}})
     (check,) = call("poll_source_checks", {"take": 1}, stepType="tickets")["checks"]
     call("poll_source_checks", {"take": 0, "reports": [{"check": check["check"], "cursor": 7, "events": [{"params": {"number": 7}}]}]},
          stepType="tickets")
-    call("delete_source", signalName="tickets.opened")
+    call("seek_source", {"to": "5", "replay": True}, signalName="tickets.opened")
+    call.each("get_source delete_source", signalName="tickets.opened")
 
 
 def visit_security(call):
@@ -391,6 +401,7 @@ def visit_backups(call):
     call("list_backups", **{"from": place})
     call("verify_replicas")
     wait_for_task()
+    call("get_resume_plan")
     call("resume_cluster")
 
 

@@ -8,6 +8,7 @@ import yaml
 from harness import ROOT
 
 TOOLS = ROOT / "build/helm/bin"
+CHART = ROOT / "packaging/helm/tutti"
 
 
 def run_tool(name, *arguments):
@@ -16,22 +17,28 @@ def run_tool(name, *arguments):
     return subprocess.run([TOOLS / name, *arguments], capture_output=True, text=True, check=False)
 
 
-def helm_template(*settings):
-    return run_tool("helm", "template", "tutti", ROOT / "packaging/helm/tutti", *(f"--set={each}" for each in settings))
+def helm_template(*settings, chart=CHART):
+    """A setting is NAME=VALUE, or a map of values."""
+    flags = [f"--set-json={json.dumps(each)}" if isinstance(each, dict) else f"--set={each}" for each in settings]
+    return run_tool("helm", "template", "tutti", chart, *flags)
 
 
-def manifests(*settings):
-    done = helm_template("image=tutti", *settings)
+def manifests(*settings, chart=CHART):
+    done = helm_template("image=tutti", *settings, chart=chart)
     assert done.returncode == 0, done.stderr
-    return list(yaml.safe_load_all(done.stdout))
+    return list(filter(None, yaml.safe_load_all(done.stdout)))
+
+
+def container_environment(container, name="tutti-0", zone=""):
+    """Its variables, as the kubelet expands them."""
+    return {variable["name"]: variable["value"].replace("$(POD_NAME)", name).replace("$(POD_ZONE)", zone)
+            for variable in container["env"] if "value" in variable}
 
 
 def pod_environment(rendered, kind, name="tutti-0", zone=""):
-    """The variables of the pod of a workload, as the kubelet expands them."""
+    """The variables of `tuttid` in the only workload of a kind."""
     [workload] = (manifest for manifest in rendered if manifest["kind"] == kind)
-    [container] = workload["spec"]["template"]["spec"]["containers"]
-    return {variable["name"]: variable["value"].replace("$(POD_NAME)", name).replace("$(POD_ZONE)", zone)
-            for variable in container["env"] if "value" in variable}
+    return container_environment(workload["spec"]["template"]["spec"]["containers"][0], name, zone)
 
 
 def compose_services():

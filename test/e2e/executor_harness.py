@@ -27,13 +27,13 @@ def connected(member):
 class Executor:
     """Its name is that of its directory."""
 
-    def __init__(self, directory, members, token, *options):
+    def __init__(self, directory, members, token, *options, prefix=()):
         directory.mkdir(exist_ok=True)
         self.directory, self.name, self.log, self.data = directory, directory.name, directory / "log", directory / "data"
         self.arguments = (members, token, *options)
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
-                [BIN / "tuttid", "--role", "executor", "--data", self.data, "--executor-name", self.name,
+                [*prefix, BIN / "tuttid", "--role", "executor", "--data", self.data, "--executor-name", self.name,
                  "--join", ",".join(map(port_of, members)), *map(str, options)],
                 stdout=subprocess.PIPE, stderr=log, text=True, env=os.environ | {"TUTTI_TOKEN": token})
 

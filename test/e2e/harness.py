@@ -76,14 +76,14 @@ class Node:
     cluster = None
     was_frozen = False
 
-    def __init__(self, folder, *options):
+    def __init__(self, folder, *options, prefix=()):
         self.folder = folder
         self.options = options
         self.data = folder / "data"
         self.log = folder / "log"
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
-                [BIN / "tuttid", "--data", self.data, "--http", "127.0.0.1:0", *map(str, options)],
+                [*prefix, BIN / "tuttid", "--data", self.data, "--http", "127.0.0.1:0", *map(str, options)],
                 stdout=subprocess.PIPE, stderr=log, text=True)
         ready = self.process.stdout.readline()
         assert ready.startswith("ready http="), self.log.read_text()

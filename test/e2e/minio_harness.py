@@ -56,15 +56,22 @@ class Minio:
         self.process.kill()
         self.process.wait()
 
-    def request(self, method, path):
-        """Returns the body of a successful request without a body of its own."""
+    def request(self, method, path, *options):
+        """Returns the body of a successful request. The options are those of curl."""
         return subprocess.run(
             ["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--retry", "5", "--aws-sigv4", "aws:amz:us-east-1:s3",
              "--user", f"{ACCESS_KEY}:{SECRET_KEY}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-X", method,
-             f"{self.url}/{path}"], capture_output=True, timeout=PATIENCE, check=True).stdout
+             *options, f"{self.url}/{path}"], capture_output=True, timeout=PATIENCE, check=True).stdout
 
     def make_bucket(self, bucket):
         self.request("PUT", bucket)
+
+    def temporary_credentials(self):
+        response = subprocess.check_output(
+            ["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:sts",
+             "--user", f"{ACCESS_KEY}:{SECRET_KEY}", "--data", "Action=AssumeRole&Version=2011-06-15", f"{self.url}/"], timeout=PATIENCE)
+        document = ElementTree.fromstring(response)
+        return {name: document.findtext(f".//{{*}}{name}") for name in ("AccessKeyId", "SecretAccessKey", "SessionToken")}
 
     def keys(self, bucket, prefix=""):
         """The first 1,000 keys with the prefix."""

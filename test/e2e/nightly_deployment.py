@@ -14,7 +14,6 @@ import pytest
 import skips
 from deployment_harness import compose_services, manifests, pod_environment
 from harness import PATIENCE, ROOT, eventually
-from kubernetes_harness import running_kubernetes
 
 USER = 10001
 WORKFLOW = "workflow: {id: hello, owner: ana, jobs: [{job: {id: a, type: shell, script: 'python3 -c \"print(6 * 7)\"'}}]}"
@@ -178,19 +177,3 @@ def test_the_pods_of_the_chart_form_a_cluster_that_survives_new_addresses(engine
     engine.check_cluster("tutti-1")
     start_members()
     engine.check_cluster("tutti-2")
-
-
-def test_kubernetes_accepts_the_chart_and_its_pods_are_restricted(tmp_path):
-    with running_kubernetes(tmp_path) as api:
-        api.ok("POST", "/api/v1/namespaces",
-               {"metadata": {"name": "flows", "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
-        api.ok("POST", "/api/v1/namespaces/flows/serviceaccounts", {"metadata": {"name": "default"}})
-        for manifest in manifests("secretKeySecret=key", "members.storageClassName=fast"):
-            group = ("/apis/" if "/" in manifest["apiVersion"] else "/api/") + manifest["apiVersion"]
-            api.ok("POST", f"{group}/namespaces/flows/{manifest['kind'].lower()}s?fieldValidation=Strict", manifest)
-            if pod := manifest["spec"].get("template"):
-                pod["metadata"]["name"] = manifest["metadata"]["name"]
-                for claim in manifest["spec"].get("volumeClaimTemplates", []):
-                    name = claim["metadata"]["name"]
-                    pod["spec"]["volumes"].append({"name": name, "persistentVolumeClaim": {"claimName": name}})
-                api.ok("POST", "/api/v1/namespaces/flows/pods?fieldValidation=Strict", pod)

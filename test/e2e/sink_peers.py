@@ -23,16 +23,21 @@ def without_schemas(value):
 
 def lineage_event(event):
     from openlineage.client import event_v2
-    from openlineage.client.facet_v2 import error_message_run, job_type_job, ownership_job, parent_run
+    from openlineage.client.facet_v2 import error_message_run, job_dependencies_run, job_type_job, nominal_time_run, ownership_job, parent_run
     from openlineage.client.serde import Serde
 
     def parent(run, job, root):
         return parent_run.ParentRunFacet(parent_run.Run(**run), parent_run.Job(**job),
                                          parent_run.Root(parent_run.RootRun(**root["run"]), parent_run.RootJob(**root["job"])))
 
+    def dependencies(upstream):
+        return job_dependencies_run.JobDependenciesRunFacet([
+            job_dependencies_run.JobDependency(job_dependencies_run.JobIdentifier(**one["job"]), job_dependencies_run.RunIdentifier(**one["run"]))
+            for one in upstream])
+
     makers = {"parent": parent, "errorMessage": error_message_run.ErrorMessageRunFacet, "jobType": job_type_job.JobTypeJobFacet,
               "ownership": lambda owners: ownership_job.OwnershipJobFacet([ownership_job.Owner(**owner) for owner in owners]),
-              "tutti_run": dict}
+              "nominalTime": nominal_time_run.NominalTimeRunFacet, "jobDependencies": dependencies, "tutti_run": dict}
 
     def facets(of):
         assert all({"_producer", "_schemaURL"} <= facet.keys() for facet in of["facets"].values())
@@ -82,12 +87,14 @@ def otlp(requests):
     for request in requests:
         # OTLP differs from Protobuf's JSON mapping in one point: IDs are hexadecimal.
         for span in request["resourceSpans"][0]["scopeSpans"][0]["spans"]:
-            for name in span.keys() & {"traceId", "spanId", "parentSpanId"}:
-                span[name] = base64.b64encode(bytes.fromhex(span[name])).decode()
+            for part in (span, *span.get("links", ())):
+                for name in part.keys() & {"traceId", "spanId", "parentSpanId"}:
+                    part[name] = base64.b64encode(bytes.fromhex(part[name])).decode()
         (resource,) = json_format.ParseDict(request, ExportTraceServiceRequest()).resource_spans
         spans += [{"service": resource.resource.attributes[0].value.string_value, "name": span.name, "trace": span.trace_id.hex(),
                    "id": span.span_id.hex(), "parent": span.parent_span_id.hex(), "start": span.start_time_unix_nano,
                    "end": span.end_time_unix_nano, "code": span.status.code, "message": span.status.message,
+                   "links": [[link.trace_id.hex(), link.span_id.hex()] for link in span.links],
                    "attributes": {one.key: getattr(one.value, one.value.WhichOneof("value")) for one in span.attributes}}
                   for span in resource.scope_spans[0].spans]
     return spans

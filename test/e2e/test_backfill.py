@@ -36,7 +36,7 @@ def test_a_schedule_gives_its_times_over_a_change_of_the_clock(node):
     answer = backfill(node, "weekdays", "2024-03-29", "2024-04-01", "--wait")
     assert [x["time"] for x in answer["runs"]] == ["2024-03-29T06:30", "2024-04-01T06:30"]
     assert values(node, answer, "DERIVED_RUN_HOUR_UTC") == ["05", "04"]
-    assert backfill(node, "weekdays", "2024-03-29", "2024-04-01", "--daily", "--dry-run")["counts"]["missing"] == 4
+    assert backfill(node, "weekdays", "2024-03-29", "2024-04-01", "--daily", "--dry-run")["counts"]["missing"] == 2
     assert backfill(node, "weekdays", "2099-01-01", "2099-01-07")["counts"]["future"] == 5
 
 

@@ -2,13 +2,14 @@
 
 import json
 import shutil
+import subprocess
 import time
 import types
 
 import pytest
 from backup_harness import back_up, backup_after, final_status, offline, restore, start
 from blob_harness import MANUAL, Blobs, content, metric, new_instance, run_instance
-from harness import Node, eventually
+from harness import BIN, Node, eventually, free_address
 from login_harness import LoginNode
 
 SMALL = ("--shards", 4)
@@ -115,6 +116,16 @@ def test_a_restore_does_not_touch_a_directory_with_files(saved, tmp_path):
     (tmp_path / "notes").write_text("keep")
     assert "not empty" in offline(tmp_path, "restore", "--from", saved.place, "--data", tmp_path, code=4)
     assert [path.name for path in tmp_path.iterdir()] == ["notes"]
+
+
+def test_a_directory_in_which_a_member_has_waited_to_join_takes_a_restore(saved, start_node, tmp_path):
+    address = free_address()
+    with subprocess.Popen([BIN / "tuttid", "--data", tmp_path / "data", "--http", "127.0.0.1:0", "--login", "required", "--listen", address,
+                           "--join", address, "--join-timeout", "0s", "--token-file", tmp_path / "token"],
+                          stderr=subprocess.PIPE, text=True) as waiting:
+        assert any("join-waits" in line for line in waiting.stderr)
+        waiting.kill()
+    assert final_status(start_node(folder=restore(saved.place, tmp_path)), "orders", 1) == "SUCCEEDED"
 
 
 def test_unusable_locations_are_rejected(saved, tmp_path):

@@ -21,9 +21,9 @@ def test_a_blob_outlives_the_node_that_stored_it(start_cluster, minio, bucket):
     cluster[0].stop(signal.SIGKILL)
     assert Blobs(cluster[1], scope).read(digest(value)) == value
     assert Blobs(cluster[2], "/workflows/spread").read(digest(bundle)) == bundle
-    assert minio.keys(bucket, "three/") == [f"three/spread/1/{digest(value)}"]
+    assert minio.keys(bucket, "three/") == ["three/.cluster", f"three/spread/1/{digest(value)}"]
     delete_workflow(cluster[1], "spread")
-    eventually(lambda: not minio.keys(bucket, "three/"))
+    eventually(lambda: not minio.keys(bucket, "three/spread/"))
 
 
 def test_a_cluster_without_a_store_replicates_small_values(start_cluster):
@@ -62,7 +62,7 @@ def test_an_outage_of_s3_loses_nothing(start_node, minio, bucket):
     assert blobs.get(digest(data), Range="bytes=5-9").body == data[5:10]
     node.stop(signal.SIGKILL)
     start_node(*node.options, folder=node.folder)
-    eventually(lambda: len(minio.keys(bucket, prefix)) == 3)
+    eventually(lambda: len(minio.keys(bucket, f"{prefix}outage")) == 3)
     assert not minio.keys(bucket, f"{prefix}outage2/")
 
 

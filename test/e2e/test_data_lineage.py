@@ -67,3 +67,28 @@ def test_a_source_joins_its_dataset_and_its_signal(node, tmp_path):
     start(node, "export")
     eventually(lambda: [entry["name"] for entry in node.get("/lineage?focus=export&affected=true")["affected"]] == ["ingest"])
     assert "workflow:export" in [entry["id"] for entry in node.get("/lineage?focus=ingest&datasets=true")["nodes"]]
+
+
+def test_a_caller_is_linked_to_its_subworkflow(node):
+    push(node, "shared", {"wait_for": {"prices": DAY}, "announce": {"totals": DAY}}, day="1")
+    push(node, "report", start_on={"totals": DAY})
+    call = {"subworkflow": {"id": "call", "subworkflow_id": "shared", "subworkflow_version": "default"}}
+    for name in ("nightly", "weekly"):
+        node.push("workflow: " + json.dumps({"id": name, "owner": "ana", "jobs": [call]}))
+
+    def affected(focus):
+        return {entry["name"] for entry in node.get(f"/lineage?focus={focus}&affected=true")["affected"]}
+
+    def calls(focus):
+        edges = node.get(f"/lineage?focus={focus}&datasets=true")["edges"]
+        return {(edge["from"], edge["step_id"], edge["to"]) for edge in edges if edge["kind"] == "calls"}
+
+    assert calls("shared") == {(f"workflow:{name}", "call", "workflow:shared") for name in ("nightly", "weekly")}
+    assert (affected("nightly"), affected("prices")) == ({"shared", "report"}, {"shared", "report", "nightly", "weekly"})
+    push(node, "weekly")
+    assert calls("shared") == {("workflow:nightly", "call", "workflow:shared")}
+
+
+def test_why_names_the_signals_of_a_workflow_that_has_never_run(node):
+    push(node, "unstarted", start_on={"never/sent": DAY})
+    assert "never/sent" in node.tutti("why", "unstarted", "-o", "text").stdout

@@ -1,11 +1,11 @@
-"""Missing and stale partitions, and reruns of the stale ones."""
+"""Declared, missing and stale partitions, and their reruns."""
 
 import json
 
 import pytest
 from harness import eventually
 from login_harness import LoginNode
-from partition_harness import DAY, push, send, start, wait_for_runs
+from partition_harness import DAY, push, send, start, values, wait_for_runs
 from role_harness import User
 
 DAYS = ("20250101", "20250102", "20250103")
@@ -48,6 +48,8 @@ def test_a_key_that_the_input_of_a_producer_has_is_missing(node):
 @pytest.mark.parametrize(("path", "status", "message"), [
     ("/partitions?signal=nothing", 404, "no events"), ("/partitions", 400, "signal"), ("/partitions?signal=one&key=x", 400, "param [x]"),
     ("/partitions?signal=one&from=2025-02-30", 400, "from"), ("/partitions?signal=one&from=5&to=4", 400, "not before"),
+    ("/partitions?signal=one&params=x", 400, "NAME=VALUE"), ("/partitions?signal=one&params=day=1", 400, "from and to"),
+    ("/signal-declarations/one", 404, "no declaration"),
     ("/stale-runs?focus=one", 400, "signal:NAME"), ("/stale-runs?focus=workflow:nothing", 404, "nothing"),
     ("/stale-runs?focus=signal:nothing", 404, "nothing")])
 def test_a_bad_query_says_what_is_wrong(node, path, status, message):
@@ -75,10 +77,12 @@ def test_exactly_the_stale_runs_are_rerun_in_order_on_three_nodes(cluster):
     assert stale(node, "workflow:report", "&downstream=false") == expected[2:]
     assert stale(node, "signal:raw", "&from=2025-01-03") == []
     assert states(node, "mart") == dict(zip(DAYS, ("present", "stale", "present"), strict=True))
-    assert "To rerun 3 runs, add --yes" in node.tutti("partitions", "raw", "--rerun", "-o", "text").stdout
+    assert "Runs 3 stale keys of 3 workflows" in node.tutti("partitions", "raw", "--rerun", "-o", "text").stdout
 
-    summary = json.loads(node.tutti("partitions", "raw", "--rerun", "--yes").stdout)
-    assert summary == {"refreshed": 3, "restarted": ["clean/2", "report/2"], "still_stale": []}
+    preview = json.loads(node.tutti("partitions", "raw", "--rerun").stdout)
+    assert len(preview["runs"]) == 3
+    summary = json.loads(node.tutti("partitions", "raw", "--rerun", "--plan", preview["plan"]["plan_id"]).stdout)
+    assert (summary["refreshed"], summary["restarted"], summary["still_stale"]) == (3, ["clean/4", "report/4"], [])
     for name in ("clean", "mart", "report"):
         assert wait_for_runs(node, name, 4) == ["SUCCEEDED"] * 4
     assert stale(node, "signal:raw") == []
@@ -94,9 +98,9 @@ def test_a_failed_rerun_leaves_its_consumers_alone(node, tmp_path):
     (tmp_path / "broken").touch()
     send(node, "f/in", "repaired", day=DAYS[0])
     summary = json.loads(node.tutti("partitions", "f/in", "--rerun", "--yes", code=1).stdout)
-    assert (summary["restarted"], len(summary["still_stale"])) == (["fragile/1"], 2)
+    assert (summary["restarted"], len(summary["still_stale"])) == (["fragile/2"], 2)
     (tmp_path / "broken").unlink()
-    assert json.loads(node.tutti("partitions", "f/out", "--rerun", "--yes").stdout)["restarted"] == ["fragile/1", "after/1"]
+    assert json.loads(node.tutti("partitions", "f/out", "--rerun", "--yes").stdout)["restarted"] == ["fragile/3", "after/2"]
 
 
 def test_a_rerun_follows_a_signal_that_a_subworkflow_announces(node):
@@ -110,7 +114,7 @@ def test_a_rerun_follows_a_signal_that_a_subworkflow_announces(node):
         run_days(node, name, DAYS[:1])
     send(node, "s/in", "repaired", day=DAYS[0])
     summary = json.loads(node.tutti("partitions", "s/in", "--rerun", "--yes").stdout)
-    assert (summary["restarted"], summary["still_stale"]) == (["caller/1", "reader/1"], [])
+    assert (summary["restarted"], summary["still_stale"]) == (["caller/2", "reader/2"], [])
 
 
 def test_a_backfilled_day_is_stale_after_an_event_that_its_trigger_missed(node):
@@ -120,6 +124,77 @@ def test_a_backfilled_day_is_stale_after_an_event_that_its_trigger_missed(node):
     send(node, "o/in", day=20250102)
     assert stale(node, "workflow:off") == [("off", "2025-01-02", "ready")]
     assert "o/in day=20250102 is newer" in node.tutti("partitions", "workflow:off", "-o", "text").stdout
+
+
+@pytest.mark.parametrize(("fields", "status", "message"), [
+    ({"focus": "raw"}, 400, "signal:NAME"), ({"focus": "signal:nothing"}, 404, "nothing"), ({"states": ["late"]}, 400, "[states]"),
+    ({"from": "2025-02-30"}, 400, "[from]"), ({"from": 5, "to": 4}, 400, "before"), ({"version": 1}, 400, "unknown field [version]"),
+    ({"history": True, "states": ["stale"]}, 400, "[history]")])
+def test_a_bad_rerun_says_what_is_wrong(node, fields, status, message):
+    response = node.call("POST", "/bulk-actions", {"action": "rerun", "focus": "signal:one"} | fields)
+    assert (response.status, message in response.json["message"]) == (status, True)
+
+
+def test_hours_roll_up_to_days_and_a_week_with_the_right_total(node, tmp_path):
+    def write_hour(day, hour, value, request_id=None):
+        (tmp_path / f"hour.202601{day:02}.{hour}").write_text(f"{value}\n")
+        send(node, "r/hours", request_id, hour=f"2026-01-{day:02}T{hour:02}")
+
+    def add_up(files, total):
+        return {"type": "shell", "script": f"cd {tmp_path}; cat {files} | awk '{{n += $$1}} END {{print n}}' > {total}"}
+
+    declaration = node.file("signal: {name: r/hours, timezone: Europe/Berlin, partitions: {hour: hourly}, freshness: 2h}", "hours.yaml")
+    assert "pushed signal r/hours" in node.tutti("push", declaration, "-o", "text").stdout
+    node.ok("POST", "/signal-declarations", {"signal": {"name": "r/days", "partitions": {"day": "daily"}}})
+    push(node, "by_day", add_up("hour.${day}.*", "day.${day}") | {"announce": {"r/days": DAY}}, start_on={"r/hours": {"hour": {"within": "$day"}}})
+    push(node, "by_week", add_up("day.*", "week"), start_on={"r/days": {"day": {"within": "$week"}}})
+    for day in range(5, 12):
+        for hour in set(range(24)) - ({7} if day == 5 else set()):
+            write_hour(day, hour, 1)
+    wait_for_runs(node, "by_day", 6)
+    assert "23 of 24, lacks 07" in node.tutti("why", "by_day", "-o", "text").stdout
+    eventually(lambda: "6 of 7, lacks 20260105" in node.tutti("why", "by_week", "-o", "text").stdout)
+    assert states(node, "r/hours", "&from=2026-01-05T06&to=2026-01-05T07") == {"2026-01-05T07": "missing", "2026-01-05T06": "present"}
+    write_hour(5, 7, 1)
+    wait_for_runs(node, "by_week", 1)
+    write_hour(5, 5, 100, "corrected")
+    assert wait_for_runs(node, "by_week", 2) == ["SUCCEEDED"] * 2
+    assert (tmp_path / "week").read_text() == f"{7 * 24 + 99}\n"
+
+    assert "Late: hour=" in node.tutti("partitions", "r/hours", "-n", 1, "-o", "text").stdout
+    assert "r/hours" in node.tutti("attention", "-o", "text").stdout
+    node.tutti("signal", "r/hours", "--undeclare")
+    assert "late_signal" not in json.dumps(node.get("/attention"))
+
+
+def test_a_region_that_has_failed_is_shown_and_rerun_only_on_request(node, tmp_path):
+    keys = DAY | {"region": "$region"}
+    job = {"type": "shell", "script": f"test ! -e {tmp_path}/${{region}}", "retry": {"errors": 0}, "announce": {"g/mart": keys}}
+    push(node, "regional", job, start_on={"g/orders": keys})
+    (tmp_path / "eu").touch()
+    for region in ("eu", "us"):
+        send(node, "g/orders", day=DAYS[0], region=region)
+    wait_for_runs(node, "regional", 2)
+    listed = node.tutti("partitions", "g/mart", "-o", "text").stdout
+    assert "2025-01-01  failed" in listed
+    assert "1 of 2 present: eu missing; failed in regional/1" in listed
+    assert "2025-01-01  present" in node.tutti("partitions", "g/mart", "-p", "region=us", "-o", "text").stdout
+    (tmp_path / "eu").unlink()
+    assert "leaves out 1 failed key" in node.tutti("partitions", "g/mart", "--rerun", "--yes", "-o", "text").stdout
+    assert json.loads(node.tutti("partitions", "g/mart", "--rerun", "--failed", "--yes").stdout)["restarted"] == ["regional/3"]
+    assert states(node, "g/mart") == {DAYS[0]: "present"}
+
+
+def test_a_rerun_starts_only_the_day_that_an_inactive_workflow_has_missed(node):
+    for number, day in enumerate(DAYS, 1):
+        push(node, "absent", start_on={"a/in": DAY})
+        if number == 2:
+            node.ok("PUT", "/workflows/absent/actions/deactivate")
+        send(node, "a/in", day=day)
+    wait_for_runs(node, "absent", 2)
+    eventually(lambda: json.loads(node.tutti("partitions", "a/in", "--rerun").stdout)["plan"]["key_count"] == 1)
+    node.tutti("partitions", "a/in", "--rerun", "--yes")
+    assert values(node, "absent", 3, "day") == [(DAYS[0],), (DAYS[2],), (DAYS[1],)]
 
 
 def test_users_see_only_the_runs_and_datasets_that_they_may_view(tmp_path):

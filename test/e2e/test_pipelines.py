@@ -336,7 +336,7 @@ def test_a_step_fails_until_its_previous_run_is_repaired(node):
     node.tutti("run", "past-fails", "-p", "ok=false", code=1)
     node.tutti("run", "past-fails", code=1)
     assert eventually(lambda: reason(node, "past-fails", 2, "totals"))["reason"] == "previous_run_failed"
-    # A backfill is a chain of its own.
+    # Runs with a date do not depend on those without one.
     node.tutti("backfill", "past-fails", "--from", "2026-01-01", "--to", "2026-01-02", "--wait")
     node.tutti("skip", "past-fails", "1", "totals")
     await_run(node, "past-fails", 1, "SUCCEEDED")

@@ -36,13 +36,13 @@ TABLE = [
         list_approvals list_planned_starts get_lineage list_stale_runs stream_events get_changes list_failure_causes list_all_breakpoints"""),
     ("run on each workflow", USERS, "pause_workflows resume_workflows cancel_bulk_action"),
     ("view on each workflow", USERS, "list_bulk_actions get_bulk_action"),
-    ("view on each signal", USERS, "list_partitions list_signal_names list_sources"),
+    ("view on each signal", USERS, "list_partitions list_signal_names list_sources list_signal_declarations"),
     ("view on each secret", USERS, "list_secrets"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, """validate_workflow validate_workflow_yaml get_version
         get_version_yaml list_versions get_overview get_timeline get_properties list_breakpoints list_paused_attempts
         list_latest_steps get_latest_step list_steps get_attempt get_step_outputs read_log search_log get_signal_triggers
         list_iterations get_iteration_statuses get_iteration_durations stream_iterations list_loop_failures
-        get_run_summary read_run_log get_calendar get_version_source
+        get_run_summary read_run_log get_calendar get_version_source list_instance_events
         get_approval approve_step reject_step list_iteration_outputs list_run_files list_step_files
         list_step_iterations get_step_iteration summarize_step_iterations get_inline_path get_inline_workflow_id
         find_run_by_request get_run_status get_run_outputs get_run get_instance list_instance_runs list_instances
@@ -63,8 +63,9 @@ TABLE = [
     ("admin on workflow", from_role("admin", *WORKFLOW) | {"owner"}, "delete_workflow"),
     ("admin on scope", from_role("admin", *WORKFLOW) | {"owner"}, "grant_role revoke_role"),
     ("view on signal", from_role("view", *SIGNAL), "list_signal_instances get_signal_instance"),
-    ("view on signal", from_role("view", *SIGNAL), "get_source"),
-    ("edit on signal", from_role("edit", *SIGNAL), "push_source test_source_document test_source delete_source"),
+    ("view on signal", from_role("view", *SIGNAL), "get_source list_source_messages get_signal_declaration"),
+    ("edit on signal", from_role("edit", *SIGNAL), """push_source test_source_document test_source delete_source seek_source
+        decode_source_messages discard_source_messages push_signal_declaration delete_signal_declaration"""),
     ("run on signal", from_role("run", *SIGNAL), "announce_signal"),
     ("edit on secret", from_role("edit", "secret"), "set_secret delete_secret"),
     ("view on each connection", USERS, "list_connections"),
@@ -74,7 +75,7 @@ TABLE = [
     ("view on cluster", from_role("view", "cluster"), """get_node get_cluster get_backup_status list_tag_permits
         get_tag_permit list_workers list_executors ask_shell"""),
     ("edit on cluster", from_role("edit", "cluster"), "set_tag_permit remove_tag_permit remove_tag_permit_by_query"),
-    ("admin on cluster", {"cluster-admin"}, """list_backups start_backup verify_replicas resume_cluster
+    ("admin on cluster", {"cluster-admin"}, """list_backups start_backup verify_replicas resume_cluster get_resume_plan
         change_cluster_settings create_join_token change_node push_template
         push_template_yaml remove_template act_in_shell make_client_token list_clients revoke_client reseal_secrets
         list_sinks push_sink test_sink delete_sink
@@ -99,6 +100,7 @@ BODIES = {
     "push_connection": {"connection": {"name": "shop.key", "url": "sqlite:///shop.db"}},
     "push_source": {"source": {"signal": "shop.key", "type": "tickets"}},
     "test_source_document": {"source": {"signal": "shop.key", "files": {"path": "/nonexistent"}}},
+    "push_signal_declaration": {"signal": {"name": "shop.key", "freshness": "1d"}},
     "announce_signal": {"name": "shop.key"},
     "grant_role": {name: VALUES[name] for name in ("subject", "role", "scope")},
 }
@@ -147,7 +149,7 @@ def send(node, document, name, headers, **given):
     parameters = [shared[x["$ref"].split("/")[-1]] if "$ref" in x else x for x in operation["parameters"]]
     query = "&".join(f"{x['name']}={values[x['name']]}" for x in parameters if x["in"] == "query" and x.get("required"))
     media_type = next(iter(operation.get("requestBody", {}).get("content", ())), None)
-    body = media_type and (YAML if "yaml" in media_type else json.dumps(BODIES.get(name, {})))
+    body = media_type and (YAML if "yaml" in media_type and name not in BODIES else json.dumps(BODIES.get(name, {})))
     with contextlib.closing(http.client.HTTPConnection(node.address, timeout=PATIENCE)) as connection:
         connection.request(method.upper(), f"{path.format_map(values)}?{query}", body,
                            headers | {"Content-Type": media_type or "application/json"})

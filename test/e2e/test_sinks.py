@@ -9,6 +9,7 @@ import threading
 import pytest
 from blob_harness import metric
 from harness import PATIENCE, Node, eventually
+from partition_harness import DAY, push, send
 from secret_harness import MANUAL, set_secret
 from sink_harness import LOOPBACK, SIGNING_SECRET, Receiver, check_with_peer, push_sink, sink_status, wait_for_status
 
@@ -150,6 +151,36 @@ def test_status_400_skips_an_event_only_if_the_receiver_accepts_others(node, rec
     push_sink(node, "strict", "maestro", receiver.url, secret="signing")
     wait_for_status(node, "strict", health="missed", lag=0, delivered_count=3, missed_count=1)
     assert events_by_run(receiver)[instance] == ["IN_PROGRESS", "b", "SUCCEEDED"]
+
+
+def test_status_500_for_one_span_loses_no_other(node, receiver):
+    receiver.respond = lambda _: 503
+    push_sink(node, "traces", "otlp", receiver.url)
+    for _ in range(2):
+        run_pair(node)
+    wait_for_status(node, "traces", health="failing")
+    poison = receiver.deliveries[0].json["resourceSpans"][0]["scopeSpans"][0]["spans"][0]["spanId"]
+    receiver.respond = lambda text: 500 if poison in text else 200
+    push_sink(node, "traces", "otlp", receiver.url)
+    wait_for_status(node, "traces", health="missed", lag=0, delivered_count=5, missed_count=1)
+
+
+def test_a_run_has_its_date_its_keys_and_the_run_that_triggered_it(node, receiver):
+    for kind in ("openlineage", "otlp"):
+        push_sink(node, kind, kind, f"{receiver.url}/{kind}")
+    push(node, "producer", {"announce": {"built": DAY}}, start_on={"landed": DAY})
+    push(node, "consumer", start_on={"built": DAY})
+    send(node, "landed", day="20260105")
+    eventually(lambda: len(receiver.events("/openlineage")) == 8 and len(receiver.spans("/otlp")) == 4)
+    assert check_with_peer("openlineage", receiver.events("/openlineage")) == 8
+    runs = {event["job"]["name"]: event["run"] for event in receiver.events("/openlineage")}
+    assert {(run["facets"]["nominalTime"]["nominalStartTime"], run["facets"]["tutti_run"]["keys"]["day"]) for run in runs.values()} == {
+        ("2026-01-05T00:00:00.000Z", "20260105")}
+    (upstream,) = runs["consumer"]["facets"]["jobDependencies"]["upstream"]
+    assert (upstream["job"]["name"], upstream["run"]["runId"]) == ("producer", runs["producer"]["runId"])
+    spans = {span["name"]: span for span in check_with_peer("otlp", receiver.events("/otlp"))}
+    assert (spans["consumer"]["links"], spans["producer"]["links"]) == ([[spans["producer"]["trace"], spans["producer"]["id"]]], [])
+    assert spans["consumer.s1"]["attributes"].items() >= {"tutti.run.nominal_time": "2026-01-05T00:00:00.000Z", "tutti.key.day": "20260105"}.items()
 
 
 def test_the_test_command_sends_a_valid_event_in_each_format(node, receiver):

@@ -115,7 +115,9 @@ def test_a_changed_schedule_keeps_served_times_and_warns_about_served_days(node)
     push(node, "moved", 'schedule: "0 6 1-31 * *",')
     assert states(january(node, "moved", 3, "--dry-run")) == "done done missing"
     push(node, "moved", 'schedule: "0 7 * * *",')
-    assert "2024-01-01T07:00 (and 1 more)" in january(node, "moved", 3, "--dry-run")["warnings"][0]
+    assert states(january(node, "moved", 3, "--dry-run")) == "done done missing"
+    push(node, "moved", 'schedule: "0 7,19 * * *",')
+    assert "2024-01-01T07:00 (and 3 more)" in january(node, "moved", 3, "--dry-run")["warnings"][0]
 
 
 @pytest.mark.parametrize("words, code, named", [

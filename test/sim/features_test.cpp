@@ -17,10 +17,14 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"careless-driver", "was stopped by a bulk restart"},
   {"double-alerts", "on_late has started twice"},
   {"double-hooks", "has started twice"},
+  {"hasty-joins", "one correction has run"},
+  {"forgotten-keys", "overlaps with another run"},
   {"no-preconditions", "differs from its plan"},
   {"unguarded-pushes", "differs from its plan"},
   {"no-holds", "has taken the permit of a chain"},
   {"lost-events", "has a gap"},
+  {"dropped-messages", "is lost"},
+  {"forgotten-executors", "is released while its job runs"},
   {"leaky-trials", "a trial has changed production"},
 };
 

@@ -133,6 +133,20 @@ TEST_CASE("a disk that stands still for some seconds costs no shard its leader")
   check_seeds(4, three_nodes(sim::fault_mix::slow_disks), "tutti-sim --nodes 3 --only slow-disks");
 }
 
+TEST_CASE("nothing stalls for more than 15 s while one link is cut") {
+  check_seeds(4, three_nodes(sim::fault_mix::links), "tutti-sim --nodes 3 --only links");
+}
+
+TEST_CASE("a broken link that no node relays is caught") {
+  auto options = three_nodes(sim::fault_mix::links);
+  options.skips_relay = true;
+  auto caught = false;
+  for (options.seed = 1; options.seed <= 10 && !caught; ++options.seed)
+    for (const auto& violation : sim::simulate(options).violations)
+      caught = caught || violation.find("stalled for 15 s") != std::string::npos;
+  CHECK(caught);
+}
+
 TEST_CASE("the same seed does the same to a cluster") {
   sim::world_options options;
   options.seed = 5;

@@ -191,6 +191,9 @@ protected:
 
   const std::deque<map_rows>& shards() const { return shards_; }
 
+  /// For rows that no entity writes, such as those of a restore.
+  map_rows& rows_of_shard(engine::shard_no shard) { return shards_.at(shard); }
+
   const std::vector<armed>& timers() const { return timers_; }
 
 private:

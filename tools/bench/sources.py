@@ -4,6 +4,7 @@
     tools/bench/sources.py webhook [--rate 200] [--seconds 20]   from a webhook request to the start of its run: a median under 50 ms
     tools/bench/sources.py idle [--sources 1000] [--minutes 2]   sources that find nothing: under 10 % of a core, and no history
     tools/bench/sources.py kills [--facts 10000] [--seed 1]      files, Kafka and Iceberg on three nodes that are killed: one run per fact
+    tools/bench/sources.py files [--files 200000]                catching up on a directory: linear, and under 30 CPU s for the listing
 
 `kills` also needs `tools/dev/kafka`.
 """
@@ -29,6 +30,9 @@ from sql import PYTHON, ROOT, tree_cpu_seconds
 
 LATENCY_MS_MAX = 50
 IDLE_PERCENT_MAX = 10
+LISTING_SECONDS_MAX = 30
+# How much more a file may cost among ten times as many.
+GROWTH_MAX = 2
 SECRET = "a-secret-for-the-benchmark"
 
 
@@ -103,6 +107,41 @@ def measure_idle(folder: pathlib.Path, options: argparse.Namespace, stack: conte
     return percent < IDLE_PERCENT_MAX and oldest < 90 and history == 0
 
 
+def catch_up(folder: pathlib.Path, count: int) -> tuple[float, float]:
+    """The CPU seconds of the checks and of the server, from the push until the source has sent all files and found no more."""
+    harness = load("harness")
+    for number in range(count):
+        (directory := folder / "in" / str(20200000 + number // 500)).mkdir(parents=True, exist_ok=True)
+        (directory / f"part-{number}.csv").touch()
+    with contextlib.ExitStack() as stack:
+        node = harness.Node(folder, "--python", sys.executable)
+        stack.callback(node.stop)
+        started, tree_before, own_before = time.monotonic(), tree_cpu_seconds(node.process.pid), own_cpu_seconds(node.process.pid)
+        push_source(node, "landed", every="1d", timeout="10min", files={"path": str(folder / "in"), "pattern": "{day}/*.csv", "settle": "0s"},
+                    **{"from": "beginning"})
+        while (source := node.get("/sources")["elements"][0]).get("next_check_time", 0) < (time.time() + 60) * 1000 or source["lag"]:
+            if source["health"] == "failing":
+                sys.exit(source["error"])
+            time.sleep(0.5)
+        harness.eventually(lambda: node.get("/signals/landed/instances/latest")["seq_id"] == count, 600)
+        server = own_cpu_seconds(node.process.pid) - own_before
+        checks = tree_cpu_seconds(node.process.pid) - tree_before - server
+        print(f"{count} files, one event each: {checks:.1f} CPU s in checks, {server:.1f} in the server, {time.monotonic() - started:.0f} s in all")
+        return checks, server
+
+
+def own_cpu_seconds(pid: int) -> float:
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def measure_files(folder: pathlib.Path, options: argparse.Namespace, _stack: contextlib.ExitStack) -> bool:
+    few, many = catch_up(folder / "few", options.files // 10), catch_up(folder / "many", options.files)
+    growth = sum(many) / sum(few) / 10
+    print(f"a file costs {growth:.2f} times as much among ten times as many")
+    return many[0] < LISTING_SECONDS_MAX and growth < GROWTH_MAX
+
+
 def make_producers(folder: pathlib.Path, node: Any, stack: contextlib.ExitStack) -> dict[str, Callable[[range], None]]:
     """Pushes a source and its consumer for each kind of fact."""
     kafka, arrow = load("kafka_harness").Kafka(folder), load("pyarrow")
@@ -161,11 +200,12 @@ def measure_kills(folder: pathlib.Path, options: argparse.Namespace, stack: cont
 
 
 def main() -> int:
-    measurements = {"webhook": measure_webhook, "idle": measure_idle, "kills": measure_kills}
+    measurements = {"webhook": measure_webhook, "idle": measure_idle, "kills": measure_kills, "files": measure_files}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("measurement", choices=measurements)
     parser.add_argument("--bin", default=ROOT / "build/release/bin")
-    for name, default in {"rate": 200, "seconds": 20, "sources": 1000, "owners": 10, "minutes": 2, "facts": 10_000, "seed": 1}.items():
+    for name, default in {"rate": 200, "seconds": 20, "sources": 1000, "owners": 10, "minutes": 2, "facts": 10_000, "seed": 1,
+                          "files": 200_000}.items():
         parser.add_argument(f"--{name}", type=int, default=default)
     options = parser.parse_args()
     if pathlib.Path(sys.prefix).resolve() != PYTHON.parents[1].resolve():

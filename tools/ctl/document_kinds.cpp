@@ -2,6 +2,7 @@
 
 #include "runtime/dsl/connections/reader.hpp"
 #include "runtime/dsl/documents/document.hpp"
+#include "runtime/dsl/signals/declaration_reader.hpp"
 #include "runtime/dsl/sinks/reader.hpp"
 #include "runtime/dsl/sources/reader.hpp"
 
@@ -22,6 +23,10 @@ constexpr std::array document_kinds{
                 .route = "/api/v3/connections",
                 .name_field = "name",
                 .check = check_with<dsl::read_connection>},
+  document_kind{.key = "signal",
+                .route = "/api/v3/signal-declarations",
+                .name_field = "name",
+                .check = check_with<dsl::read_signal_declaration>},
   document_kind{.key = "source",
                 .route = "/api/v3/sources",
                 .name_field = "signal",
@@ -35,7 +40,7 @@ constexpr std::array document_kinds{
 } // namespace
 
 const document_kind* document_kind_of(std::string_view text) {
-  // Last first: a source whose key `connection` has lost its indentation is still a source.
+  // Last first: a source whose key `connection` or `signal` has lost its indentation is still one.
   for (auto kind = document_kinds.rbegin(); kind != document_kinds.rend(); ++kind)
     if (dsl::has_root_key(text, kind->key))
       return &*kind;

@@ -36,8 +36,12 @@ json_value error_json(const error& why, const std::string& next) {
 } // namespace
 
 exit_code report(const invocation& call, const error& why, std::string_view next) {
+  return report_with_suggestion(call, why, next_after_error(why, next));
+}
+
+exit_code report_with_suggestion(const invocation& call, const error& why,
+                                 const std::string& suggestion) {
   auto& err = call.err();
-  const auto suggestion = next_after_error(why, next);
   if (call.json && call.form_named) {
     err << compact(error_json(why, suggestion)) << "\n";
     return exit_code_of_error(why.code);
@@ -53,8 +57,7 @@ exit_code report(const invocation& call, const error& why, std::string_view next
 }
 
 exit_code report_usage(std::ostream& err, std::string_view verb_name, const std::string& why) {
-  err << "tutti" << (verb_name.empty() ? "" : " ") << verb_name << ": " << one_line(why)
-      << "\n"
+  err << "tutti" << (verb_name.empty() ? "" : " ") << verb_name << ": " << one_line(why) << "\n"
       << "Next: tutti help" << (verb_name.empty() ? "" : " ") << verb_name << "\n";
   return exit_code::usage;
 }

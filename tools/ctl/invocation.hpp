@@ -74,6 +74,10 @@ struct invocation {
 /// @returns the exit code for the error
 exit_code report(const invocation& call, const error& why, std::string_view next = {});
 
+/// The same, but the error does not choose the suggestion.
+exit_code report_with_suggestion(const invocation& call, const error& why,
+                                 const std::string& suggestion);
+
 /// The same for a mistake on the command line.
 exit_code report_usage(std::ostream& err, std::string_view verb_name, const std::string& why);
 exit_code report_usage(const invocation& call, const std::string& why);

@@ -15,6 +15,7 @@ PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/step-types.
 BLOCK = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 TYPE_NAMES = {"STRING": "string", "LONG": "integer", "DOUBLE": "number", "BOOLEAN": "boolean", "MAP": "map",
               "STRING_MAP": "map of strings", "STRING_ARRAY": "list of strings"}
+POD_KINDS = {"none": "No", "plain": "Plain pod", "executor": "Executor pod", "optional_executor": "Plain or executor pod"}
 
 Spec = dict[str, Any]
 
@@ -46,12 +47,12 @@ def table(specs: list[Spec], settings_map: str = "") -> str:
 
 
 def index(types: list[Spec], page: str) -> str:
-    text = "| Type | Purpose |\n| --- | --- |\n"
+    text = "| Type | Purpose | [In a pod](../guide/pods.md) |\n| --- | --- | --- |\n"
     for step_type in types:
         name = step_type["name"]
         has_section = f"\n## {name.lower()}\n" in page.lower()
         label = f"[`{name}`](#{name.lower()})" if has_section else f"`{name}`"
-        text += f"| {label} | {step_type['summary']} |\n"
+        text += f"| {label} | {step_type['summary']} | {POD_KINDS[step_type['pod']]} |\n"
     return text
 
 

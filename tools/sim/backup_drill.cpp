@@ -43,17 +43,25 @@ public:
                                  static_cast<std::size_t>(length));
   }
 
-  // The drill knows the names of its backups, and deletes none.
-  result<std::vector<std::string>> list(const std::string&, const std::string&) override {
-    return unsupported();
+  status scan(const std::string& directory, const backup::name_filter& filter,
+              const backup::file_visitor& visit) override {
+    const auto base = directory.empty() ? directory : directory + '/';
+    for (const auto& [key, bytes] : files_)
+      if (key.starts_with(base + filter.prefix) && key > base + filter.after
+          && !visit(key.substr(base.size()), std::ssize(bytes)))
+        break;
+    return unit{};
   }
+
+  /// The simulation has one thread.
+  std::size_t concurrency() const override { return 1; }
 
   status erase(const std::vector<std::string>&) override { return unsupported(); }
 
   status erase_directory(const std::string&) override { return unsupported(); }
 
 private:
-  static error unsupported() { return {ec::internal, "the drill only writes and reads files"}; }
+  static error unsupported() { return {ec::internal, "the drill deletes no files"}; }
 
   std::map<std::string, std::string> files_;
 };
@@ -197,7 +205,8 @@ private:
           fmt::format("backup {} lacks entry {} of shard {}", written.name, *part.applied, shard));
       apply_until(part, mark, expected);
     }
-    expected[std::string{engine::pause_key}] = "";
+    expected[std::string{engine::pause_key}]
+      = model::encode(engine::pause_state{backup::time_of(written)});
     if (restored != expected)
       violations_.push_back(
         fmt::format("shard {} of backup {} differs from its history", shard, written.name));

@@ -462,32 +462,29 @@ void check_always(const storage::read_view& rows, shard_no shards, std::vector<s
   check_permits(rows, shards, false, out);
 }
 
-namespace {
-
-/// Whether a letter to another shard was not taken yet: what comes of it is in no other table.
-bool letters_on_their_way(const storage::read_view& view, shard_no from, shard_no shards) {
+std::function<bool()> delivery_probe(const storage::read_view& view, shard_no from,
+                                     shard_no shards) {
   std::vector<std::uint64_t> sent(shards);
   auto [first, last] = rows::table('O');
   auto ok = view.scan(from, first, last, [&](std::string_view key, auto) {
     sent.at(rows::outbox_shard(key)) = rows::number_of(key);
     return true;
   });
-  if (!ok)
-    return true;
-  for (shard_no to = 0; to < shards; ++to) {
-    auto row = sent[to] == 0 ? result<std::optional<std::string>>{std::nullopt}
-                             : view.get(to, rows::inbox(from));
-    if (sent[to] != 0 && (!row || !*row || model::byte_reader{**row}.varint() < sent[to]))
-      return true;
-  }
-  return false;
+  return [&view, from, shards, sent, is_known = ok.has_value()] {
+    for (shard_no to = 0; to < shards; ++to) {
+      auto row = sent[to] == 0 ? result<std::optional<std::string>>{std::nullopt}
+                               : view.get(to, rows::inbox(from));
+      if (sent[to] != 0 && (!row || !*row || model::byte_reader{**row}.varint() < sent[to]))
+        return false;
+    }
+    return is_known;
+  };
 }
-
-} // namespace
 
 bool rows_at_rest(const storage::read_view& view, shard_no shards) {
   for (shard_no shard = 0; shard < shards; ++shard)
-    if (letters_on_their_way(view, shard, shards))
+    // What comes of a letter that was not taken yet is in no other table.
+    if (!delivery_probe(view, shard, shards)())
       return false;
   // Between two shards the orders of a deletion are in none of the other tables.
   auto is_being_deleted = [](std::string_view workflow) {

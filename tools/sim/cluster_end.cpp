@@ -182,6 +182,8 @@ verdict cluster_world::run() {
     check_words(to, kind, payload);
     check_size(kind, payload);
   };
+  if (options_.skips_relay)
+    net_.lose_kind(kind_of(actors::shard_word::relayed));
   if (options_.faults != fault_mix::all) {
     faults_left_ = 3 * options_.faults_max;
     next_speaks_ = cluster::spoken.max;

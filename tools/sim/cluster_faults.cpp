@@ -22,6 +22,8 @@ void cluster_world::break_something() {
     return drain(n.number);
   if (options_.faults == fault_mix::slow_disks)
     return stall_disk(n);
+  if (options_.faults == fault_mix::links)
+    return cut_link();
   switch (dice(13)) {
     case 0:
     case 1:

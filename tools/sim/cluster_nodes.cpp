@@ -67,6 +67,7 @@ sim_node& cluster_world::make_node(actors::cluster_seat seat) {
   n.around.random.seed(options_.seed * 1000 + n.number);
   n.around.make_uuid = [this] { return uuids_(); };
   n.around.on_work = [this, &n](const wire::work& x) { on_work(n, x); };
+  n.around.runs_elsewhere = [this](const auto& step) { return features_.runs_jobs_of(step); };
   n.around.on_worker_order = [this](const auto& x) { workers_.on_order(x); };
   n.around.language = sel::make_evaluator(
     {{{}, [&n] { return n.around.now; }, [this] { return expression_random_(); }, {}}, {}});
@@ -268,7 +269,7 @@ void cluster_world::take_picture(node_no from, const std::shared_ptr<wire::raft_
     return;
   auto target = nodes_.find(mail->to);
   auto ok = false;
-  if (target != nodes_.end() && net_.connected(from, mail->to) && dice(10) != 0)
+  if (target != nodes_.end() && reaches(from, mail->to) && dice(10) != 0)
     if (auto at = target->second->pictures.lock()) {
       auto copy = *mail;
       copy.picture = copy_of(*mail->picture);

@@ -221,6 +221,8 @@ void cluster_world::on_work(const sim_node& n, const wire::work& x) {
   if (dying_)
     return;
   features_.on_effect(x, n.around.now);
+  if (features_.runs_jobs_of(x.step))
+    return;
   std::visit(overload{
                [&](const engine::launch_job& o) {
                  steps_of_jobs_.emplace(o.step_uuid, x.step);

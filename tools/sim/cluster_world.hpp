@@ -204,6 +204,15 @@ private:
   bool has_all_copies() const;
   bool unharmed_but(int faults) const;
 
+  // -- single links -------------------------------------------------------------------------------
+
+  void cut_link();
+  void probe_reads();
+  void expect_progress();
+  void expect_takeover(node_no one, node_no other);
+  node_no relay_between(node_no from, node_no to) const;
+  bool reaches(node_no from, node_no to) const;
+
   // -- releases -----------------------------------------------------------------------------------
 
   void upgrade_later(sim_node& n);
@@ -259,6 +268,7 @@ private:
   std::set<std::string> begun_;     ///< jobs that ever had a process
   std::set<std::string> forgotten_; ///< jobs whose end is recorded
   std::map<storage::shard_id, storage::log_index> read_floor_;
+  std::map<std::pair<node_no, shard_no>, time_ms> last_read_times_; ///< of `probe_reads`
   bool dying_ = false;
   bool ending_ = false; ///< nobody wants anything any more
   int joins_wanted_ = 0;

@@ -3,6 +3,7 @@
 #include "actors/executors/scheduler/executor.hpp"
 #include "actors/shard/entity/gateway.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/engine/job/pod_patch.hpp"
 #include "runtime/engine/job/worker.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "tools/sim/announcers.hpp"
@@ -33,7 +34,7 @@ wire::executor_actor::behavior_type orders_seen(wire::executor_actor::pointer, o
   return {
     [world, next](const wire::work& x) {
       world->on_work(x);
-      if (next)
+      if (next && !(world->runs_elsewhere && world->runs_elsewhere(x.step)))
         caf::anon_send(next, x);
     },
     [](const wire::job_news&) {
@@ -144,9 +145,13 @@ void life::spawn() {
   auto options = std::make_shared<engine::engine_options>();
   options->shards = options_.shards;
   options->kubernetes = options_.kubernetes;
+  options->kubernetes_pod_rules = std::make_shared<const engine::pod_rules>(engine::pod_rules{
+    .pod_template = {}, .allowed_fields = {}, .executor_image = "tutti", .start_timeout_ms = 8'000});
   // A cluster is watched for hours, not for days.
   options->signal_retention_ms = options_.cluster ? 0 : signals_kept_ms;
   options->signals_kept = 1;
+  // A world with a timer never comes to rest.
+  options->partition_retention_ms = 0;
   options->retention = options_.retention;
   for (shard_no shard = 0; shard < options_.shards; ++shard) {
     actors::keeper_deps deps;

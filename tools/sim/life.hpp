@@ -39,6 +39,8 @@ struct outside {
   bool disk_stalls = false;
   /// An order reached the executor.
   std::function<void(const wire::work&)> on_work;
+  /// Whether the orders of a step must not reach the real executor. May be empty.
+  std::function<bool(const engine::entity_id& step)> runs_elsewhere;
   /// An order reached the broker. May be empty.
   node_broker::order_observer on_worker_order;
   /// Makes uuids; the same seed makes the same ones.

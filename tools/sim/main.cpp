@@ -16,14 +16,15 @@ using namespace tutti;
 
 constexpr auto usage_text
   = "tutti-sim --seeds A..B [--nodes N] [--break early-effects|no-inbox|no-timers|no-fence] [-v]\n"
-    "          [--trace] [--sweep] [--only drains|slow-disks] [--features A,B|none]\n"
+    "          [--trace] [--sweep] [--only drains|slow-disks|links] [--features A,B|none]\n"
     "  Runs a simulated node, or a cluster of N, for each seed and checks the laws. A seed that\n"
     "  fails prints what is wrong and the command that repeats it; exit code 1.\n"
     "  --sweep runs a seed of a single node once for each write of its disk, with a crash there.\n"
     "  --only gives a cluster many faults of one kind, and no others.\n"
     "  --features names the features to run. By default, each seed chooses some.\n"
     "  --break makes a fault on purpose: the laws must catch it. Faults for workers:\n"
-    "    stale-fences, lost-heartbeats, double-reports, foreign-ids. For backups: no-marks.\n";
+    "    stale-fences, lost-heartbeats, double-reports, foreign-ids. For backups: no-marks.\n"
+    "    With --only links: no-relay.\n";
 
 void print_usage() {
   std::cout << usage_text << "  Features, each with its --break mode:\n";
@@ -78,15 +79,21 @@ bool set_break(const std::string& name, sim::world_options& options) {
   what.forget_inbox = name == "no-inbox";
   what.forget_timers = name == "no-timers";
   options.skips_marks = name == "no-marks";
-  return name.empty() || options.skips_marks || options.skip_fence || what.release_early || what.forget_inbox
-         || what.forget_timers;
+  options.skips_relay = name == "no-relay";
+  return name.empty() || options.skips_marks || options.skips_relay || options.skip_fence
+         || what.release_early || what.forget_inbox || what.forget_timers;
 }
 
 bool set_faults(const std::string& name, sim::world_options& options) {
   if (name.empty())
     return true;
-  options.faults = name == "drains" ? sim::fault_mix::drains : sim::fault_mix::slow_disks;
-  return options.nodes >= 3 && (name == "drains" || name == "slow-disks");
+  const std::map<std::string, sim::fault_mix> mixes{{"drains", sim::fault_mix::drains},
+                                                    {"slow-disks", sim::fault_mix::slow_disks},
+                                                    {"links", sim::fault_mix::links}};
+  if (!mixes.contains(name))
+    return false;
+  options.faults = mixes.at(name);
+  return options.nodes >= 3;
 }
 
 bool set_features(const std::string& list, sim::world_options& options) {

@@ -93,7 +93,7 @@ void network::set_peers(node_no self, const std::vector<link::member_address>& p
 bool network::send(const way& on, link::frame_kind kind, std::string_view payload) {
   auto* to = view_of(on.from, on.to);
   auto& queue = frames_[on];
-  if (!to || !to->up || queue.size() >= frames_max)
+  if (!to || !to->up || queue.size() >= frames_max || kind == lost_kind_)
     return false;
   auto due = now_ + 1 + static_cast<time_ms>(dice(dice(50) == 0 ? 100 : 4));
   if (!queue.empty())

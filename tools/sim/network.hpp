@@ -46,6 +46,9 @@ public:
 
   void heal();
 
+  /// Frames of this kind get lost from now on.
+  void lose_kind(link::frame_kind kind) { lost_kind_ = kind; }
+
   bool whole() const { return cuts_.empty() && paused_.empty(); }
 
   /// Both can speak to each other.
@@ -124,6 +127,7 @@ private:
   std::map<way, std::deque<frame>> frames_;
   std::set<std::pair<node_no, node_no>> cuts_;
   std::set<node_no> paused_;
+  link::frame_kind lost_kind_ = 0;
 };
 
 } // namespace tutti::sim

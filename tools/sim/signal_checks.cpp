@@ -108,9 +108,10 @@ private:
 
   using used_signal = std::tuple<std::string, std::string, std::string, std::int64_t>;
 
-  /// First runs only: a restart has another initiator.
+  /// First runs only: a restart has another initiator. The feature `keys` checks `start_on`.
   void count_run(const engine::run_spec& x) {
-    if (x.initiator.type != model::initiator_type::signal || !x.initiator.signal_id_map)
+    if (x.initiator.type != model::initiator_type::signal || !x.initiator.signal_id_map
+        || (x.signals && !x.signals->chain.empty()))
       return;
     for (auto& [name, number] : *x.initiator.signal_id_map)
       if (++started_[{x.workflow_id, x.initiator.trigger_uuid.value_or(""), name, number}] > 1)
@@ -131,7 +132,7 @@ private:
     if (x.skipped != 0)
       say(name + " skipped a match: " + x.why_skipped);
     // Of several signals some are passed over.
-    if (x.signals.size() != 1)
+    if (x.signals.size() != 1 || x.definition.key_params)
       return;
     auto& signal = x.signals.front();
     auto& reader = *readers_.at(engine::shard_of(engine::signal_entity(signal.name), shards_));

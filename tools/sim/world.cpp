@@ -286,6 +286,8 @@ private:
     if (dying_)
       return;
     features_.on_effect(x, outside_.now);
+    if (features_.runs_jobs_of(x.step))
+      return;
     std::visit(overload{
                  [&](const engine::launch_job& o) { on_launch(x.step, o); },
                  [&](const engine::terminate_job& o) {

@@ -19,6 +19,8 @@ enum class fault_mix : std::uint8_t {
   drains,
   /// One disk at a time stands still for up to three seconds; no shard may lose its leader.
   slow_disks,
+  /// One link at a time is cut, in one or both directions; nothing may stall for more than 15 s.
+  links,
 };
 
 /// A part of the engine with its own workload and invariants; see `features/feature.hpp`.
@@ -50,6 +52,8 @@ struct world_options {
   std::string broken_feature;
   /// A job is started again without asking who has it.
   bool skip_fence = false;
+  /// No node relays the frames of two others whose link is broken.
+  bool skips_relay = false;
   /// On a single node: the history is backed up and restored afterwards (backup_drill.hpp).
   bool restores_backups = false;
   /// Those backups end wherever the replicas happen to be.

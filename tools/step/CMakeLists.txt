@@ -9,6 +9,8 @@ add_executable(tutti-step
   daemon_link.cpp
   external_id.cpp
   job_start.cpp
+  pod_init.cpp
+  pod_install.cpp
   sandbox.cpp
   sandbox_init.cpp
   sandbox_root.cpp

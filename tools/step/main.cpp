@@ -4,9 +4,13 @@
 // Started by the daemon; outlives it while it has a job.
 //
 // With --probe it tries out a sandbox, and with --container-init it is process 1 of a container.
+// In an executor pod, it is the init container with --pod-install, and process 1 with --pod-init.
 
 #include "actors/executors/process/kernel_files.hpp"
+#include "runtime/base/pod_layout.hpp"
 #include "tools/step/container.hpp"
+#include "tools/step/pod_init.hpp"
+#include "tools/step/pod_install.hpp"
 #include "tools/step/sandbox.hpp"
 #include "tools/step/supervisor.hpp"
 
@@ -127,6 +131,12 @@ int complain(const error& why) {
 } // namespace
 
 int main(int argc, char** argv) {
+  if (argc >= 2 && std::strcmp(argv[1], pod_layout::init_flag) == 0)
+    return step::run_pod_init({argv + 2, argv + argc});
+  if (argc == 3 && std::strcmp(argv[1], pod_layout::install_flag) == 0) {
+    const auto installed = step::install_for_pod(argv[2]);
+    return installed ? 0 : complain(installed.error());
+  }
   if (argc < 2 || argc > 3) {
     std::fprintf(stderr, "usage: tutti-step <run folder> [<descriptor>]\n");
     return 2;

@@ -382,8 +382,10 @@ void supervisor::watch_deadlines() {
   }
   if (order_.limits.lease_ms > 0 && !result_.terminated
       && now - kept_alive_ >= std::chrono::milliseconds{order_.limits.lease_ms}) {
-    terminate(-1, "its node has been out of touch with the cluster for "
-                    + std::to_string(order_.limits.lease_ms) + " ms");
+    // The next attempt may start after half as long again, and must not overlap with this one.
+    const auto grace_ms = std::min(order_.grace_ms, order_.limits.lease_ms * 2 / 5);
+    terminate(grace_ms, "its node has been out of touch with the cluster for "
+                          + std::to_string(order_.limits.lease_ms) + " ms");
     out_of_touch_ = result_.terminated;
   }
   if (kill_at_ && now >= *kill_at_ && !nothing_left_)

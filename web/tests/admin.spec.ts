@@ -147,6 +147,32 @@ test('limits, breakpoints, sources, sinks, templates and backups can be managed'
     await expectFitsPhone(page);
     await submit(page, 'Save');
     await expect(row(page, 'landed')).toContainText('Healthy');
+    await press(page, 'landed', 'Seek…');
+    await submit(page, 'Move', { Position: 'yesterday' });
+    await expect(page.getByRole('alert')).toContainText('its cursor is unchanged');
+    await submit(page, 'Move', { Position: 'beginning' });
+    await expect(row(page, 'landed').locator('[data-label="Last event"]')).not.toHaveText('None');
+
+    const hook = (day: string) =>
+      `source: {signal: hooked, webhook: {secret: hook, verify: bearer, params: {day: ${day}}}}`;
+    await node.call('PUT', '/secrets?name=hook', { value: 'a-bearer-token' });
+    await button(page, 'New source').click();
+    await submit(page, 'Save', { [yaml]: hook('/date') });
+    await expect(row(page, 'hooked')).toContainText('New');
+    await page.request.post(`${node.server}/api/v3/hooks/hooked`, {
+      headers: { Authorization: 'Bearer a-bearer-token' },
+      data: [{ day: '20260105' }, '<i>'],
+    });
+    await press(page, 'hooked', 'Edit');
+    await submit(page, 'Save', { [yaml]: hook('/day') });
+    await row(page, 'hooked').getByText('2 kept messages').click();
+    await expect(row(page, 'hooked')).toContainText('"<i>"');
+    await expectAccessible(page);
+    await press(page, 'hooked', 'Decode again');
+    await expect(row(page, 'hooked')).toContainText('1 kept message');
+    await press(page, 'hooked', 'Discard…');
+    await submit(page, 'Discard');
+    await expect(row(page, 'hooked')).not.toContainText('kept message');
 
     // Saving the form unchanged keeps the definition.
     const saveAgain = async (name: string, read: () => Promise<unknown>) => {

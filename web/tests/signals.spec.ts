@@ -34,3 +34,24 @@ test('a signal whose name is no clean path has its page', async ({ page, node })
   await expect(page.locator('h1')).toHaveText(name);
   await expect(page.getByRole('region', { name: 'Last events' })).toContainText('day=7');
 });
+
+test('a stale partition is shown, and refreshed by a rerun', async ({ page, node }) => {
+  await node.push(
+    'workflow: {id: sig_clean, owner: sig, day: "20260105", jobs: [{job: {id: a, type: noop, wait_for: {sig/raw: {day: $day}}, announce: {sig/clean: {day: $day}}}}]}',
+  );
+  const event = { name: 'sig/raw', params: { day: '20260105' } };
+  await node.call('POST', '/signals', event);
+  await node.start('sig_clean');
+  await node.ended('sig_clean', 1);
+  await node.call('POST', '/signals', { ...event, request_id: 'corrected' });
+  await page.goto('/s/sig/clean');
+  const partitions = page.getByRole('region', { name: 'Partitions' });
+  await expect(partitions).toContainText('sig/raw day=20260105 is newer');
+  await partitions.getByRole('button', { name: 'Rerun…' }).click();
+  await expect(page.getByRole('region', { name: 'Plan' })).toContainText('Runs 1 stale key');
+  await expectAccessible(page);
+  await page.getByRole('button', { name: 'Rerun', exact: true }).click();
+  await expect(page.getByRole('region', { name: 'Results' })).toContainText('Finished: 1 done');
+  await page.getByRole('button', { name: 'Close' }).click();
+  await expect(partitions).toContainText('Present');
+});

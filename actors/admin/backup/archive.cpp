@@ -32,7 +32,11 @@ error archive_file_error(std::string_view action, const std::filesystem::path& p
 
 class directory_archive final : public archive {
 public:
-  explicit directory_archive(std::filesystem::path root) : root_(std::move(root)) {}
+  directory_archive(std::filesystem::path root, std::size_t concurrency)
+    : root_(std::move(root)),
+      concurrency_(concurrency) {}
+
+  std::size_t concurrency() const override { return concurrency_; }
 
   std::string describe(const std::string& key) const override {
     return key.empty() ? root_.string() : (root_ / key).string();
@@ -79,18 +83,30 @@ public:
     return blobs::read_at(file.get(), path.native(), offset, length);
   }
 
-  result<std::vector<std::string>> list(const std::string& directory,
-                                        const std::string& after) override {
-    std::vector<std::string> names;
+  status scan(const std::string& directory, const name_filter& filter,
+              const file_visitor& visit) override {
+    // It ends with a separator.
+    const auto base = root_ / directory / "";
     std::error_code failure;
-    for (std::filesystem::directory_iterator entry{root_ / directory, failure}, end; entry != end;
-         entry.increment(failure))
-      if (auto name = entry->path().filename().string(); name > after)
-        names.push_back(std::move(name));
-    if (failure && failure != std::errc::no_such_file_or_directory)
-      return archive_file_error("list", root_ / directory, failure.value());
-    std::sort(names.begin(), names.end());
-    return names;
+    for (std::filesystem::recursive_directory_iterator entry{base, failure}, end; entry != end;
+         entry.increment(failure)) {
+      auto name = entry->path().native().substr(base.native().size());
+      // It is at the top of a file system, and only root can read it.
+      if (name == "lost+found")
+        entry.disable_recursion_pending();
+      if (!name.starts_with(filter.prefix) || name <= filter.after)
+        continue;
+      std::error_code is_no_file;
+      const auto size = entry->file_size(is_no_file);
+      if (!is_no_file && !visit(std::move(name), static_cast<std::int64_t>(size)))
+        break;
+    }
+    std::error_code ignored;
+    if (failure
+        && (failure != std::errc::no_such_file_or_directory
+            || std::filesystem::exists(base, ignored)))
+      return error{ec::io, archive_file_error("list", base, failure.value()).message};
+    return unit{};
   }
 
   status erase(const std::vector<std::string>& keys) override {
@@ -110,14 +126,18 @@ public:
 
 private:
   std::filesystem::path root_;
+  std::size_t concurrency_;
 };
 
 class s3_archive final : public archive {
 public:
-  s3_archive(blobs::s3_settings settings, blobs::s3_location location, std::filesystem::path spool)
+  s3_archive(blobs::s3_settings settings, blobs::s3_location location, const s3_access& access)
     : client_(std::move(settings)),
       location_(std::move(location)),
-      spool_directory_(std::move(spool)) {}
+      spool_directory_(access.spool_directory),
+      concurrency_(static_cast<std::size_t>(access.concurrency)) {}
+
+  std::size_t concurrency() const override { return concurrency_; }
 
   std::string describe(const std::string& key) const override {
     return fmt::format("s3://{}/{}{}", location_.bucket, location_.prefix, key);
@@ -145,18 +165,20 @@ public:
     return client_.read(location_.prefix + key, offset, length);
   }
 
-  result<std::vector<std::string>> list(const std::string& directory,
-                                        const std::string& after) override {
-    const auto prefix = location_.prefix + directory + '/';
-    std::vector<std::string> names;
-    for (auto last = after.empty() ? after : prefix + after;; last = prefix + names.back()) {
-      const auto page = client_.list(prefix, last);
+  status scan(const std::string& directory, const name_filter& filter,
+              const file_visitor& visit) override {
+    const auto base = location_.prefix + (directory.empty() ? "" : directory + '/');
+    for (auto last = filter.after.empty() ? "" : base + filter.after;;) {
+      const auto page = client_.list(base + filter.prefix, last);
       if (!page)
         return page.error();
-      for (const auto& key : page->keys)
-        names.push_back(key.substr(std::min(prefix.size(), key.size())));
+      for (std::size_t i = 0; i < page->keys.size(); ++i)
+        if (const auto& key = page->keys[i];
+            !visit(key.substr(std::min(base.size(), key.size())), page->sizes[i]))
+          return unit{};
       if (!page->is_truncated || page->keys.empty())
-        return names;
+        return unit{};
+      last = page->keys.back();
     }
   }
 
@@ -198,6 +220,7 @@ private:
   blobs::s3_client client_;
   blobs::s3_location location_;
   std::filesystem::path spool_directory_;
+  std::size_t concurrency_;
 };
 
 } // namespace
@@ -209,7 +232,8 @@ result<std::shared_ptr<archive>> open_archive(const std::string& location,
         || location.find('\0') != std::string::npos)
       return bad_request(
         fmt::format("\"{}\" is not a directory or s3://BUCKET/PREFIX", location.c_str()));
-    return std::shared_ptr<archive>{std::make_shared<directory_archive>(location)};
+    return std::shared_ptr<archive>{
+      std::make_shared<directory_archive>(location, static_cast<std::size_t>(access.concurrency))};
   }
   auto parsed = blobs::parse_s3_url(location);
   if (!parsed)
@@ -218,9 +242,23 @@ result<std::shared_ptr<archive>> open_archive(const std::string& location,
                                         config::process_environment());
   if (!settings)
     return settings.error();
-  settings->proxy = access.proxy;
+  settings->route.proxy = access.proxy;
+  settings->retry_period = access.retry_period;
   return std::shared_ptr<archive>{
-    std::make_shared<s3_archive>(std::move(*settings), std::move(*parsed), access.spool_directory)};
+    std::make_shared<s3_archive>(std::move(*settings), std::move(*parsed), access)};
+}
+
+result<std::vector<std::string>> list_files(archive& source, const std::string& directory,
+                                            const std::string& after) {
+  std::vector<std::string> names;
+  const auto ok = source.scan(directory, {.after = after}, [&](std::string name, std::int64_t) {
+    names.push_back(std::move(name));
+    return true;
+  });
+  if (!ok)
+    return ok.error();
+  std::sort(names.begin(), names.end());
+  return names;
 }
 
 status put_bytes(archive& target, const std::string& key, std::string_view bytes) {

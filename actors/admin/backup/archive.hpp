@@ -1,9 +1,11 @@
 #pragma once
 
 #include "actors/executors/http/outbound_proxy.hpp"
+#include "config/options/backup_options.hpp"
 #include "config/options/blob_options.hpp"
 #include "runtime/base/error.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -17,7 +19,16 @@ namespace tutti::backup {
 /// Returns exactly `length` bytes. It is called with ascending, adjacent ranges.
 using piece_reader = std::function<result<std::string>(std::int64_t offset, std::int64_t length)>;
 
-/// The files at a backup location. Keys are relative paths. All calls block.
+/// Gets the path of a file below the scanned directory, and its size. False ends the scan.
+using file_visitor = std::function<bool(std::string name, std::int64_t size)>;
+
+/// The names that start with `prefix` and are greater than `after`.
+struct name_filter {
+  std::string prefix{};
+  std::string after{};
+};
+
+/// The files at a backup location. Keys are relative paths. Thread-safe; all calls block.
 class archive {
 public:
   virtual ~archive() = default;
@@ -35,9 +46,13 @@ public:
   virtual result<std::string> read(const std::string& key, std::int64_t offset, std::int64_t length)
     = 0;
 
-  /// The sorted names in a directory that are greater than `after`.
-  virtual result<std::vector<std::string>>
-  list(const std::string& directory, const std::string& after) = 0;
+  /// Visits the files below a directory, in any order. The empty directory is the whole location.
+  virtual status scan(const std::string& directory, const name_filter& filter,
+                      const file_visitor& visit)
+    = 0;
+
+  /// How many calls should run at a time.
+  virtual std::size_t concurrency() const = 0;
 
   /// A missing file is not an error.
   virtual status erase(const std::vector<std::string>& keys) = 0;
@@ -54,10 +69,18 @@ struct s3_access {
   std::shared_ptr<const remote::outbound_proxy> proxy{};
   /// Where large files are assembled before their upload.
   std::filesystem::path spool_directory{};
+  /// Also for a directory.
+  std::int64_t concurrency = config::default_backup_concurrency;
+  /// For how long a request is repeated while the service is throttling or down.
+  std::chrono::milliseconds retry_period = std::chrono::minutes{5};
 };
 
 /// `location` is a directory or `s3://BUCKET/PREFIX`. Creates nothing and does not contact S3.
 result<std::shared_ptr<archive>> open_archive(const std::string& location, const s3_access& access);
+
+/// The sorted names in a directory that are greater than `after`.
+result<std::vector<std::string>> list_files(archive& source, const std::string& directory,
+                                            const std::string& after);
 
 status put_bytes(archive& target, const std::string& key, std::string_view bytes);
 

@@ -2,14 +2,17 @@
 
 #include "actors/admin/backup/catalog.hpp"
 #include "actors/admin/backup/data_directory.hpp"
+#include "actors/admin/backup/file_index.hpp"
 #include "actors/admin/backup/rows.hpp"
 #include "actors/executors/blobs/blob_names.hpp"
+#include "actors/executors/blobs/parallel_calls.hpp"
 #include "storage/journal/row_batch.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
+#include <mutex>
 #include <set>
 
 namespace tutti::backup {
@@ -17,7 +20,27 @@ namespace tutti::backup {
 namespace {
 
 using row_sink = std::function<status(shard_no, std::vector<storage::row_op>)>;
-using blob_sink = std::function<status(const model::blob_ref&, const piece_reader&)>;
+
+/// Several threads call both functions at a time.
+struct blob_sink {
+  std::function<result<bool>(const model::blob_ref&)> has{};
+  std::function<status(const model::blob_ref&, const piece_reader&)> take{};
+};
+
+/// Reads `count` files in parallel. The results are in order.
+template <class T>
+std::vector<result<T>> read_in_parallel(archive& source, std::size_t count,
+                                        const std::function<result<T>(std::size_t)>& read) {
+  std::vector<result<T>> results(count, error{ec::internal, "a backup file was not read"});
+  const auto ok = blobs::call_in_parallel(count, {.calls_max = source.concurrency()},
+                                          [&](std::size_t index) -> status {
+                                            results[index] = read(index);
+                                            return unit{};
+                                          });
+  if (!ok)
+    results.assign(count, ok.error());
+  return results;
+}
 
 status discard_pieces(std::int64_t size, const piece_reader& source) {
   return for_each_piece(size, source, [](std::string_view) -> status { return unit{}; });
@@ -31,9 +54,27 @@ piece_reader checked_blob_reader(archive& source, const std::string& key, std::i
 
 /// The manifests from the first of the chain to the named one.
 result<std::vector<manifest>> read_chain(archive& source, const backup_name& last) {
+  // A manifest names only its parent, but that is nearly always the backup before it.
+  const auto names = list_files(source, manifest_directory, {});
+  if (!names)
+    return names.error();
+  std::map<std::string, result<manifest>> read_ahead;
   std::vector<manifest> chain;
   for (auto name = to_string(last); !name.empty(); name = chain.back().parent) {
-    auto content = read_manifest(source, name);
+    if (!read_ahead.contains(name)) {
+      std::vector batch{name};
+      // The batches grow with the chain, so that little is read in vain.
+      for (auto older = std::lower_bound(names->begin(), names->end(), name);
+           older != names->begin() && batch.size() < std::min(chain.size(), source.concurrency());)
+        batch.push_back(*--older);
+      auto contents = read_in_parallel<manifest>(source, batch.size(), [&](std::size_t index) {
+        return read_manifest(source, batch[index]);
+      });
+      read_ahead.clear();
+      for (std::size_t i = 0; i < batch.size(); ++i)
+        read_ahead.emplace(batch[i], std::move(contents[i]));
+    }
+    auto& content = read_ahead.at(name);
     if (!content)
       return content.error();
     const auto has_valid_parent = content->parent.empty()
@@ -61,10 +102,8 @@ public:
 
   result<backup_contents> run(const blob_sink& take_blob) {
     auto ok = replay_bases();
-    for (const auto& content : chain_)
-      for (const auto& digest : content.segments)
-        if (ok)
-          ok = replay_segment(digest);
+    if (ok)
+      ok = replay_segments();
     if (ok)
       ok = check_marks();
     return ok ? replay_blobs(take_blob) : ok.error();
@@ -89,30 +128,60 @@ private:
     return rows_(shard, std::move(*rows));
   }
 
+  /// Visits the content of the files in order, and reads ahead.
+  status for_each_rows_file(const std::vector<std::string>& digests,
+                            const std::function<status(std::size_t, std::string_view)>& visit) {
+    // Most files have up to 4 MiB.
+    constexpr std::size_t batch_max = 32;
+    for (std::size_t first = 0; first < digests.size(); first += batch_max) {
+      std::vector<std::string> contents(std::min(batch_max, digests.size() - first));
+      auto ok = blobs::call_in_parallel(
+        contents.size(), {.calls_max = source_.concurrency()}, [&](std::size_t index) -> status {
+          auto bytes = read_rows_file(source_, name_.set, digests[first + index]);
+          if (!bytes)
+            return bytes.error();
+          contents[index] = std::move(*bytes);
+          return unit{};
+        });
+      for (std::size_t i = 0; ok && i < contents.size(); ++i)
+        ok = visit(first + i, contents[i]);
+      if (!ok)
+        return ok;
+    }
+    return unit{};
+  }
+
   status replay_bases() {
     std::map<shard_no, const shard_base*> newest;
     for (const auto& content : chain_)
       for (const auto& base : content.bases)
         newest[base.shard] = &base;
+    std::vector<std::string> digests;
+    std::vector<shard_no> owners;
     for (shard_no shard = 0; shard < shards_; ++shard) {
       const auto* base = newest[shard];
       if (!base)
         return invalid(fmt::format("it has no base of shard {}", shard));
       indexes_[shard] = base->index;
-      for (const auto& digest : base->files) {
-        const auto bytes = read_rows_file(source_, name_.set, digest);
-        if (auto ok = bytes ? apply(shard, *bytes, digest) : bytes.error(); !ok)
-          return ok;
-      }
+      digests.insert(digests.end(), base->files.begin(), base->files.end());
+      owners.resize(digests.size(), shard);
     }
-    return unit{};
+    return for_each_rows_file(digests, [&](std::size_t index, std::string_view content) {
+      return apply(owners[index], content, digests[index]);
+    });
   }
 
-  status replay_segment(const std::string& digest) {
-    const auto bytes = read_rows_file(source_, name_.set, digest);
-    if (!bytes)
-      return bytes.error();
-    const auto entries = decode_segment(*bytes);
+  status replay_segments() {
+    std::vector<std::string> digests;
+    for (const auto& content : chain_)
+      digests.insert(digests.end(), content.segments.begin(), content.segments.end());
+    return for_each_rows_file(digests, [&](std::size_t index, std::string_view content) {
+      return replay_segment(digests[index], content);
+    });
+  }
+
+  status replay_segment(const std::string& digest, std::string_view content) {
+    const auto entries = decode_segment(content);
     if (!entries)
       return damaged_file(source_, rows_key(name_.set, digest), entries.error().message);
     for (const auto& entry : *entries) {
@@ -144,27 +213,57 @@ private:
       missing.insert(content.missing_blobs.begin(), content.missing_blobs.end());
       expired.insert(content.expired_blobs.begin(), content.expired_blobs.end());
     }
-    backup_contents contents{.name = name_, .content = chain_.back()};
+    std::vector<const model::blob_ref*> all;
     for (const auto& [row, blob] : blobs_) {
       if (auto ok = blobs::check_blob_name(blob.scope(), blob.sha256); !ok)
         return invalid(ok.error().message);
-      const auto key = blob_key(name_.set, blob.sha256);
-      const auto size = required_size(source_, key);
-      if (!size && size.error().code == ec::corrupt && missing.contains(blob.sha256)) {
-        ++contents.missing_blob_count;
-        if (!expired.contains(blob_name(blob)) && ++contents.lost_blob_count == 1)
-          contents.first_lost_blob = blob_name(blob);
-        continue;
-      }
-      if (!size)
-        return size.error();
-      if (*size != blob.size)
-        return damaged_file(source_, key, fmt::format("it has {} of {} bytes", *size, blob.size));
-      if (auto ok = take_blob(blob, checked_blob_reader(source_, key, blob.size, blob.sha256)); !ok)
-        return ok.error();
-      ++contents.blob_count;
+      all.push_back(&blob);
+    }
+    const auto listed = all.empty() ? file_index{}
+                                    : file_index::load(source_, blob_directory(name_.set),
+                                                       file_index::naming::digests);
+    if (!listed)
+      return listed.error();
+    std::vector<std::uint8_t> is_present(all.size());
+    const auto ok = blobs::call_in_parallel(
+      all.size(),
+      {.calls_max = source_.concurrency(),
+       .bytes_of = [&](std::size_t index) { return all[index]->size; }},
+      [&](std::size_t index) -> status {
+        const auto& blob = *all[index];
+        const auto found = replay_blob(blob, *listed, missing.contains(blob.sha256), take_blob);
+        is_present[index] = found && *found ? 1 : 0;
+        return found ? status{unit{}} : found.error();
+      });
+    if (!ok)
+      return ok.error();
+    backup_contents contents{.name = name_, .content = chain_.back()};
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      ++(is_present[i] != 0 ? contents.blob_count : contents.missing_blob_count);
+      if (is_present[i] == 0 && !expired.contains(blob_name(*all[i]))
+          && ++contents.lost_blob_count == 1)
+        contents.first_lost_blob = blob_name(*all[i]);
     }
     return contents;
+  }
+
+  /// False if the backup is known to lack the blob, and the sink lacks it too.
+  result<bool> replay_blob(const model::blob_ref& blob, const file_index& listed,
+                           bool may_be_missing, const blob_sink& sink) const {
+    if (auto has = sink.has ? sink.has(blob) : false; !has || *has)
+      return has;
+    const auto key = blob_key(name_.set, blob.sha256);
+    const auto size = listed.contains(blob.sha256, blob.size) ? blob.size
+                                                              : required_size(source_, key);
+    if (!size && size.error().code == ec::corrupt && may_be_missing)
+      return false;
+    if (!size)
+      return size.error();
+    if (*size != blob.size)
+      return damaged_file(source_, key, fmt::format("it has {} of {} bytes", *size, blob.size));
+    if (auto ok = sink.take(blob, checked_blob_reader(source_, key, blob.size, blob.sha256)); !ok)
+      return ok.error();
+    return true;
   }
 
   archive& source_;
@@ -199,37 +298,74 @@ result<std::vector<std::string>> listed_files(archive& source, const backup_name
   return digests;
 }
 
-status verify_set(archive& source, std::int64_t set, const std::set<std::string>& rows_files) {
-  for (const auto& digest : rows_files)
-    if (const auto bytes = read_rows_file(source, set, digest); !bytes)
-      return bytes.error();
-  const auto names = source.list(set_directory(set) + "/blobs", {});
-  if (!names)
-    return names.error();
-  for (const auto& digest : *names) {
-    if (!model::is_sha256(digest))
-      continue;
-    const auto key = blob_key(set, digest);
-    const auto size = required_size(source, key);
-    if (auto ok = size ? discard_pieces(*size, checked_blob_reader(source, key, *size, digest))
-                       : size.error();
-        !ok)
-      return ok;
-  }
-  return unit{};
+status verify_rows_files(archive& source, std::int64_t set, const std::set<std::string>& files) {
+  const std::vector digests(files.begin(), files.end());
+  return blobs::call_in_parallel(digests.size(), {.calls_max = source.concurrency()},
+                                 [&](std::size_t index) -> status {
+                                   const auto bytes = read_rows_file(source, set, digests[index]);
+                                   return bytes ? status{unit{}} : bytes.error();
+                                 });
+}
+
+status verify_blob_files(archive& source, std::int64_t set) {
+  constexpr std::size_t batch_max = 10'000;
+  std::vector<std::pair<std::string, std::int64_t>> batch;
+  const auto verify_batch = [&] {
+    return blobs::call_in_parallel(
+      batch.size(),
+      {.calls_max = source.concurrency(),
+       .bytes_of = [&](std::size_t index) { return batch[index].second; }},
+      [&](std::size_t index) {
+        const auto& [digest, size] = batch[index];
+        return discard_pieces(size,
+                              checked_blob_reader(source, blob_key(set, digest), size, digest));
+      });
+  };
+  status ok = unit{};
+  const auto listed = source.scan(blob_directory(set), {},
+                                  [&](std::string name, std::int64_t size) {
+                                    if (model::is_sha256(name))
+                                      batch.emplace_back(std::move(name), size);
+                                    if (batch.size() == batch_max) {
+                                      ok = verify_batch();
+                                      batch.clear();
+                                    }
+                                    return ok.has_value();
+                                  });
+  if (!ok || !listed)
+    return ok ? listed : ok;
+  return verify_batch();
+}
+
+result<bool> has_stored_blob(archive& store, const file_index& listed,
+                             const model::blob_ref& blob) {
+  const auto name = blob_name(blob);
+  if (const auto is_listed = listed.contains(name, blob.size); is_listed || listed.is_complete())
+    return is_listed;
+  const auto size = store.size_of(name);
+  if (!size && size.error().code != ec::not_found)
+    return size.error();
+  return size && *size == blob.size;
 }
 
 } // namespace
 
 result<backup_contents> restore_backup(archive& source, const backup_name& name,
                                        storage::node_store& store, archive& blob_store) {
-  auto contents = replay_backup(source, name, std::bind_front(write_rows, std::ref(store)),
-                                [&](const model::blob_ref& blob, const piece_reader& pieces) {
-                                  return blob_store.put(blob_name(blob), blob.size, pieces);
-                                });
+  const auto stored = file_index::load(blob_store, {}, file_index::naming::any);
+  if (!stored)
+    return stored.error();
+  auto contents = replay_backup(
+    source, name, std::bind_front(write_rows, std::ref(store)),
+    {.has = [&](const model::blob_ref& blob) { return has_stored_blob(blob_store, *stored, blob); },
+     .take =
+       [&](const model::blob_ref& blob, const piece_reader& pieces) {
+         return blob_store.put(blob_name(blob), blob.size, pieces);
+       }});
   if (!contents)
     return contents;
-  if (auto ok = start_paused_shards(store, contents->content.marks); !ok)
+  if (auto ok = start_paused_shards(store, contents->content.marks, time_of(contents->content));
+      !ok)
     return ok.error();
   return contents;
 }
@@ -237,9 +373,9 @@ result<backup_contents> restore_backup(archive& source, const backup_name& name,
 result<backup_contents> verify_backup(archive& source, const backup_name& name) {
   return replay_backup(
     source, name, [](shard_no, const std::vector<storage::row_op>&) -> status { return unit{}; },
-    [](const model::blob_ref& blob, const piece_reader& pieces) {
+    {.take = [](const model::blob_ref& blob, const piece_reader& pieces) {
       return discard_pieces(blob.size, pieces);
-    });
+    }});
 }
 
 result<std::int64_t> verify_all_files(archive& source) {
@@ -247,15 +383,25 @@ result<std::int64_t> verify_all_files(archive& source) {
   if (!names)
     return names.error();
   std::map<std::int64_t, std::set<std::string>> files_by_set;
-  for (const auto& name : *names) {
-    const auto digests = listed_files(source, name);
-    if (!digests)
-      return digests.error();
-    files_by_set[name.set].insert(digests->begin(), digests->end());
+  std::mutex lock;
+  auto ok = blobs::call_in_parallel(
+    names->size(), {.calls_max = source.concurrency()}, [&](std::size_t index) -> status {
+      const auto& name = (*names)[index];
+      const auto digests = listed_files(source, name);
+      if (!digests)
+        return digests.error();
+      const std::lock_guard guard{lock};
+      files_by_set[name.set].insert(digests->begin(), digests->end());
+      return unit{};
+    });
+  for (const auto& [set, files] : files_by_set) {
+    if (ok)
+      ok = verify_rows_files(source, set, files);
+    if (ok)
+      ok = verify_blob_files(source, set);
   }
-  for (const auto& [set, files] : files_by_set)
-    if (auto ok = verify_set(source, set, files); !ok)
-      return ok.error();
+  if (!ok)
+    return ok.error();
   return std::int64_t{std::ssize(*names)};
 }
 

@@ -18,7 +18,7 @@ struct backup_contents {
 };
 
 /// Fills an empty store with the paused shards of a single node, and copies the blobs to
-/// `blob_store` under the keys of an object store.
+/// `blob_store` under the keys of an object store. It skips those that are there with their size.
 result<backup_contents> restore_backup(archive& source, const backup_name& name,
                                        storage::node_store& store, archive& blob_store);
 

@@ -27,19 +27,22 @@ bool is_inside_directory(const std::filesystem::path& path,
 }
 
 /// Shard 0 comes last, so that the cluster counts as paused until all shards are resumed.
-void resume_shards(actors::node& owner, shard_no count,
+void resume_shards(actors::node& owner, shard_no count, const engine::resume_shard& request,
                    const std::function<void(result<bool>)>& done) {
   if (count == 0) {
     log::info("cluster-resumed");
     return done(true);
   }
   const auto shard = static_cast<shard_no>(count - 1);
-  owner.ask(engine::census_entity(shard), engine::make_message(engine::resume_shard{}),
-            [&owner, shard, done](const result<engine::answer>& response) {
-              if (response)
-                resume_shards(owner, shard, done);
-              else
+  owner.ask(engine::census_entity(shard), engine::make_message(request),
+            [&owner, shard, count, time = request.time,
+             done](const result<engine::answer>& response) {
+              if (!response)
                 done(response.error());
+              else if (const auto* rest = std::get_if<engine::resume_continues>(&*response))
+                resume_shards(owner, count, {.time = time, .cursor = rest->cursor}, done);
+              else
+                resume_shards(owner, shard, {.time = time}, done);
             });
 }
 
@@ -64,8 +67,9 @@ backup_service::~backup_service() {
   stop();
 }
 
-result<std::shared_ptr<archive>> backup_service::open_location(const config::node_options& options,
-                                                               const std::string& location) {
+result<std::shared_ptr<archive>>
+backup_service::open_location(const config::node_options& options, const std::string& location,
+                              std::chrono::milliseconds retry_period) {
   const auto& chosen = location.empty() ? options.backup_to : location;
   if (chosen.empty())
     return bad_request("no backup location is named, and the node has no option backup-to");
@@ -77,7 +81,8 @@ result<std::shared_ptr<archive>> backup_service::open_location(const config::nod
   if (is_path && is_inside_directory(chosen, options.data))
     return bad_request(
       fmt::format("the backup location {} is inside the data directory; choose another", chosen));
-  return open_archive(chosen, {options, actors::proxy_of(options), options.data});
+  return open_archive(chosen, {options, actors::proxy_of(options), options.data,
+                               options.backup_concurrency, retry_period});
 }
 
 status backup_service::start() {
@@ -85,7 +90,9 @@ status backup_service::start() {
     log::warning("cluster-paused",
                  {{"why", "the data was restored; no work runs until 'tutti cluster resume'"}});
   if (!options_.backup_to.empty()) {
-    const auto target = open_location(options_, {});
+    // Short, because the status shows a failure only afterwards, and the next backup continues.
+    constexpr std::chrono::seconds retry_period{20};
+    const auto target = open_location(options_, {}, retry_period);
     if (!target)
       return target.error();
     const std::lock_guard guard{lock_};
@@ -132,7 +139,7 @@ void backup_service::stop() {
 
 result<boost::json::object> backup_service::start_backup(const std::string& location,
                                                          time_ms retention_ms) {
-  const auto target = open_location(options_, location);
+  const auto target = open_location(options_, location, s3_access{}.retry_period);
   if (!target)
     return target.error();
   const auto check_cancelled = [this]() -> status {
@@ -140,19 +147,22 @@ result<boost::json::object> backup_service::start_backup(const std::string& loca
       return error{ec::unavailable, "this node is shutting down"};
     return unit{};
   };
-  return start_task(
-    {{"kind", "backup"}, {"to", (*target)->describe({})}}, *target,
-    [this, target = *target, retention_ms, check_cancelled]() -> result<boost::json::object> {
-      node_source source{node_, replicas_, stopping_};
-      const auto chain = start_chain(node_, source, target, retention_ms, check_cancelled);
-      if (!chain)
-        return chain.error();
-      boost::json::object fields;
-      fields["backup"] = describe_backup(chain->first);
-      if (chain->first.lost_blobs > 0)
-        fields["error"] = lost_blobs_message(chain->first.lost_blobs);
-      return fields;
-    });
+  return start_task({{"kind", "backup"}, {"to", (*target)->describe({})}}, *target,
+                    [this, target = *target, retention_ms,
+                     check_cancelled]() -> result<boost::json::object> {
+                      node_source source{node_, replicas_, stopping_};
+                      const auto chain = start_chain(node_, source, target, retention_ms,
+                                                     {.on_progress = check_cancelled});
+                      if (!chain)
+                        return chain.error();
+                      boost::json::object fields;
+                      fields["backup"] = describe_backup(chain->first);
+                      if (chain->first.lost_blobs > 0)
+                        fields["error"] = lost_blobs_message(chain->first.lost_blobs);
+                      if (const auto ok = apply_retention(*target, chain->first, retention_ms); !ok)
+                        fields["error"] = ok.error().message;
+                      return fields;
+                    });
 }
 
 result<boost::json::object> backup_service::start_replica_check() {
@@ -257,7 +267,7 @@ result<boost::json::object> backup_service::describe() {
 void backup_service::resume(const std::function<void(result<bool>)>& done) {
   const auto paused = is_paused(node_);
   if (paused && *paused)
-    resume_shards(node_, node_.shards(), done);
+    resume_shards(node_, node_.shards(), {.time = actors::wall_ms()}, done);
   else
     done(paused);
 }

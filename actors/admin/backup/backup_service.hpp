@@ -21,8 +21,9 @@ public:
   ~backup_service();
 
   /// Checks a location that a client has named; empty means the option `backup-to`.
-  static result<std::shared_ptr<archive>> open_location(const config::node_options& options,
-                                                        const std::string& location);
+  static result<std::shared_ptr<archive>>
+  open_location(const config::node_options& options, const std::string& location,
+                std::chrono::milliseconds retry_period = {});
 
   /// Starts continuous backup, if it is configured.
   status start();

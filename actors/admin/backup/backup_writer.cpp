@@ -1,5 +1,6 @@
 #include "actors/admin/backup/backup_writer.hpp"
 
+#include "actors/executors/blobs/parallel_calls.hpp"
 #include "actors/executors/blobs/sha256.hpp"
 #include "runtime/base/invariant.hpp"
 #include "runtime/base/log.hpp"
@@ -9,6 +10,7 @@
 #include "storage/journal/snapshot_chunk.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 namespace tutti::backup {
@@ -18,6 +20,8 @@ namespace {
 constexpr std::size_t base_file_average_bytes = std::size_t{1} << 20U;
 constexpr std::size_t base_file_max_bytes = std::size_t{8} << 20U;
 constexpr std::size_t segment_bytes = std::size_t{4} << 20U;
+constexpr std::size_t base_batch_bytes = std::size_t{16} << 20U;
+constexpr std::size_t blob_batch_size = 4096;
 constexpr time_ms follow_interval_ms = 500;
 constexpr std::size_t chain_length_max = 2000;
 constexpr std::size_t chain_change_bytes_min = std::size_t{256} << 20U;
@@ -46,6 +50,8 @@ backup_writer::backup_writer(std::shared_ptr<archive> target, backup_source& sou
   : target_(std::move(target)),
     source_(source),
     settings_(std::move(settings)),
+    copier_(*target_, settings_.set, std::bind_front(&backup_source::read_blob, &source_),
+            [this] { return report_progress(); }),
     shards_(settings_.shards),
     counters_(settings_.shards, message_counters{settings_.shards}) {}
 
@@ -87,7 +93,15 @@ status backup_writer::follow() {
   if (ok)
     ok = fetch(false);
   last_follow_ = source_.now();
-  return ok ? include_queued() : ok;
+  if (ok)
+    ok = include_queued();
+  report_pending_blobs();
+  return ok;
+}
+
+void backup_writer::report_pending_blobs() const {
+  if (settings_.on_pending_blobs)
+    settings_.on_pending_blobs(open_.blobs.size() + (closed_ ? closed_->blobs.size() : 0));
 }
 
 bool backup_writer::is_chain_long() const {
@@ -115,6 +129,10 @@ status backup_writer::copy_missing_bases() {
 }
 
 status backup_writer::copy_base(shard_no shard) {
+  // After a failure, what is left must be written before more is collected.
+  if (auto ok = write_base_files(open_, false); !ok)
+    return ok;
+  copier_.expect_old_blobs(true);
   const auto snapshot = source_.snapshot(shard);
   if (!snapshot)
     return snapshot.error();
@@ -127,13 +145,13 @@ status backup_writer::copy_base(shard_no shard) {
   std::size_t file_bytes = 0;
   const auto end_file = [&]() -> status {
     base_bytes_ += std::exchange(file_bytes, 0);
-    const auto digest = write_rows_file(open_.content,
-                                        storage::encode_rows(std::exchange(rows, {})));
-    if (!digest)
-      return digest.error();
-    base.files.push_back(*digest);
-    const auto ok = report_progress();
-    return ok ? copy_blobs(open_) : ok;
+    auto content = storage::encode_rows(std::exchange(rows, {}));
+    base.files.push_back(blobs::sha256_hex(content));
+    open_.base_files.push_back({base.files.back(), std::move(content)});
+    auto written = write_base_files(open_, false);
+    if (written)
+      written = report_progress();
+    return written ? copy_blobs(open_, false) : written;
   };
   auto ok = storage::read_snapshot(
     **snapshot, [&](std::string_view key, std::string_view value) -> status {
@@ -272,7 +290,9 @@ status backup_writer::report_progress() {
 status backup_writer::publish(draft& backup) {
   auto ok = write_segments(backup, true);
   if (ok)
-    ok = copy_blobs(backup);
+    ok = write_base_files(backup, true);
+  if (ok)
+    ok = copy_blobs(backup, true);
   backup.content.lost_blobs = std::ssize(lost_blobs_);
   if (ok)
     ok = write_manifest(*target_, backup.content);
@@ -280,6 +300,7 @@ status backup_writer::publish(draft& backup) {
     return ok;
   latest_ = std::move(backup.content);
   closed_.reset();
+  copier_.expect_old_blobs(false);
   ++chain_length_;
   return unit{};
 }
@@ -293,53 +314,98 @@ status backup_writer::write_segments(draft& backup, bool also_partial) {
       bytes += end->rows.size();
     if (bytes < segment_bytes && !also_partial)
       break;
-    const auto digest = write_rows_file(
-      backup.content, encode_segment(std::vector<shard_entry>(entries.begin(), end)));
-    if (!digest)
-      return digest.error();
-    backup.content.segments.push_back(*digest);
+    rows_file file{.content = encode_segment(std::vector<shard_entry>(entries.begin(), end))};
+    file.sha256 = blobs::sha256_hex(file.content);
+    const auto written = write_rows_file(file);
+    if (!written)
+      return written.error();
+    backup.content.written_bytes += *written;
+    backup.content.segments.push_back(file.sha256);
     entries.erase(entries.begin(), end);
   }
   return unit{};
 }
 
-/// Returns the digest. A file that the set already has is read back, and replaced if it is damaged.
-result<std::string> backup_writer::write_rows_file(manifest& content, std::string_view bytes) {
-  auto digest = blobs::sha256_hex(bytes);
-  const auto existing = read_rows_file(*target_, settings_.set, digest);
+status backup_writer::write_base_files(draft& backup, bool also_few) {
+  auto& files = backup.base_files;
+  std::size_t bytes = 0;
+  for (const auto& file : files)
+    bytes += file.content.size();
+  if (bytes < base_batch_bytes && !also_few)
+    return unit{};
+  std::vector<std::int64_t> written(files.size());
+  auto ok = blobs::call_in_parallel(files.size(),
+                                    {.calls_max = target_->concurrency(),
+                                     .on_progress = [this] { return report_progress(); }},
+                                    [&](std::size_t index) -> status {
+                                      const auto size = write_rows_file(files[index]);
+                                      if (!size)
+                                        return size.error();
+                                      written[index] = *size;
+                                      return unit{};
+                                    });
+  backup.content.written_bytes += std::reduce(written.begin(), written.end());
+  if (ok)
+    files.clear();
+  return ok;
+}
+
+/// Returns the bytes written. A file that the set already has is read back, and replaced if it is
+/// damaged.
+result<std::int64_t> backup_writer::write_rows_file(const rows_file& file) const {
+  const auto existing = read_rows_file(*target_, settings_.set, file.sha256);
   if (existing)
-    return digest;
+    return std::int64_t{0};
   if (existing.error().code != ec::corrupt)
     return existing.error();
-  const auto packed = pack_rows_file(bytes);
-  if (auto ok = packed ? put_bytes(*target_, rows_key(settings_.set, digest), *packed)
+  const auto packed = pack_rows_file(file.content);
+  if (auto ok = packed ? put_bytes(*target_, rows_key(settings_.set, file.sha256), *packed)
                        : packed.error();
       !ok)
     return ok.error();
-  content.written_bytes += std::ssize(*packed);
-  return digest;
+  return std::int64_t{std::ssize(*packed)};
 }
 
-status backup_writer::copy_blobs(draft& backup) {
+status backup_writer::copy_blobs(draft& backup, bool also_few) {
+  auto& queue = backup.blobs;
   // Not those that arrive meanwhile, or this might never end.
-  for (auto left = backup.blobs.size(); left > 0; --left) {
-    const auto blob = backup.blobs.front();
-    const auto state = copy_blob(backup.content, blob);
-    if (!state)
-      return state.error();
-    if (*state != blob_state::copied)
-      backup.content.missing_blobs.push_back(blob.sha256);
-    if (*state == blob_state::expired)
-      backup.content.expired_blobs.push_back(blob_name(blob));
-    if (*state == blob_state::lost)
-      lost_blobs_.emplace(blob_name(blob), blob);
-    else
-      lost_blobs_.erase(blob_name(blob));
-    backup.blobs.pop_front();
-    if (auto ok = report_progress(); !ok)
+  for (auto left = queue.size(); left >= (also_few ? 1 : blob_batch_size);) {
+    report_pending_blobs();
+    std::vector<blob_copy> batch;
+    for (; left > 0 && batch.size() < blob_batch_size; --left)
+      batch.push_back({queue[batch.size()]});
+    auto ok = copier_.copy(batch);
+    queue.erase(queue.begin(), queue.begin() + std::ssize(batch));
+    for (auto& copy : batch) {
+      if (copy.outcome == blob_copy::state::pending)
+        queue.push_front(std::move(copy.blob));
+      else
+        record_copy(backup.content, copy);
+    }
+    report_pending_blobs();
+    if (ok)
+      ok = report_progress();
+    if (!ok)
       return ok;
   }
   return unit{};
+}
+
+void backup_writer::record_copy(manifest& content, const blob_copy& copy) {
+  const auto name = blob_name(copy.blob);
+  content.written_bytes += copy.written_bytes;
+  if (copy.outcome != blob_copy::state::copied) {
+    content.missing_blobs.push_back(copy.blob.sha256);
+    if (!lost_blobs_.contains(name))
+      log::warning("backup-blob-missing",
+                   {{"sha256", copy.blob.sha256}, {"blob", name}, {"why", copy.cause}});
+  }
+  if (copy.outcome == blob_copy::state::expired)
+    content.expired_blobs.push_back(name);
+  if (copy.outcome == blob_copy::state::lost)
+    lost_blobs_.emplace(name, copy.blob);
+  else
+    lost_blobs_.erase(name);
 }
 
 /// Somebody may have restored the blobs, or they may have expired. The time is limited, so that
@@ -351,11 +417,17 @@ status backup_writer::retry_lost_blobs() {
   for (auto next = lost_blobs_.upper_bound(last_retried_blob_); next != lost_blobs_.end();) {
     if (source_.now() - start > blob_retry_duration_max_ms)
       return unit{};
-    const auto state = copy_blob(open_.content, next->second);
-    if (!state)
-      return state.error();
-    last_retried_blob_ = next->first;
-    next = *state == blob_state::lost ? std::next(next) : lost_blobs_.erase(next);
+    std::vector<blob_copy> batch;
+    for (; next != lost_blobs_.end() && batch.size() < target_->concurrency(); ++next)
+      batch.push_back({next->second});
+    if (auto ok = copier_.copy(batch); !ok)
+      return ok;
+    for (const auto& copy : batch) {
+      last_retried_blob_ = blob_name(copy.blob);
+      open_.content.written_bytes += copy.written_bytes;
+      if (copy.outcome != blob_copy::state::lost)
+        lost_blobs_.erase(last_retried_blob_);
+    }
   }
   last_retried_blob_.clear();
   blob_retry_backoff_ms_ = lost_blobs_.empty()
@@ -364,41 +436,6 @@ status backup_writer::retry_lost_blobs() {
                                           blob_retry_backoff_max_ms);
   next_blob_retry_ = source_.now() + blob_retry_backoff_ms_;
   return unit{};
-}
-
-result<backup_writer::blob_state> backup_writer::copy_blob(manifest& content,
-                                                           const model::blob_ref& blob) {
-  const auto key = blob_key(settings_.set, blob.sha256);
-  const auto existing = target_->size_of(key);
-  if (existing && *existing == blob.size)
-    return blob_state::copied;
-  if (!existing && existing.error().code != ec::not_found)
-    return existing.error();
-  const auto checked = with_digest_check(std::bind_front(&backup_source::read_blob, &source_, blob),
-                                         blob.size, blob.sha256,
-                                         {ec::corrupt, "the blob does not match its digest"});
-  auto state = blob_state::copied;
-  const auto ok = target_->put(
-    key, blob.size, [&](std::int64_t offset, std::int64_t length) -> result<std::string> {
-      if (auto proceeds = report_progress(); !proceeds)
-        return proceeds.error();
-      auto piece = checked(offset, length);
-      if (!piece && piece.error().code == ec::not_found)
-        state = blob_state::expired;
-      else if (!piece && piece.error().code == ec::corrupt)
-        state = blob_state::lost;
-      return piece;
-    });
-  if (ok) {
-    content.written_bytes += blob.size;
-    return blob_state::copied;
-  }
-  if (state == blob_state::copied)
-    return ok.error();
-  if (!lost_blobs_.contains(blob_name(blob)))
-    log::warning("backup-blob-missing",
-                 {{"sha256", blob.sha256}, {"blob", blob_name(blob)}, {"why", ok.error().message}});
-  return state;
 }
 
 } // namespace tutti::backup

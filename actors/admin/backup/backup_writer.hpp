@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admin/backup/blob_copier.hpp"
 #include "actors/admin/backup/change_buffer.hpp"
 #include "actors/admin/backup/format.hpp"
 #include "actors/admin/backup/rows.hpp"
@@ -23,8 +24,7 @@ public:
   virtual result<change_page> changes(const std::vector<change_cursor>& cursors, bool is_current)
     = 0;
 
-  /// `ec::not_found` if the row of the blob has been deleted, and `ec::corrupt` if the row exists
-  /// but the bytes are missing or damaged.
+  /// A `blob_reader`. Several threads call it at a time.
   virtual result<std::string>
   read_blob(const model::blob_ref& blob, std::int64_t offset, std::int64_t length) = 0;
 };
@@ -38,6 +38,8 @@ struct writer_settings {
   time_ms latest_time = 0;
   /// Called often during long copies. An error cancels the call.
   std::function<status()> on_progress{};
+  /// Gets the number of blobs that wait to be copied.
+  std::function<void(std::size_t)> on_pending_blobs{};
   /// For the simulation: a deliberate bug that leaves the shards inconsistent.
   bool skips_marks = false;
 };
@@ -48,6 +50,9 @@ struct writer_settings {
 class backup_writer {
 public:
   backup_writer(std::shared_ptr<archive> target, backup_source& source, writer_settings settings);
+  backup_writer(const backup_writer&) = delete;
+  backup_writer& operator=(const backup_writer&) = delete;
+  ~backup_writer() = default;
 
   /// Completes a backup and returns its manifest. If nothing has changed, it returns the previous
   /// one. After `ec::corrupt`, the chain cannot be continued.
@@ -66,17 +71,17 @@ private:
     std::deque<shard_entry> queued{}; ///< the entries after it that were fetched
   };
 
+  struct rows_file {
+    std::string sha256{};
+    std::string content{};
+  };
+
   /// What the next backup consists of.
   struct draft {
     manifest content{};
     std::deque<shard_entry> entries{};   ///< not in a segment yet
+    std::vector<rows_file> base_files{}; ///< not written yet
     std::deque<model::blob_ref> blobs{}; ///< not copied yet
-  };
-
-  enum class blob_state : std::uint8_t {
-    copied,
-    expired,
-    lost
   };
 
   bool has_all_bases() const;
@@ -91,14 +96,17 @@ private:
   status report_progress();
   status publish(draft& backup);
   status write_segments(draft& backup, bool also_partial);
-  result<std::string> write_rows_file(manifest& content, std::string_view bytes);
-  status copy_blobs(draft& backup);
+  status write_base_files(draft& backup, bool also_few);
+  result<std::int64_t> write_rows_file(const rows_file& file) const;
+  status copy_blobs(draft& backup, bool also_few);
+  void record_copy(manifest& content, const blob_copy& copy);
   status retry_lost_blobs();
-  result<blob_state> copy_blob(manifest& content, const model::blob_ref& blob);
+  void report_pending_blobs() const;
 
   std::shared_ptr<archive> target_;
   backup_source& source_;
   writer_settings settings_;
+  blob_copier copier_;
   std::vector<shard_progress> shards_;
   std::vector<message_counters> counters_;
   draft open_;

@@ -38,8 +38,8 @@ status check_source(archive& target, const std::vector<backup_name>& names,
 } // namespace
 
 result<std::vector<backup_name>> list_backups(archive& source, time_ms since) {
-  const auto files = source.list(manifest_directory,
-                                 since > 0 ? to_string({.time = since}) : std::string{});
+  const auto files = list_files(source, manifest_directory,
+                                since > 0 ? to_string({.time = since}) : std::string{});
   if (!files)
     return files.error();
   std::vector<backup_name> names;

@@ -27,31 +27,41 @@ bool take_turn(std::chrono::steady_clock::time_point& due, std::chrono::millisec
 
 result<started_chain> start_chain(actors::node& owner, node_source& source,
                                   const std::shared_ptr<archive>& target, time_ms retention_ms,
-                                  std::function<status()> on_progress) {
+                                  writer_settings callbacks) {
   const auto id = source.source_id();
   if (!id)
     return id.error();
   const auto set = choose_set(*target, *id, source.now(), retention_ms);
   if (!set)
     return set.error();
-  auto writer
-    = std::make_unique<backup_writer>(target, source,
-                                      writer_settings{.shards = owner.shards(),
-                                                      .source_id = *id,
-                                                      .login_required = owner.login_required(),
-                                                      .set = set->set,
-                                                      .latest_time = set->latest_time,
-                                                      .on_progress = std::move(on_progress)});
+  auto writer = std::make_unique<backup_writer>(
+    target, source,
+    writer_settings{.shards = owner.shards(),
+                    .source_id = *id,
+                    .login_required = owner.login_required(),
+                    .set = set->set,
+                    .latest_time = set->latest_time,
+                    .on_progress = std::move(callbacks.on_progress),
+                    .on_pending_blobs = std::move(callbacks.on_pending_blobs)});
   auto first = writer->write_backup();
   if (!first)
     return first.error();
   log::info("backup-written", {{"to", target->describe({})}, {"name", first->name}});
-  // An older set may have the only copy of a lost blob.
-  if (retention_ms > 0 && first->lost_blobs == 0)
-    if (const auto ok = delete_expired_sets(*target, source.now() - retention_ms); !ok)
-      log::warning("backup-retention-failed", {{"why", ok.error().message}});
   const auto set_start_time = set->start_time != 0 ? set->start_time : time_of(*first);
   return started_chain{std::move(writer), set_start_time, std::move(*first)};
+}
+
+status apply_retention(archive& target, const manifest& first, time_ms retention_ms) {
+  // An older set may have the only copy of a lost blob.
+  if (retention_ms == 0 || first.lost_blobs > 0)
+    return unit{};
+  const auto ok = delete_expired_sets(target, actors::wall_ms() - retention_ms);
+  if (ok)
+    return unit{};
+  log::warning("backup-retention-failed", {{"why", ok.error().message}});
+  return error{ok.error().code,
+               "backup " + first.name
+                 + " was written, but expired backups cannot be deleted: " + ok.error().message};
 }
 
 result<bool> is_paused(actors::node& owner) {
@@ -135,14 +145,19 @@ void continuous_backup::replace_chain() {
   }
   // The old chain keeps getting backups while the bases of the new one are copied.
   const auto is_starting = std::make_shared<bool>(true);
+  const auto on_progress = [this, is_starting]() -> status {
+    if (stopping_)
+      return error{ec::unavailable, "this node is shutting down"};
+    if (*is_starting)
+      continue_chain();
+    return unit{};
+  };
+  const auto on_pending_blobs = [this](std::size_t count) {
+    const std::lock_guard guard{lock_};
+    pending_blobs_ = static_cast<std::int64_t>(count);
+  };
   auto started = start_chain(node_, source_, target_, options_.backup_retention_ms,
-                             [this, is_starting]() -> status {
-                               if (stopping_)
-                                 return error{ec::unavailable, "this node is shutting down"};
-                               if (*is_starting)
-                                 continue_chain();
-                               return unit{};
-                             });
+                             {.on_progress = on_progress, .on_pending_blobs = on_pending_blobs});
   *is_starting = false;
   const auto now = std::chrono::steady_clock::now();
   if (!started) {
@@ -152,7 +167,24 @@ void continuous_backup::replace_chain() {
   }
   record_backup(time_of(started->first), started->first);
   chain_ = std::move(*started);
-  next_backup_ = now + interval;
+  // The first backup has the age of its marks, which is high if many blobs were copied since.
+  const std::chrono::milliseconds age{source_.now() - time_of(chain_->first)};
+  next_backup_ = now + std::clamp(interval - age, std::chrono::milliseconds{0}, interval);
+  start_retention();
+}
+
+/// On a thread of its own, because a set can have millions of files. It never deletes the newest
+/// set, which is the only one that gets backups now.
+void continuous_backup::start_retention() {
+  if (retention_.valid()
+      && retention_.wait_for(std::chrono::seconds{0}) != std::future_status::ready)
+    return;
+  retention_ = std::async(std::launch::async, [this, first = chain_->first] {
+    const auto ok = apply_retention(*target_, first, options_.backup_retention_ms);
+    const std::lock_guard guard{lock_};
+    retention_error_ = ok ? "" : ok.error().message;
+    failures_ += ok ? 0 : 1;
+  });
 }
 
 /// A backup that lacks blobs has failed, but its rows can be restored, so it counts for the age.
@@ -178,7 +210,8 @@ std::optional<backup_health> continuous_backup::health() const {
   if (responsible_since_ == 0)
     return std::nullopt;
   const auto since = last_backup_time_ != 0 ? last_backup_time_ : responsible_since_;
-  return backup_health{std::max<time_ms>(0, actors::wall_ms() - since), failures_, lost_blobs_};
+  return backup_health{std::max<time_ms>(0, actors::wall_ms() - since), failures_, lost_blobs_,
+                       pending_blobs_};
 }
 
 boost::json::object continuous_backup::describe() const {
@@ -191,8 +224,8 @@ boost::json::object continuous_backup::describe() const {
   if (last_backup_time_ != 0)
     state["last_backup_time"] = last_backup_time_;
   state["lost_blobs"] = lost_blobs_;
-  if (!last_error_.empty())
-    state["error"] = last_error_;
+  if (!last_error_.empty() || !retention_error_.empty())
+    state["error"] = last_error_.empty() ? retention_error_ : last_error_;
   return state;
 }
 

@@ -6,6 +6,8 @@
 
 #include <boost/json/object.hpp>
 
+#include <future>
+
 namespace tutti::backup {
 
 /// A chain whose first backup is complete.
@@ -15,10 +17,14 @@ struct started_chain {
   manifest first{};
 };
 
-/// Writes the first backup of a new chain, and then applies the retention (0: none).
+/// Writes the first backup of a new chain. It starts a new set after `retention_ms` (0: never).
+/// Of `callbacks`, only the functions are used.
 result<started_chain> start_chain(actors::node& owner, node_source& source,
                                   const std::shared_ptr<archive>& target, time_ms retention_ms,
-                                  std::function<status()> on_progress);
+                                  writer_settings callbacks);
+
+/// Deletes the sets that have expired with the first backup of a chain (0: none expire).
+status apply_retention(archive& target, const manifest& first, time_ms retention_ms);
 
 /// Whether the node or cluster was restored and not yet resumed.
 result<bool> is_paused(actors::node& owner);
@@ -28,6 +34,7 @@ struct backup_health {
   time_ms age_ms = 0;
   std::int64_t failures = 0;
   std::int64_t lost_blobs = 0; ///< of the newest backup
+  std::int64_t pending_blobs = 0;
 };
 
 /// The option `backup-to` on one node. Of the nodes that have it, the reachable one with the lowest
@@ -50,6 +57,7 @@ private:
   bool is_responsible();
   void continue_chain();
   void replace_chain();
+  void start_retention();
   void record_backup(time_ms time, const manifest& content);
   void record_failure(const error& failure);
 
@@ -71,6 +79,11 @@ private:
   std::string last_error_;
   std::int64_t failures_ = 0;
   std::int64_t lost_blobs_ = 0;
+  std::int64_t pending_blobs_ = 0;
+  std::string retention_error_;
+
+  /// Last: its destructor waits for the thread, which uses the members above.
+  std::future<void> retention_;
 };
 
 } // namespace tutti::backup

@@ -7,16 +7,20 @@
 #include "actors/node/data_folder.hpp"
 #include "actors/transport/peer/durable_file.hpp"
 #include "runtime/engine/census/pause.hpp"
+#include "runtime/model/stored.hpp"
 #include "storage/journal/row_batch.hpp"
 #include "storage/raft/membership.hpp"
 #include "storage/rocks/rocks_store.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <fstream>
 
 namespace tutti::backup {
 
@@ -31,6 +35,23 @@ std::vector<std::filesystem::path> directory_content(const std::filesystem::path
     if (entry->path().filename() != "lost+found")
       content.push_back(entry->path());
   return content;
+}
+
+constexpr std::string_view incomplete_restore_format = "incomplete restore\n";
+
+bool is_interrupted_restore(const std::filesystem::path& path) {
+  std::string line;
+  std::getline(std::ifstream{path / "format"}, line);
+  return line + '\n' == incomplete_restore_format;
+}
+
+/// The mark of an interrupted restore goes last, so that this can be interrupted too.
+void clear_restore_directory(const std::filesystem::path& path) {
+  std::error_code ignored;
+  for (const auto& entry : directory_content(path))
+    if (entry.filename() != "format")
+      std::filesystem::remove_all(entry, ignored);
+  std::filesystem::remove(path / "format", ignored);
 }
 
 status verify_local_blob(archive& objects, const model::blob_ref& blob) {
@@ -68,22 +89,32 @@ result<std::int64_t> verify_replica(const storage::node_store& store, shard_no s
 
 new_data_directory::~new_data_directory() {
   store_.reset();
-  if (!is_incomplete_)
-    return;
-  std::error_code ignored;
-  for (const auto& entry : directory_content(path_))
-    std::filesystem::remove_all(entry, ignored);
+  if (is_incomplete_)
+    clear_restore_directory(path_);
 }
 
 status new_data_directory::create() {
-  if (!directory_content(path_).empty())
-    return error{ec::conflict,
-                 fmt::format("{} is not empty; name a new or empty directory with --data",
-                             path_.native())};
-  if (auto ok = actors::prepare_data_folder(path_); !ok)
+  // A node that has waited to join a cluster leaves only this file.
+  const auto is_usable = [this] {
+    return std::ranges::all_of(directory_content(path_),
+                               [](const auto& entry) { return entry.filename() == "login"; })
+           || is_interrupted_restore(path_);
+  };
+  const error not_empty{ec::conflict,
+                        fmt::format("{} is not empty; name a new or empty directory with --data",
+                                    path_.native())};
+  if (auto ok = is_usable() ? actors::prepare_data_folder(path_) : not_empty; !ok)
     return ok;
+  lock_ = worker::unique_fd{::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (::flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    return error{ec::conflict, fmt::format("another command is restoring into {}", path_.native())};
+  if (!is_usable())
+    return not_empty;
+  clear_restore_directory(path_);
   is_incomplete_ = true;
-  if (auto ok = actors::write_durable_file(path_ / "format", "incomplete restore\n"); !ok)
+  if (auto ok = actors::write_durable_file(path_ / "format",
+                                           std::string{incomplete_restore_format});
+      !ok)
     return ok;
   constexpr auto write_buffer_bytes = 192 * storage::rocks_options::mib;
   storage::rocks_options options;
@@ -113,7 +144,8 @@ status write_rows(storage::node_store& store, shard_no shard, std::vector<storag
   return store.write(parts, false);
 }
 
-status start_paused_shards(storage::node_store& store, const std::vector<log_position>& positions) {
+status start_paused_shards(storage::node_store& store, const std::vector<log_position>& positions,
+                           time_ms down_since) {
   const auto members = raft::make_conf_state(std::array<raft::node_no, 1>{1});
   if (!members)
     return members.error();
@@ -125,7 +157,13 @@ status start_paused_shards(storage::node_store& store, const std::vector<log_pos
     storage::shard_write part;
     part.shard = static_cast<shard_no>(parts.size());
     part.state = storage::hard_state{.term = term, .commit = index};
-    part.apply.push_back(storage::put_row(std::string{engine::pause_key}, {}));
+    // In a backup of a paused cluster, the downtime has started earlier.
+    const auto earlier = store.get(part.shard, engine::pause_key);
+    if (!earlier)
+      return earlier.error();
+    if (!*earlier)
+      part.apply.push_back(storage::put_row(std::string{engine::pause_key},
+                                            model::encode(engine::pause_state{down_since})));
     part.applied = part.truncate_prefix_to = index;
     part.applied_term = term;
     part.conf_state = *members;
@@ -137,6 +175,15 @@ status start_paused_shards(storage::node_store& store, const std::vector<log_pos
 bool is_data_directory(const std::filesystem::path& path) {
   std::error_code ignored;
   return std::filesystem::is_directory(path / "store", ignored);
+}
+
+time_ms last_write_time_of(const std::filesystem::path& path) {
+  constexpr time_ms ms_per_second = 1000;
+  time_ms latest = 0;
+  for (const auto& file : directory_content(path / "store"))
+    if (struct stat facts = {}; ::stat(file.c_str(), &facts) == 0)
+      latest = std::max<time_ms>(latest, facts.st_mtime * ms_per_second);
+  return latest;
 }
 
 result<stopped_node> open_stopped_node(const std::filesystem::path& path) {
@@ -192,9 +239,9 @@ result<std::int64_t> verify_data_directory(const std::filesystem::path& path) {
   const auto node = open_stopped_node(path);
   if (!node)
     return node.error();
-  const auto blob_directory = actors::default_blob_directory(path);
-  const auto objects = open_archive(blob_directory.string(), {});
-  auto* local_objects = objects && blobs::has_objects(blob_directory) ? objects->get() : nullptr;
+  const auto directory = actors::default_blob_directory(path);
+  const auto objects = open_archive(directory.string(), {});
+  auto* local_objects = objects && blobs::has_objects(directory) ? objects->get() : nullptr;
   std::vector counters(node->shards, message_counters{node->shards});
   std::int64_t total = 0;
   for (shard_no shard = 0; shard < node->shards; ++shard) {

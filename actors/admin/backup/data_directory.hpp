@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/admin/backup/format.hpp"
+#include "actors/executors/process/unique_fd.hpp"
 #include "storage/journal/node_store.hpp"
 
 /// The data directories of nodes that are not running.
@@ -16,7 +17,8 @@ public:
   new_data_directory& operator=(const new_data_directory&) = delete;
   ~new_data_directory();
 
-  /// Fails unless the directory is missing or empty.
+  /// Fails unless the directory is missing or empty, or has what an interrupted restore or a node
+  /// that never joined has left.
   status create();
 
   /// @pre `create` has succeeded
@@ -26,6 +28,7 @@ public:
 
 private:
   std::filesystem::path path_;
+  worker::unique_fd lock_; ///< keeps a second restore out
   bool is_incomplete_ = false;
   std::unique_ptr<storage::node_store> store_;
 };
@@ -34,7 +37,11 @@ private:
 status write_rows(storage::node_store& store, shard_no shard, std::vector<storage::row_op> rows);
 
 /// Turns the rows of a new store into paused shards whose only voter is node 1, durably.
-status start_paused_shards(storage::node_store& store, const std::vector<log_position>& positions);
+status start_paused_shards(storage::node_store& store, const std::vector<log_position>& positions,
+                           time_ms down_since);
+
+/// When the store of a stopped node was last written; 0 if unknown. Opening the store changes it.
+time_ms last_write_time_of(const std::filesystem::path& path);
 
 struct stopped_node {
   std::filesystem::path path{};

@@ -122,12 +122,16 @@ std::string set_directory(std::int64_t set) {
   return fmt::format("sets/{}", set);
 }
 
+std::string blob_directory(std::int64_t set) {
+  return set_directory(set) + "/blobs";
+}
+
 std::string rows_key(std::int64_t set, const std::string& sha256) {
   return fmt::format("{}/rows/{}", set_directory(set), sha256);
 }
 
 std::string blob_key(std::int64_t set, const std::string& sha256) {
-  return fmt::format("{}/blobs/{}", set_directory(set), sha256);
+  return fmt::format("{}/{}", blob_directory(set), sha256);
 }
 
 error damaged_file(const archive& source, const std::string& key, std::string_view cause) {

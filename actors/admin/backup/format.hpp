@@ -122,6 +122,7 @@ inline constexpr auto manifest_directory = "manifests";
 
 std::string manifest_key(const std::string& name);
 std::string set_directory(std::int64_t set);
+std::string blob_directory(std::int64_t set);
 std::string rows_key(std::int64_t set, const std::string& sha256);
 std::string blob_key(std::int64_t set, const std::string& sha256);
 

@@ -4,6 +4,7 @@
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/uuid.hpp"
+#include "actors/shard/records/cluster_id.hpp"
 
 #include <fmt/format.h>
 
@@ -91,27 +92,20 @@ result<change_page> node_source::read_changes(const std::vector<change_cursor>& 
 
 result<std::string> node_source::read_blob(const model::blob_ref& blob, std::int64_t offset,
                                            std::int64_t length) {
-  return node_.blob_store().service()->read_range({blob.scope(), blob.sha256, blob.size, true},
-                                                  offset, length);
+  auto& store = node_.blob_store();
+  return with_retries([&]() -> result<std::string> {
+    auto piece = store.service()->read_range({blob.scope(), blob.sha256, blob.size, true}, offset,
+                                             length);
+    // The rows are backed up even if this node has the wrong blob store.
+    if (!piece && piece.error().code == ec::unavailable && store.rejection())
+      return error{ec::corrupt, piece.error().message};
+    return piece;
+  });
 }
 
 result<std::string> node_source::source_id() {
-  static constexpr auto table = "backup";
-  static constexpr auto key = "source";
-  return with_retries([&]() -> result<std::string> {
-    const auto stored = node_.records()->get(table, key);
-    if (!stored)
-      return stored.error();
-    if (*stored)
-      return (*stored)->value;
-    auto id = actors::uuid_source{}();
-    const auto written = node_.records()->write_and_wait({{table, key, id, 0}});
-    if (written)
-      return id;
-    // After a conflict, the next attempt finds the ID that another node has created.
-    const auto& failure = written.error();
-    return error{failure.code == ec::conflict ? ec::unavailable : failure.code, failure.message};
-  });
+  return with_retries(
+    [this] { return actors::cluster_id(*node_.records(), actors::uuid_source{}()); });
 }
 
 } // namespace tutti::backup

@@ -8,7 +8,7 @@
 namespace tutti::backup {
 
 /// The shards as one node reaches them: its own replica where it has one, otherwise the leader's.
-/// It waits for elections. One thread at a time.
+/// It waits for elections. One thread at a time, except for `read_blob`.
 class node_source final : public backup_source {
 public:
   node_source(actors::node& owner, replica_access& replicas, const std::atomic<bool>& stopping);

@@ -86,10 +86,10 @@ void put_blob(const api_deps& deps, request incoming, const responder& respond) 
     return respond(*params.refusal());
   if (!piece || !deps.blobs)
     return respond(to_response(piece ? no_blob_service() : piece.error()));
+  const auto head = *piece;
   piece->bytes = std::move(incoming.body);
-  deps.on_blob_thread([service = deps.blobs, piece = std::move(*piece), respond] {
-    const auto progress = service->upload(piece);
-    respond(progress ? upload_response(piece, *progress) : to_response(progress.error()));
+  deps.upload_blob(std::move(*piece), [head, respond](const auto& progress) {
+    respond(progress ? upload_response(head, *progress) : to_response(progress.error()));
   });
 }
 

@@ -31,18 +31,22 @@ boost::json::array user_labels_json(const std::vector<std::string>& labels) {
 }
 
 boost::json::object executor_json(const executor_info& executor) {
-  return {{"id", executor_id_text(executor)},
-          {"name", executor.ref.name},
-          {"state", executor.draining ? "draining" : "active"},
-          {"node", executor.node},
-          {"address", executor.address},
-          {"version", executor.version},
-          {"labels", user_labels_json(executor.labels)},
-          {"slots", executor.slots},
-          {"running", executor.running},
-          {"memory_mb", executor.memory_mb},
-          {"memory_used_mb", executor.memory_used_mb},
-          {"start_time", executor.start_time}};
+  const auto* state = executor.draining ? "draining" : "active";
+  boost::json::object out{{"id", executor_id_text(executor)},
+                          {"name", executor.ref.name},
+                          {"state", executor.problem.empty() ? state : "unhealthy"},
+                          {"node", executor.node},
+                          {"address", executor.address},
+                          {"version", executor.version},
+                          {"labels", user_labels_json(executor.labels)},
+                          {"slots", executor.slots},
+                          {"running", executor.running},
+                          {"memory_mb", executor.memory_mb},
+                          {"memory_used_mb", executor.memory_used_mb},
+                          {"start_time", executor.start_time}};
+  if (!executor.problem.empty())
+    out["problem"] = executor.problem;
+  return out;
 }
 
 boost::json::object executor_queue_json(const std::vector<jobs::pool::slot_demand>& lanes,
@@ -92,7 +96,7 @@ json_result set_executor_draining(const api_deps& deps, const request& incoming,
       if (executor.ref.name != name && executor_id_text(executor) != name)
         continue;
       elements.push_back(executor_json(executor));
-      is_done = is_done && executor.draining == draining;
+      is_done = is_done && (executor.draining == draining || !executor.problem.empty());
       deps.executors->post([id = executor.ref.id, draining](actors::executor_pool& pool) {
         pool.set_draining(id, draining);
       });

@@ -8,6 +8,7 @@
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/survey/history.hpp"
+#include "runtime/engine/views/survey/resume_plan.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
 #include <fmt/format.h>
@@ -30,6 +31,7 @@ struct survey_call {
   param_reader& params;
   filter_reader filters;
   engine::shard_reader rows = deps.rows;
+  boost::json::array platform_problems{};
 
   /// Clients of these lists know the message about a bad size.
   status check_old_list() {
@@ -112,7 +114,15 @@ json_result survey_attention(survey_call& call) {
   auto asked = call.filters.workflows();
   asked.since = call.filters.time("since", asked.now - survey_day_ms);
   const auto ok = call.filters.check();
-  return ok ? survey::attention(call.rows, asked) : ok.error();
+  return ok ? survey::attention(call.rows, asked, call.platform_problems) : ok.error();
+}
+
+json_result survey_resume_plan(survey_call& call) {
+  const auto first = call.filters.number("first", 200, 1, 10'000);
+  const auto ok = call.filters.check();
+  return ok
+           ? engine::views::resume_plan(call.rows, call.deps.now(), static_cast<std::size_t>(first))
+           : ok.error();
 }
 
 json_result survey_failures(survey_call& call) {
@@ -177,11 +187,10 @@ json_result survey_lineage(survey_call& call) {
 survey::key_range read_key_range(filter_reader& filters) {
   const auto bound = [&](std::string_view name) {
     const auto value = filters.text(name);
-    const auto looks_like_date = value.size() == 10 && digits_at(value, 0) == 4 && value[4] == '-'
-                                 && value[7] == '-';
-    if (looks_like_date && !model::day_of_key(value))
-      filters.refuse(name, value, "a date from 1980 to 2199");
-    return model::key_text({value});
+    const auto read = survey::read_key_bound(value);
+    if (!read)
+      filters.refuse(name, value, read.error().message);
+    return read ? *read : std::string{};
   };
   survey::key_range range{.from = bound("from"), .to = bound("to")};
   if (!range.from.empty() && !range.contains(range.from))
@@ -189,11 +198,27 @@ survey::key_range read_key_range(filter_reader& filters) {
   return range;
 }
 
+/// `region=eu,tier=2`
+ordered_map<std::string> read_partition_params(filter_reader& filters) {
+  ordered_map<std::string> params;
+  const auto list = filters.text("params");
+  for (std::size_t at = 0; at < list.size();) {
+    const auto item = list.substr(at, list.find(',', at) - at);
+    const auto equals = item.find('=');
+    if (equals == 0 || equals == std::string::npos)
+      filters.refuse("params", item, "NAME=VALUE, or several of them with commas");
+    params.set(item.substr(0, equals), model::key_text({item.substr(equals + 1)}));
+    at += item.size() + 1;
+  }
+  return params;
+}
+
 json_result survey_partitions(survey_call& call) {
   auto& filters = call.filters;
   const survey::partition_query query{.signal = filters.text("signal"),
                                       .key = filters.text("key"),
                                       .range = read_key_range(filters),
+                                      .params = read_partition_params(filters),
                                       .first = static_cast<std::size_t>(
                                         filters.number("first", 100, 1, 1000)),
                                       .now = call.deps.now()};
@@ -253,10 +278,11 @@ json_result survey_history(survey_call& call) {
 using survey_view = json_result (*)(survey_call&);
 
 json_result run_survey(const api_deps& deps, param_reader& params, survey_view view,
-                       const engine::row_source& rows) {
+                       const engine::row_source& rows, const boost::json::array& platform = {}) {
   survey_call call{deps, params, {params.asked(), deps.now()}};
   const auto& rights = params.asked().rights;
   call.rows.rows = rows;
+  call.platform_problems = platform;
   call.rows.visible = visibility_for(rights);
   auto out = view(call);
   if (const auto failure = rights ? rights->failure() : std::nullopt)
@@ -273,11 +299,14 @@ json_result run_list(const api_deps& deps, param_reader& params, survey_view vie
   const auto page_size = is_paged ? filters.number("first", 50, 1, 200) : 200;
   if (!partial.empty() && partial != "true" && partial != "false")
     return bad_request("partial is [" + partial + "]; expected true or false");
+  // Once, although a batched view is evaluated several times.
+  const auto platform = view == survey_attention && deps.node ? deps.node->platform_problems()
+                                                              : boost::json::array{};
   if (!deps.batched)
-    return run_survey(deps, params, view, deps.rows.rows);
+    return run_survey(deps, params, view, deps.rows.rows, platform);
   json_result out = boost::json::value{};
   const auto missing = deps.batched(static_cast<std::size_t>(page_size), [&](const auto& rows) {
-    out = run_survey(deps, params, view, rows);
+    out = run_survey(deps, params, view, rows, platform);
   });
   if (!missing)
     return missing.error();
@@ -318,6 +347,7 @@ void add_survey_routes(route_table& to, const deps_ptr& deps) {
   add_list(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
   add(each, "/api/v3/stale-runs", survey_stale_runs);
   add(needs::filtered(access::resource::signal), "/api/v3/partitions", survey_partitions);
+  add(needs::admin_cluster, "/api/v3/cluster/resume-plan", survey_resume_plan);
   add(needs::view_metrics, "/api/v3/metrics/history", survey_history);
   add_list(each, workflows_path, survey_workflows);
   add(needs::view_workflow, workflow_path + "/instances", survey_instances);

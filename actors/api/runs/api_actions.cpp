@@ -102,6 +102,7 @@ response answer_of(const engine::answer& x) {
              [](const engine::backfill_changed& y) { return json::value(y.id); },
              [](const engine::bulk_action_changed& y) { return json::value(y.id); },
              [](const engine::triggers_ready& y) { return json::value(y.count); },
+             [](const engine::resume_continues&) { return json::value(); },
              [](const engine::signals_bypassed& y) { return bypassed_json(y); },
              [](const engine::tag_permit_changed& y) { return model::to_json(y.what); },
              [](const engine::output_data_stored& y) {

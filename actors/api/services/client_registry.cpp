@@ -1,5 +1,8 @@
 #include "actors/api/services/client_registry.hpp"
 
+#include "actors/executors/blobs/sha256.hpp"
+#include "actors/executors/pool/pod_token.hpp"
+#include "actors/security/webhooks/signature.hpp"
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/units.hpp"
@@ -20,6 +23,10 @@ constexpr std::int64_t authority_life_s = std::int64_t{30} * 365 * 86'400;
 
 link::validity from_now(std::int64_t now, std::int64_t seconds) {
   return {now / ms_per_s - clock_skew_s, now / ms_per_s + seconds};
+}
+
+std::string pod_join_secret(const link::credential& authority, const std::string& client_id) {
+  return client_id + "." + blobs::sha256_hex(auth::hmac_sha256(authority.key, client_id));
 }
 
 } // namespace
@@ -103,6 +110,8 @@ result<std::string> client_registry::enrol(const std::string& secret,
 result<std::string> client_registry::enrol_executor(const std::string& secret,
                                                     const std::string& key_request,
                                                     std::int64_t now) const {
+  if (is_pod_client(secret))
+    return enrol_pod(secret, key_request, now);
   const auto found = find_token(secret, now);
   if (!found && found.error().code != ec::unauthorized)
     return found.error();
@@ -113,6 +122,29 @@ result<std::string> client_registry::enrol_executor(const std::string& secret,
   if (!signer)
     return signer.error();
   return link::issue(*signer, key_request, {authority_name, 0, found->record.id},
+                     from_now(now, authority_life_s));
+}
+
+result<std::string> client_registry::make_pod_token(const std::string& grant,
+                                                    std::int64_t now) const {
+  const auto signer = authority(now);
+  const auto fingerprint = signer ? link::fingerprint_of(signer->certificate) : signer.error();
+  if (!fingerprint)
+    return fingerprint.error();
+  return pod_token_text({{pod_join_secret(*signer, pod_client_id(grant)), *fingerprint}, grant});
+}
+
+/// Each connection checks that the attempt still runs, so the certificate need not expire.
+result<std::string> client_registry::enrol_pod(const std::string& secret,
+                                               const std::string& key_request,
+                                               std::int64_t now) const {
+  const auto signer = authority(now);
+  if (!signer)
+    return signer.error();
+  const auto client_id = secret.substr(0, secret.find('.'));
+  if (!link::same_secret(secret, pod_join_secret(*signer, client_id)))
+    return error{ec::unauthorized, "the token of the pod was not issued by this cluster"};
+  return link::issue(*signer, key_request, {authority_name, 0, client_id},
                      from_now(now, authority_life_s));
 }
 
@@ -135,6 +167,8 @@ result<std::string> client_registry::renew(const std::string& id, const std::str
 }
 
 result<access::identity> client_registry::identify(const std::string& id) const {
+  if (is_pod_client(id))
+    return error{ec::forbidden, "the certificate of a pod gives no access to the API"};
   const auto found = find(id);
   if (!found)
     return found.error();

@@ -67,6 +67,9 @@ public:
   result<std::string> enrol_executor(const std::string& secret, const std::string& key_request,
                                      std::int64_t now) const;
 
+  /// The token of the executor pod with this encoded grant. Nothing is stored.
+  result<std::string> make_pod_token(const std::string& grant, std::int64_t now) const;
+
   /// `ec::unauthorized` unless the id is that of a token for executors.
   status check_executor(const std::string& id) const;
 
@@ -88,6 +91,8 @@ private:
 
   result<versioned> find(const std::string& id) const;
   result<versioned> find_token(const std::string& secret, std::int64_t now) const;
+  result<std::string> enrol_pod(const std::string& secret, const std::string& key_request,
+                                std::int64_t now) const;
   result<link::credential> authority(std::int64_t now) const;
   result<std::string> certify(versioned client, const std::string& key_request,
                               std::int64_t now) const;

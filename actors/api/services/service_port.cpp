@@ -150,7 +150,7 @@ private:
     const auto close = [this, box = box_, to = opened.number](std::string why) {
       box->post([this, to, why = std::move(why)] { hub_.close(to, why); });
     };
-    return {opened.number, opened.client_id, opened.address, send, close};
+    return {opened.number, opened.client_id, opened.address, send, close, box_};
   }
 
   /// Each request is checked when it comes. This ends those that wait already, and idle links.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/services/client_registry.hpp"
+#include "actors/http/mailbox.hpp"
 #include "actors/http/server.hpp"
 #include "actors/transport/peer/service_words.hpp"
 
@@ -17,6 +18,7 @@ struct port_link {
   std::string address{};
   std::function<void(link::service_word, std::string payload)> send{};
   std::function<void(std::string why)> close{};
+  std::shared_ptr<http::mailbox> box{}; ///< leads to the thread of the port
 };
 
 /// Gets the connections of a port for executors, on the thread of the port.

@@ -2,6 +2,9 @@
 
 #include "actors/api/preconditions.hpp"
 #include "actors/api/security/permissions.hpp"
+#include "actors/api/sources/messages.hpp"
+#include "actors/api/sources/seek.hpp"
+#include "actors/api/sources/verification.hpp"
 #include "actors/api/sources/webhooks.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
@@ -18,6 +21,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 
 namespace tutti::http {
 
@@ -115,6 +119,31 @@ result<model::source> read_source_body(const api_deps& deps, const request& aske
   return definition;
 }
 
+/// A member of the last release would ignore them.
+bool has_newer_source_settings(const model::source& definition) {
+  const auto settings = engine::settings_of(definition);
+  const auto is_set = [&](const char* name) { return settings.contains(name); };
+  return model::is_built_in_source(definition.type)
+         && (std::ranges::any_of(std::array{"exclude", "max_reset", "returning_rows", "unreadable"},
+                                 is_set)
+             || is_webhook_preset(boost::json::value(settings)));
+}
+
+void add_source_warnings(const model::source& definition, boost::json::object& response) {
+  const auto warn = [&](const char* text) {
+    response.emplace("warnings", boost::json::array{}).first->value().as_array().emplace_back(text);
+  };
+  const auto settings = engine::settings_of(definition);
+  const auto pattern = engine::scalar_at(boost::json::value(settings), "/pattern");
+  if (model::is_built_in_source(definition.type)
+      && pattern.find_first_of("?[") != std::string::npos)
+    warn("in a pattern, ? and [ match only themselves; the wildcards are *, ** and {name}");
+  if (definition.type == "sql" && !settings.contains("cursor")
+      && !settings.contains("returning_rows"))
+    warn("a row that leaves the result of the query and returns is not sent again; set "
+         "returning_rows to send or skip");
+}
+
 /// The version for the entity to compare. Fails if that is the version of a later source of this
 /// signal.
 result<std::optional<std::int64_t>>
@@ -139,6 +168,8 @@ void push_source(const api_deps& deps, source_checks& checks, const request& ask
                                    : definition.error();
   if (!expected)
     return to(to_response(expected.error()));
+  if (auto ok = has_newer_source_settings(*definition) ? require_preconditions(deps) : unit{}; !ok)
+    return to(to_response(ok.error()));
   boost::json::object pushed{{"signal", definition->signal},
                              {"type", definition->type},
                              {"owner", definition->owner}};
@@ -147,6 +178,7 @@ void push_source(const api_deps& deps, source_checks& checks, const request& ask
       fmt::format("the source now runs as [{}] instead of [{}], because this push changes what it "
                   "reads",
                   definition->owner, replaced_owner));
+  add_source_warnings(*definition, pushed);
   const auto entity = engine::signal_entity(definition->signal);
   deps.ask(entity, engine::make_message(engine::put_source{std::move(*definition), *expected}),
            [to, pushed, wake = checks.waker()](const result<engine::answer>& stored) {
@@ -177,14 +209,16 @@ void run_source_test(const api_deps& deps, source_checks& checks, result<model::
                      const responder& to) {
   if (!definition)
     return to(to_response(definition.error()));
-  const auto respond = [to](const engine::commit_source& found) {
-    to(json_response(engine::test_json(found)));
+  const auto respond = [to, tested = *definition](const engine::commit_source& found) {
+    auto body = engine::test_json(found);
+    add_source_warnings(tested, body);
+    to(json_response(body));
   };
   if (definition->type == model::webhook_source_type) {
     const auto secret = webhook_secret(deps, *definition);
     respond({.error = secret ? "" : secret.error().message});
   } else if (to.begin_wait()) {
-    checks.test(std::move(*definition), respond);
+    checks.test({.source = {.definition = std::move(*definition)}}, respond);
   }
 }
 
@@ -283,6 +317,12 @@ void add_source_routes(route_table& to, const deps_ptr& deps, source_checks& che
             serve_source_poll(*deps, checks, asked, answer);
           },
           body_kind::json});
+  to.add(edit_named, {"POST", one + "/actions/seek",
+                      [deps, &checks](const request& asked, const responder& answer) {
+                        serve_source_seek(deps, checks, stored_source(*deps, asked), asked, answer);
+                      },
+                      body_kind::json});
+  add_source_message_routes(to, deps, checks);
   add_webhook_routes(to, deps);
 }
 

@@ -27,7 +27,7 @@ public:
   virtual std::function<void()> waker() const = 0;
 
   /// Runs one check and commits nothing. `done` must not wait.
-  virtual void test(model::source definition, result_handler done) = 0;
+  virtual void test(engine::source_check check, result_handler done) = 0;
 
   /// Hands at most `count` due checks to a worker.
   virtual result<boost::json::array>

@@ -1,11 +1,9 @@
 #include "actors/api/sources/webhooks.hpp"
 
+#include "actors/api/preconditions.hpp"
+#include "actors/api/sources/verification.hpp"
 #include "actors/http/errors.hpp"
-#include "actors/security/authentication/crypto.hpp"
 #include "actors/security/secrets/secret_store.hpp"
-#include "actors/security/webhooks/signature.hpp"
-#include "runtime/base/base64.hpp"
-#include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/source/check.hpp"
 #include "runtime/engine/source/decode.hpp"
@@ -14,7 +12,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <mutex>
 
@@ -24,7 +21,6 @@ namespace {
 
 constexpr std::int64_t webhook_default_bytes = 256 << 10;
 constexpr std::int64_t webhook_default_rate = 500;
-constexpr std::int64_t webhook_tolerance_s = 300;
 
 /// A token bucket for each source, which holds one second's requests.
 class webhook_rates {
@@ -57,82 +53,65 @@ private:
   engine::time_ms pruned_ = 0;
 };
 
-std::string webhook_header(const request& asked, std::string_view name) {
-  const auto* value = find_value(asked.headers, lower(name));
-  return value ? *value : std::string{};
-}
-
 std::int64_t webhook_limit(const boost::json::value& settings, std::string_view name,
                            std::int64_t fallback) {
   const auto* value = settings.get_object().if_contains(name);
   return value && value->is_int64() ? value->get_int64() : fallback;
 }
 
-error webhook_denied(const std::string& cause) {
-  return {ec::unauthorized, "the webhook request is not authentic: " + cause};
-}
-
-status verify_standard_webhook(const request& asked, std::string_view secret, engine::time_ms now) {
-  const auto id = webhook_header(asked, "webhook-id");
-  const auto timestamp = webhook_header(asked, "webhook-timestamp");
-  std::int64_t seconds = 0;
-  std::from_chars(timestamp.data(), timestamp.data() + timestamp.size(), seconds);
-  if (id.empty() || seconds <= 0)
-    return webhook_denied("expected the headers webhook-id, webhook-timestamp and "
-                          "webhook-signature of Standard Webhooks");
-  if (std::abs(now / 1000 - seconds) > webhook_tolerance_s)
-    return webhook_denied("webhook-timestamp is more than 5 minutes from the server's time");
-  const auto expected = auth::webhook_signature(secret, id, seconds, asked.body);
-  for (const auto& signature : split_list(webhook_header(asked, "webhook-signature"), ' '))
-    if (auth::same_secret(signature, expected))
-      return unit{};
-  return webhook_denied("webhook-signature does not match");
-}
-
-status verify_webhook(const request& asked, const boost::json::value& settings,
-                      std::string_view secret, engine::time_ms now) {
-  const auto method = engine::scalar_at(settings, "/verify");
-  if (method == "bearer") {
-    constexpr std::string_view scheme = "bearer ";
-    const std::string_view header = asked.authorization;
-    if (lower(header).starts_with(scheme)
-        && auth::same_secret(trimmed(header.substr(scheme.size())), secret))
-      return unit{};
-    return webhook_denied("the bearer token is missing or wrong");
+/// Anyone can cause a rejection, so they are added up here and written at a bounded rate.
+class webhook_rejections {
+public:
+  /// How many to write now; may be 0.
+  std::int64_t add(const engine::source_state& source, engine::time_ms now) {
+    constexpr std::int64_t writes_per_second_max = 5;
+    constexpr std::int64_t pause_when_failing_ms = 10'000;
+    const auto& signal = source.definition.signal;
+    const auto is_due = source.status.rejection_streak.length < engine::source_failing_streak
+                        || now - source.status.last_rejection >= pause_when_failing_ms;
+    const auto writes = is_due && rates_.admit(signal, writes_per_second_max, now);
+    const std::scoped_lock guard{mutex_};
+    // Only the counts of deleted sources can add up to this.
+    if (constexpr std::size_t sources_max = 10'000; pending_.size() > sources_max)
+      pending_.clear();
+    ++pending_[signal];
+    return writes ? pending_.extract(signal).mapped() : 0;
   }
-  if (method != "hmac")
-    return verify_standard_webhook(asked, secret, now);
-  const auto name = engine::scalar_at(settings, "/signature_header");
-  auto signature = webhook_header(asked, name);
-  if (constexpr std::string_view prefix = "sha256="; signature.starts_with(prefix))
-    signature.erase(0, prefix.size());
-  const auto digest = auth::hmac_sha256(secret, asked.body);
-  std::string hexadecimal;
-  for (const auto byte : digest)
-    hexadecimal += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  if (auth::same_secret(lower(signature), hexadecimal)
-      || auth::same_secret(signature, to_base64(digest)))
-    return unit{};
-  return webhook_denied(name + " is missing or does not match");
+
+private:
+  webhook_rates rates_;
+  std::mutex mutex_;
+  std::map<std::string, std::int64_t> pending_;
+};
+
+struct webhook_limits {
+  webhook_rates rates;
+  webhook_rejections rejections;
+};
+
+void reject_webhook(const api_deps& deps, webhook_limits& limits,
+                    const engine::source_state& source, const error& cause, const responder& to) {
+  const auto count = require_preconditions(deps) ? limits.rejections.add(source, deps.now()) : 0;
+  if (count == 0)
+    return to(to_response(cause));
+  deps.ask(engine::signal_entity(source.definition.signal),
+           engine::make_message(engine::count_source_rejections{count, cause.message}),
+           [to, cause](const result<engine::answer>&) { to(to_response(cause)); });
 }
 
 result<engine::commit_source> decode_webhook(const api_deps& deps, const request& asked,
                                              const model::source& definition,
                                              const boost::json::value& settings) {
-  const auto id_header = engine::scalar_at(settings, "/id_header");
-  engine::source_message delivered{.id = webhook_header(asked, id_header.empty() ? "webhook-id"
-                                                                                 : id_header),
-                                   .body = asked.body,
-                                   .headers = asked.headers};
+  const auto id = webhook_delivery_id(asked, settings);
+  const engine::source_message delivered{.id = id.empty() ? deps.make_uuid() : id,
+                                         .body = asked.body,
+                                         .headers = asked.headers};
   engine::commit_source commit;
   engine::source_decoder decoder{definition, deps.rights.needs_login(), commit};
-  if (delivered.id.empty() && !id_header.empty()) {
-    decoder.add_unreadable("", "the header " + id_header + " is missing", asked.body);
-    return commit;
-  }
-  if (delivered.id.empty())
-    delivered.id = deps.make_uuid();
-  decoder.add_message(delivered);
+  if (const auto header = engine::scalar_at(settings, "/id_header"); id.empty() && !header.empty())
+    decoder.reject_message(delivered, "the header " + header + " is missing");
+  else
+    decoder.add_message(delivered);
   if (commit.events.size() + commit.unreadable.size() > engine::source_events_max)
     return error{ec::too_large,
                  fmt::format("a webhook request has at most {} events", engine::source_events_max)};
@@ -152,7 +131,7 @@ void commit_webhook(const api_deps& deps, const std::string& signal, engine::com
            });
 }
 
-void receive_webhook(const api_deps& deps, webhook_rates& rates, const request& asked,
+void receive_webhook(const api_deps& deps, webhook_limits& limits, const request& asked,
                      const responder& to) {
   const auto& signal = *find_value(asked.path_vars, "signalName");
   const auto source = engine::views::find_source(deps.rows, signal);
@@ -164,9 +143,11 @@ void receive_webhook(const api_deps& deps, webhook_rates& rates, const request& 
   const boost::json::value settings(engine::settings_of(definition));
   if (const auto most = webhook_limit(settings, "max_bytes", webhook_default_bytes);
       std::ssize(asked.body) > most)
-    return to(to_response(
-      {ec::too_large, fmt::format("the body has {} bytes; max_bytes of this webhook is {}",
-                                  asked.body.size(), most)}));
+    return reject_webhook(deps, limits, **source,
+                          {ec::too_large,
+                           fmt::format("the body has {} bytes; max_bytes of this webhook is {}",
+                                       asked.body.size(), most)},
+                          to);
   const auto secret = webhook_secret(deps, definition);
   if (!secret) {
     // Anyone can cause this write, so it is made only once.
@@ -178,15 +159,18 @@ void receive_webhook(const api_deps& deps, webhook_rates& rates, const request& 
                                             "can see why with 'tutti source list'"}));
   }
   if (const auto verified = verify_webhook(asked, settings, *secret, deps.now()); !verified)
-    return to(to_response(verified.error()));
+    return reject_webhook(deps, limits, **source, verified.error(), to);
+  if (const auto challenge = webhook_challenge(asked, settings); !challenge.empty())
+    return to(json_response(boost::json::object{
+      {"challenge", challenge}, {"accepted", 0}, {"unreadable", boost::json::array{}}}));
   // After the verification, so that strangers cannot use up the sender's rate.
   if (const auto rate = webhook_limit(settings, "max_rate", webhook_default_rate);
-      !rates.admit(signal, rate, deps.now()))
+      !limits.rates.admit(signal, rate, deps.now()))
     return to(to_response(
       {ec::overloaded, fmt::format("max_rate of this webhook is {} requests a second", rate)}));
   auto commit = decode_webhook(deps, asked, definition, settings);
   if (!commit)
-    return to(to_response(commit.error()));
+    return reject_webhook(deps, limits, **source, commit.error(), to);
   commit_webhook(deps, signal, std::move(*commit), to);
 }
 
@@ -212,9 +196,9 @@ void add_webhook_routes(route_table& to, const deps_ptr& deps) {
   to.add(needs::nothing.unaudited(),
          {.method = "POST",
           .pattern = "/api/v3/hooks/{signalName}",
-          .serve = [deps, rates = std::make_shared<webhook_rates>()](
+          .serve = [deps, limits = std::make_shared<webhook_limits>()](
                      const request& asked,
-                     const responder& answer) { receive_webhook(*deps, *rates, asked, answer); },
+                     const responder& answer) { receive_webhook(*deps, *limits, asked, answer); },
           .produces = ""});
 }
 

@@ -2,6 +2,7 @@
 #include "runtime/cron/push_checks.hpp"
 #include "runtime/engine/job/file_checks.hpp"
 #include "runtime/engine/job/isolation.hpp"
+#include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/run/dry_run.hpp"
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/evaluator.hpp"
@@ -47,6 +48,8 @@ private:
     if (x.run_if)
       check_condition(name + ", if", *x.run_if);
     if (const auto checked = engine::check_isolation(x); !checked)
+      add(name + ": " + checked.error().message);
+    if (const auto checked = x.params ? engine::check_pod_settings(x, *x.params) : unit{}; !checked)
       add(name + ": " + checked.error().message);
     if (x.signal_dependencies)
       for (auto& dependency : *x.signal_dependencies)

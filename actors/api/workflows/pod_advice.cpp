@@ -1,7 +1,9 @@
 #include "actors/api/workflows/pod_advice.hpp"
 
+#include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/model/commands.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/literal_settings.hpp"
 
 namespace tutti::http {
 
@@ -9,13 +11,19 @@ void warn_about_pod_entries(const model::step& step, std::vector<std::string>& w
   if (const auto* type = model::step_types::find(step.type);
       !type || !model::step_types::accepts_pod(*type))
     return;
-  const auto* param = step.params ? step.params->find("kubernetes") : nullptr;
-  const auto* entries = param && param->literal ? param->literal->as<model::param_map>() : nullptr;
+  const auto entries = model::step_types::literal_settings(step, "kubernetes");
   if (!entries)
     return;
+  if (step.type == model::step_type::shell && engine::pod_kind_of(step) == engine::pod_kind::none) {
+    if (!step.sub_type)
+      warnings.push_back("step [" + step.id
+                         + "], [kubernetes]: this is an ordinary param, because it has no image; "
+                           "the step runs on a node");
+    return;
+  }
   for (const auto& entry : *entries) {
     const auto& name = entry.first;
-    auto known = name == "pod";
+    auto known = name == "pod" || name == "executor";
     model::for_each_field<model::kubernetes_command>(
       [&](const auto& field) { known = known || name == field.name; });
     if (!known)

@@ -83,6 +83,7 @@ std::vector<std::string> risky_setting_hints(const model::workflow_create_reques
   if (checks_schedules && request.workflow.time_triggers)
     add_schedule_hints(*request.workflow.time_triggers, out);
   add_trigger_hints(request.workflow, out);
+  add_key_strategy_hint(request, out);
   add_jitter_hints(request.workflow, out);
   add_capped_setting_hints(request, out);
   return out;

@@ -154,4 +154,21 @@ void add_trigger_hints(const model::workflow& definition, std::vector<std::strin
     add_step_trigger_hints(definition, definition.steps, unchecked_keys(definition), hints);
 }
 
+void add_key_strategy_hint(const model::workflow_create_request& request,
+                           std::vector<std::string>& hints) {
+  using enum model::run_rule;
+  const auto& triggers = request.workflow.signal_triggers;
+  const auto has_keys = [](const model::signal_trigger& trigger) {
+    return trigger.key_params && !trigger.key_params->empty();
+  };
+  if (!triggers || std::ranges::none_of(*triggers, has_keys) || !request.properties
+      || !request.properties->run_strategy)
+    return;
+  const auto rule = request.properties->run_strategy->rule;
+  if (rule == first_only || rule == last_only || rule == serial_latest_only)
+    hints.push_back("under the run strategy " + std::string{to_string(rule)}
+                    + ", the runs of different keys of start_on stop one another; use SEQUENTIAL "
+                      "or PARALLEL, since the events of one key are merged anyway");
+}
+
 } // namespace tutti::http

@@ -27,13 +27,13 @@ std::string reachable_server_url(const std::string& url, const std::string& memb
 void delivered_credentials::add(const std::string& step_uuid,
                                 const jobs::pool::job_credentials& delivered,
                                 const std::string& member) {
+  const auto& own_url = step_server_.empty() && delivered.allows_relay ? relay_url_ : step_server_;
   const auto convert = [&](const ordered_map<std::string>& variables) {
     engine::default_environment out;
     for (const auto& [name, value] : variables)
       if (name == "TUTTI_SERVER")
-        out.emplace_back(name,
-                         step_server_.empty() ? reachable_server_url(value, member) : step_server_);
-      else if (name != "TUTTI_TLS_SERVER_NAME" || step_server_.empty())
+        out.emplace_back(name, own_url.empty() ? reachable_server_url(value, member) : own_url);
+      else if (name != "TUTTI_TLS_SERVER_NAME" || own_url.empty())
         out.emplace_back(name, value);
     return out;
   };

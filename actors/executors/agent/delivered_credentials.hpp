@@ -14,6 +14,9 @@ public:
   /// `step_server` replaces the member's `$TUTTI_SERVER` unless it is empty.
   explicit delivered_credentials(std::string step_server) : step_server_(std::move(step_server)) {}
 
+  /// The URL for steps whose member allows the relay. Call it before the first `add`.
+  void set_relay_url(std::string url) { relay_url_ = std::move(url); }
+
   /// `member` is the `HOST:PORT` at which the executor reaches the member that sent them.
   void add(const std::string& step_uuid, const jobs::pool::job_credentials& delivered,
            const std::string& member);
@@ -27,6 +30,7 @@ public:
 
 private:
   std::string step_server_;
+  std::string relay_url_;
   std::mutex mutex_;
   std::map<std::string, engine::credentials> by_job_;
 };

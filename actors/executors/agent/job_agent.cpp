@@ -63,7 +63,7 @@ std::int64_t job_agent::tick() {
   });
   send_heartbeat();
   for (auto& [uuid, target] : jobs_)
-    if (target.phase == job_phase::ended)
+    if (target.phase == job_phase::ended || !target.storage_obstacle.empty())
       report(uuid, target);
     else if (target.phase != job_phase::waiting)
       report_log_tail(uuid, target);
@@ -75,11 +75,11 @@ void job_agent::send_heartbeat() {
   pool::heartbeat beat{.info = self_,
                        .starts_received = starts_received_,
                        .sent_ms = host_.steady_ms()};
-  beat.info.draining = self_.draining || shutting_down_;
+  beat.info.draining = self_.draining || shutting_down_ || !self_.problem.empty();
   for (const auto& [uuid, memory_mb] : survivors_)
     beat.jobs.set(uuid, memory_mb);
   for (const auto& [uuid, target] : jobs_)
-    if (target.phase != job_phase::ended)
+    if (target.phase != job_phase::ended && target.storage_obstacle.empty())
       beat.jobs.set(uuid, target.memory_mb);
   host_.send({.body = std::move(beat)});
 }
@@ -104,6 +104,32 @@ void job_agent::on_ack(const pool::heartbeat_ack& ack) {
 void job_agent::begin_shutdown() {
   shutting_down_ = true;
   send_heartbeat();
+}
+
+void job_agent::evict_all() {
+  evicting_ = true;
+  for (const auto& uuid : std::exchange(waiting_, {}))
+    end_unstarted(jobs_.at(uuid), evicted_job(uuid));
+  for (auto& [uuid, target] : jobs_)
+    stop(uuid, target);
+}
+
+engine::job_update job_agent::evicted_job(const std::string& uuid) const {
+  if (!self_.pod_grant.empty())
+    return job_lost_because(uuid, fmt::format("The pod [{}] was told to stop", self_.ref.name),
+                            host_.wall_time());
+  return job_lost_because(uuid,
+                          fmt::format("The executor [{}] shut down, and the step did not finish "
+                                      "within drain-timeout",
+                                      self_.ref.name),
+                          host_.wall_time());
+}
+
+void job_agent::set_problem(std::string problem) {
+  const auto has_changed = problem.empty() != self_.problem.empty();
+  self_.problem = std::move(problem);
+  if (has_changed)
+    send_heartbeat();
 }
 
 // -- requests of members --------------------------------------------------------------------------
@@ -158,10 +184,12 @@ void job_agent::on_run(pool::run_request request) {
     if (const auto attached = runner_.attach(uuid); !attached)
       log::warning("job-not-attached", {{"why", attached.error().message}});
     runner_.keep_alive();
-    if (request.stop)
+    if (request.stop || evicting_)
       stop(uuid, added);
   } else if (request.stop) {
     end_unstarted(added, unstarted_job(uuid, host_.wall_time()));
+  } else if (evicting_) {
+    end_unstarted(added, evicted_job(uuid));
   } else if (request.session != self_.ref.session) {
     end_unstarted(added, job_lost_because(uuid,
                                           fmt::format("The executor [{}] has no record of the "
@@ -183,12 +211,15 @@ void job_agent::on_run(pool::run_request request) {
 }
 
 void job_agent::stop(const std::string& uuid, job& target) {
+  target.is_stopped = true;
   if (target.phase == job_phase::waiting) {
     std::erase(waiting_, uuid);
     end_unstarted(target, unstarted_job(uuid, host_.wall_time()));
   } else if (target.phase == job_phase::running) {
     // It fails if the job has ended meanwhile, whose report is then on its way.
     (void)runner_.terminate(uuid, -1);
+  } else if (target.phase == job_phase::storing_logs) {
+    host_.abandon_logs(uuid);
   }
 }
 
@@ -252,15 +283,41 @@ void job_agent::on_update(engine::job_update update) {
   auto& target = found->second;
   if (update.process)
     update.process->executor = self_.ref.name;
+  // Whatever it returned, it has not done all of its work.
+  if (evicting_ && update.was_terminated) {
+    update.phase = engine::job_update::phase_type::lost;
+    update.message = evicted_job(uuid).message;
+    update.files = {};
+  }
   target.update = std::move(update);
-  if (!pool::is_final(*target.update))
+  const auto& latest = *target.update;
+  if (latest.is_storing)
+    return release_slot(uuid, target, latest.message);
+  if (!pool::is_final(latest))
     return report(uuid, target);
   target.phase = job_phase::storing_logs;
   const auto size = target.forgotten ? 0 : log_size(logs_of(uuid));
-  if (size > inline_log_max_bytes)
-    host_.store_logs(uuid, target.scope);
-  else
-    on_logs_stored(uuid, size == 0 ? model::log_archive{} : archive_log_tail(logs_of(uuid)));
+  if (size <= inline_log_max_bytes)
+    return on_logs_stored(uuid, size == 0 ? model::log_archive{} : archive_log_tail(logs_of(uuid)));
+  host_.store_logs(uuid, target.scope,
+                   latest.phase == engine::job_update::phase_type::ended && latest.exit_code == 0
+                     && latest.signal == 0 && latest.files.failure == model::file_failure::none);
+  if (target.is_stopped)
+    host_.abandon_logs(uuid);
+}
+
+void job_agent::on_logs_delayed(const std::string& step_uuid, const std::string& obstacle) {
+  release_slot(step_uuid, jobs_.at(step_uuid), obstacle);
+}
+
+void job_agent::release_slot(const std::string& uuid, job& target, const std::string& obstacle) {
+  if (!target.storage_obstacle.empty())
+    return;
+  target.storage_obstacle = obstacle;
+  places_.free(uuid);
+  report(uuid, target);
+  send_heartbeat();
+  start_waiting();
 }
 
 void job_agent::on_logs_stored(const std::string& step_uuid, model::log_archive logs) {
@@ -275,10 +332,12 @@ void job_agent::on_logs_stored(const std::string& step_uuid, model::log_archive 
 }
 
 void job_agent::report(const std::string& uuid, const job& target) {
-  const auto is_complete = target.phase != job_phase::storing_logs;
-  host_.send({.body = pool::job_report{.step = target.step,
-                                       .step_uuid = uuid,
-                                       .update = is_complete ? target.update : std::nullopt}});
+  pool::job_report state{.step = target.step, .step_uuid = uuid};
+  if (target.phase != job_phase::ended && !target.storage_obstacle.empty())
+    state.update = storing_job(uuid, target.update->start_time, target.storage_obstacle);
+  else if (target.phase != job_phase::storing_logs)
+    state.update = target.update;
+  host_.send({.body = std::move(state)});
 }
 
 void job_agent::report_log_tail(const std::string& uuid, job& target) {

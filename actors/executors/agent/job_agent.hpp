@@ -32,8 +32,14 @@ public:
                                                  std::int64_t offset, std::int64_t limit)
     = 0;
 
-  /// Stores long logs as a blob, and then calls `job_agent::on_logs_stored`.
-  virtual void store_logs(const std::string& step_uuid, const model::blob_scope& scope) = 0;
+  /// Stores long logs as a blob, and then calls `job_agent::on_logs_stored`. If the store is
+  /// unavailable, it calls `job_agent::on_logs_delayed` and keeps trying.
+  virtual void store_logs(const std::string& step_uuid, const model::blob_scope& scope,
+                          bool has_succeeded)
+    = 0;
+
+  /// Makes `store_logs` settle for the end of the logs instead of waiting for the store.
+  virtual void abandon_logs(const std::string& step_uuid) = 0;
 
   /// Removes the run directory.
   virtual void erase(const std::string& step_uuid) = 0;
@@ -55,6 +61,10 @@ public:
   void on_frame(jobs::pool::frame frame);
   void on_update(engine::job_update update);
   void on_logs_stored(const std::string& step_uuid, model::log_archive logs);
+  void on_logs_delayed(const std::string& step_uuid, const std::string& obstacle);
+
+  /// While there is a problem, members send no jobs. Empty: there is none.
+  void set_problem(std::string problem);
 
   /// Sends a heartbeat and repeats reports. Returns the time until the next call.
   std::int64_t tick();
@@ -64,6 +74,9 @@ public:
 
   /// Takes no more jobs, whatever members request.
   void begin_shutdown();
+
+  /// Stops all jobs, also later ones, and reports them as lost.
+  void evict_all();
 
   std::size_t job_count() const { return jobs_.size(); }
 
@@ -87,6 +100,9 @@ private:
     std::optional<engine::job_update> update{};       ///< the latest
     std::int64_t reported_log_bytes = 0;
     bool forgotten = false;
+    bool is_stopped = false;
+    /// Not empty: its process has finished, and it waits for the blob store without a slot.
+    std::string storage_obstacle{};
   };
 
   void on_ack(const jobs::pool::heartbeat_ack& ack);
@@ -95,6 +111,8 @@ private:
   void on_log_request(const jobs::pool::log_request& request);
   void stop(const std::string& uuid, job& target);
   void start_waiting();
+  void release_slot(const std::string& uuid, job& target, const std::string& obstacle);
+  engine::job_update evicted_job(const std::string& uuid) const;
   void end_unstarted(job& target, engine::job_update update);
   void report(const std::string& uuid, const job& target);
   void report_log_tail(const std::string& uuid, job& target);
@@ -114,6 +132,7 @@ private:
   std::optional<jobs::pool::heartbeat_ack> ack_;
   std::uint64_t starts_received_ = 0;
   bool shutting_down_ = false;
+  bool evicting_ = false;
   bool exit_confirmed_ = false;
 };
 

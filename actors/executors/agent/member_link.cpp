@@ -63,9 +63,9 @@ void member_link::dial() {
   });
 }
 
-void member_link::send(std::string payload) {
+void member_link::send(link::service_word kind, std::string payload) {
   if (is_connected())
-    hub_.send(dialed_, link::service_word::executor_frame, std::move(payload));
+    hub_.send(dialed_, kind, std::move(payload));
 }
 
 void member_link::reconnect(const std::string& why) {
@@ -79,8 +79,11 @@ void member_link::on_down(link::link_no from, const std::string& why) {
   const auto timed_out = !is_connected()
                          && std::chrono::steady_clock::now() - dial_time_ > slow_handshake;
   const std::chrono::milliseconds jitter(timed_out ? random_index(overload_jitter_ms) : 0);
+  const auto was_connected = is_connected();
   hub_.close(std::exchange(dialed_, 0), why);
   set_accepted(0);
+  if (was_connected)
+    on_.on_disconnected();
   const auto is_repeated = backoff_.count() > 0 && std::exchange(failure_logged_, true);
   log::write(is_repeated ? log::level::debug : log::level::warning, "member-disconnected",
              {{"member", address()}, {"why", why}});
@@ -102,6 +105,8 @@ void member_link::on_frame(link::link_no from, link::service_word kind, std::str
     return;
   if (kind == link::service_word::executor_frame)
     return on_.on_frame(payload);
+  if (kind == link::service_word::api_reply)
+    return on_.on_api_reply(payload);
   auto reply = model::decode<store_reply>(payload);
   if (kind != link::service_word::store_reply || !reply)
     return reconnect("it sent a frame that cannot be read");

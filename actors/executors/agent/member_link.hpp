@@ -17,6 +17,8 @@ public:
   struct handlers {
     std::function<void()> on_connected{};
     std::function<void(std::string_view payload)> on_frame{};
+    std::function<void()> on_disconnected{};
+    std::function<void(std::string_view payload)> on_api_reply{};
     /// The member has rejected the certificate. No further connection is made.
     std::function<void(error)> on_rejected{};
   };
@@ -38,7 +40,9 @@ public:
   /// `HOST:PORT` of the current member.
   const std::string& address() const { return addresses_[current_]; }
 
-  void send(std::string payload);
+  bool has_other_addresses() const { return addresses_.size() > 1; }
+
+  void send(link::service_word kind, std::string payload);
 
   /// Leaves the current member.
   void reconnect(const std::string& why);

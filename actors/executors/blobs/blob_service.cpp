@@ -18,6 +18,11 @@ std::string object_key(const model::blob_scope& scope, const std::string& sha256
   return object_directory(scope) + '/' + sha256;
 }
 
+std::string upload_key(const upload_piece& piece) {
+  return fmt::format("{}/{}/{}", object_key(piece.scope, piece.sha256), piece.size,
+                     piece.upload_id);
+}
+
 status check_piece(const upload_piece& piece) {
   if (auto ok = check_blob_name(piece.scope, piece.sha256); !ok)
     return ok;
@@ -186,8 +191,7 @@ result<upload_progress> blob_service::upload(const upload_piece& piece) {
   if (auto ok = check_piece(piece); !ok)
     return count_failure(ok.error());
   const auto has_pieces = std::ssize(piece.bytes) != piece.size;
-  const auto key = fmt::format("{}/{}/{}", object_key(piece.scope, piece.sha256), piece.size,
-                               piece.upload_id);
+  const auto key = upload_key(piece);
   auto staged = has_pieces ? staging_->claim(key) : std::unique_ptr<staged_blob>{};
   if (!staged)
     return staged.error();
@@ -202,6 +206,11 @@ result<upload_progress> blob_service::upload(const upload_piece& piece) {
   if (has_pieces)
     staging_->release(key, std::move(*staged));
   return progress ? progress : count_failure(progress.error());
+}
+
+std::int64_t blob_service::received_bytes(const upload_piece& piece) const {
+  return check_blob_name(piece.scope, piece.sha256) ? staging_->received_bytes(upload_key(piece))
+                                                    : 0;
 }
 
 result<upload_progress> blob_service::continue_upload(const upload_piece& piece,

@@ -68,6 +68,9 @@ public:
   /// wrong digest, the same piece can be sent again.
   result<upload_progress> upload(const upload_piece& piece);
 
+  /// How much of the upload to which the piece belongs is staged on this node. It does not block.
+  std::int64_t received_bytes(const upload_piece& piece) const;
+
   /// Deletes the objects of instances that a purge has released, and confirms that to their shard.
   status delete_released(engine::shard_no shard, std::vector<model::blob_scope> scopes);
 

@@ -7,6 +7,7 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 
 namespace tutti::blobs {
 
@@ -26,7 +27,7 @@ status make_synced_directory(const std::filesystem::path& path) {
   return sync_path(path.parent_path());
 }
 
-class folder_store final : public object_store {
+class folder_store final : public markable_store {
 public:
   explicit folder_store(std::filesystem::path root) : root_(std::move(root)) {}
 
@@ -87,6 +88,25 @@ public:
     return true;
   }
 
+  result<std::string> read_marker() override {
+    auto content = read(owner_marker, 0, owner_marker_max_bytes);
+    return content || content.error().code != ec::not_found ? content : std::string{};
+  }
+
+  status write_marker(const std::string& content) override {
+    // Several nodes may write it at a time.
+    auto name = (root_ / uploads_directory / "marker-XXXXXX").string();
+    const worker::unique_fd fd{::mkostemp(name.data(), O_CLOEXEC)};
+    if (!fd)
+      return file_error("create", name, errno);
+    auto ok = write_fully(fd.get(), name, content);
+    if (ok)
+      ok = put(owner_marker, name, std::ssize(content), {});
+    if (!ok)
+      ::unlink(name.c_str());
+    return ok;
+  }
+
 private:
   error access_error(const std::filesystem::path& path, int code) const {
     if (code != ENOENT)
@@ -129,7 +149,7 @@ status link_tree(const std::filesystem::path& source, const std::filesystem::pat
 
 } // namespace
 
-std::unique_ptr<object_store> make_folder_store(std::filesystem::path root) {
+std::unique_ptr<markable_store> make_folder_store(std::filesystem::path root) {
   return std::make_unique<folder_store>(std::move(root));
 }
 

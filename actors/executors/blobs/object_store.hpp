@@ -36,15 +36,29 @@ public:
   virtual void stop() {}
 };
 
+/// The file at the top of a store that holds the ID of its cluster. Stored.
+inline constexpr auto owner_marker = ".cluster";
+inline constexpr std::int64_t owner_marker_max_bytes = 256;
+
+/// A store with access to its `owner_marker`.
+class markable_store : public object_store {
+public:
+  /// Empty if there is none.
+  virtual result<std::string> read_marker() = 0;
+
+  virtual status write_marker(const std::string& content) = 0;
+};
+
 /// The directory of a folder store in which nodes assemble uploads. While it is missing, the store
 /// counts as not mounted.
 inline constexpr auto uploads_directory = ".uploads";
 
 /// Files that are put must be on the file system of `root`.
-std::unique_ptr<object_store> make_folder_store(std::filesystem::path root);
+std::unique_ptr<markable_store> make_folder_store(std::filesystem::path root);
 
 /// `prefix` is empty or ends with a slash.
-std::unique_ptr<object_store> make_s3_store(std::unique_ptr<s3_client> client, std::string prefix);
+std::unique_ptr<markable_store> make_s3_store(std::unique_ptr<s3_client> client,
+                                              std::string prefix);
 
 /// Whether a folder store has any objects.
 bool has_objects(const std::filesystem::path& root);

@@ -1,17 +1,21 @@
 #include "actors/executors/blobs/s3_client.hpp"
 
+#include "actors/executors/blobs/file_io.hpp"
+#include "actors/executors/blobs/parallel_calls.hpp"
 #include "actors/executors/blobs/s3_exchange.hpp"
+#include "actors/executors/blobs/sha256.hpp"
 #include "actors/transport/http_client/percent_encode.hpp"
 #include "runtime/base/base64.hpp"
 #include "runtime/base/md5.hpp"
 
-#include <boost/property_tree/ptree.hpp>
 #include <boost/property_tree/xml_parser.hpp>
 
-#include <curl/curl.h>
 #include <fmt/format.h>
+#include <openssl/evp.h>
 
+#include <array>
 #include <chrono>
+#include <random>
 #include <sstream>
 #include <thread>
 
@@ -19,34 +23,26 @@ namespace tutti::blobs {
 
 namespace {
 
-using s3_document = boost::property_tree::ptree;
-
 constexpr long s3_status_partial = 206;
+constexpr long s3_status_bad_request = 400;
 constexpr long s3_status_not_found = 404;
+constexpr long s3_status_wrong_method = 405;
 constexpr long s3_status_past_end = 416;
-constexpr long s3_status_server_error = 500;
+constexpr long s3_status_not_implemented = 501;
 constexpr long s3_status_no_space = 507;
-
-/// The root element of a response; nothing if it has another one, or is not XML.
-std::optional<s3_document> parse_s3_document(const std::string& xml, const char* root) {
-  try {
-    std::istringstream in{xml};
-    s3_document document;
-    boost::property_tree::read_xml(in, document);
-    return std::move(document.get_child(root));
-  } catch (const boost::property_tree::ptree_error&) {
-    return std::nullopt;
-  }
-}
 
 std::string describe_s3_error(const s3_document& details) {
   return details.get("Code", "") + ": " + details.get("Message", "");
 }
 
-error s3_failure(const s3_settings& settings, const s3_request& request,
-                 const s3_response& response) {
-  const auto subject = fmt::format("S3 request {} {}/{}", request.method, settings.bucket_url,
-                                   request.key);
+std::string s3_error_code(const s3_response& response) {
+  const auto details = parse_s3_document(response.body, "Error");
+  return details ? details->get("Code", "") : "";
+}
+
+error s3_failure(const s3_request& request, const s3_response& response) {
+  const auto subject = fmt::format("S3 request {} {}", request.method,
+                                   request.url.substr(0, request.url.find('?')));
   if (response.status == 0)
     return {ec::unavailable, fmt::format("{} failed: {}", subject, response.failure)};
   const auto details = parse_s3_document(response.body, "Error");
@@ -60,27 +56,89 @@ error s3_failure(const s3_settings& settings, const s3_request& request,
   return {is_full ? ec::disk_full : ec::unavailable, std::move(message)};
 }
 
-bool is_transient(const s3_response& response) {
-  return response.status == 0
-           ? !response.timed_out
-           : response.status >= s3_status_server_error && response.status != s3_status_no_space;
+/// The response to `HEAD` has no error code.
+bool has_outdated_credentials(const s3_request& request, const s3_response& response) {
+  if (response.status == 0 || response.is_success())
+    return false;
+  const auto code = s3_error_code(response);
+  return code == "ExpiredToken" || code == "TokenRefreshRequired" || code == "InvalidToken"
+         || code == "InvalidAccessKeyId"
+         || (request.method == "HEAD" && response.status == s3_status_bad_request);
+}
+
+/// The header `Content-MD5`, which buckets with Object Lock require and all services accept.
+result<std::string> content_md5_of(int fd, std::int64_t size) {
+  constexpr std::int64_t piece_bytes = std::int64_t{1} << 20U;
+  // It only detects damage in transit, so it need not come from a provider for FIPS.
+  const std::unique_ptr<EVP_MD, void (*)(EVP_MD*)> method{EVP_MD_fetch(nullptr, "MD5", "-fips"),
+                                                          EVP_MD_free};
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context{EVP_MD_CTX_new(),
+                                                                   EVP_MD_CTX_free};
+  if (!method || !context || EVP_DigestInit_ex(context.get(), method.get(), nullptr) != 1)
+    return std::string{};
+  for (std::int64_t offset = 0; offset < size; offset += piece_bytes) {
+    const auto piece = read_at(fd, "an upload", offset, std::min(piece_bytes, size - offset));
+    if (!piece)
+      return piece.error();
+    EVP_DigestUpdate(context.get(), piece->data(), piece->size());
+  }
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  unsigned length = 0;
+  EVP_DigestFinal_ex(context.get(), digest.data(), &length);
+  return to_base64(std::string{digest.begin(), digest.begin() + length});
+}
+
+s3_request batch_deletion(const std::string& bucket_url, const std::vector<std::string>& keys) {
+  s3_document document;
+  document.put("Delete.Quiet", "true");
+  for (const auto& key : keys)
+    document.add_child("Delete.Object", {}).put("Key", key);
+  std::ostringstream body;
+  boost::property_tree::write_xml(body, document);
+  const auto checksum = md5(body.str());
+  return {.method = "POST",
+          .url = bucket_url + "/?delete=",
+          .headers = {{"content-type", "application/xml"},
+                      {"content-md5", to_base64(std::string{checksum.begin(), checksum.end()})}},
+          .body = body.str()};
 }
 
 } // namespace
 
 s3_client::s3_client(s3_settings settings) : settings_(std::move(settings)) {
-  [[maybe_unused]] static const auto once = curl_global_init(CURL_GLOBAL_DEFAULT);
+  // The first one initializes libcurl, which must not happen on several threads at a time.
+  return_handle(make_s3_connection());
+  if (settings_.identity)
+    identity_.emplace(*settings_.identity, settings_.route);
+}
+
+std::string s3_client::url_of(const std::string& key) const {
+  auto url = settings_.bucket_url + '/';
+  for (const auto& c : key)
+    url += c == '/' ? "/" : client::percent_encode({&c, 1});
+  return url;
 }
 
 status s3_client::put(const std::string& key, int fd, std::int64_t size,
                       const std::string& sha256) {
-  const auto response
-    = send({.method = "PUT", .key = key, .file = fd, .file_size = size, .file_sha256 = sha256});
+  const auto checksum = content_md5_of(fd, size);
+  if (!checksum)
+    return checksum.error();
+  s3_request request{.method = "PUT",
+                     .url = url_of(key),
+                     .headers
+                     = {{"content-md5", *checksum},
+                        {"x-amz-server-side-encryption", settings_.encryption},
+                        {"x-amz-server-side-encryption-aws-kms-key-id", settings_.kms_key}},
+                     .file = fd,
+                     .file_size = size};
+  std::erase_if(request.headers, [](const auto& header) { return header.second.empty(); });
+  const auto response = send(request, sha256);
   return response ? status{unit{}} : response.error();
 }
 
 result<std::int64_t> s3_client::size_of(const std::string& key) {
-  const auto response = send({.method = "HEAD", .key = key});
+  const auto response = send({.method = "HEAD", .url = url_of(key)}, sha256_hex({}));
   if (!response)
     return response.error();
   return response->content_length;
@@ -88,9 +146,10 @@ result<std::int64_t> s3_client::size_of(const std::string& key) {
 
 result<std::string> s3_client::read(const std::string& key, std::int64_t offset,
                                     std::int64_t length) {
-  auto response = send({.key = key,
+  auto response = send({.url = url_of(key),
                         .range = fmt::format("{}-{}", offset, offset + length - 1),
-                        .response_max_bytes = static_cast<std::size_t>(length)});
+                        .response_max_bytes = static_cast<std::size_t>(length)},
+                       sha256_hex({}));
   if (!response)
     return response.error();
   if (response->status == s3_status_past_end)
@@ -106,7 +165,7 @@ result<s3_client::key_page> s3_client::list(const std::string& prefix,
   auto query = "list-type=2&prefix=" + client::percent_encode(prefix);
   if (!start_after.empty())
     query += "&start-after=" + client::percent_encode(start_after);
-  const auto response = send({.query = std::move(query)});
+  const auto response = send({.url = settings_.bucket_url + "/?" + query}, sha256_hex({}));
   if (!response)
     return response.error();
   const auto listing = parse_s3_document(response->body, "ListBucketResult");
@@ -115,29 +174,30 @@ result<s3_client::key_page> s3_client::list(const std::string& prefix,
                  fmt::format("{} did not return an S3 listing", settings_.bucket_url)};
   key_page page{.is_truncated = listing->get("IsTruncated", "") == "true"};
   for (const auto& [name, element] : *listing)
-    if (name == "Contents")
+    if (name == "Contents") {
       page.keys.push_back(element.get("Key", ""));
+      page.sizes.push_back(element.get("Size", std::int64_t{-1}));
+    }
   return page;
 }
 
 status s3_client::erase(const std::vector<std::string>& keys) {
-  if (keys.empty())
-    return unit{};
-  s3_document document;
-  document.put("Delete.Quiet", "true");
-  for (const auto& key : keys)
-    document.add_child("Delete.Object", {}).put("Key", key);
-  std::ostringstream body;
-  boost::property_tree::write_xml(body, document);
-  const auto checksum = md5(body.str());
-  const auto response
-    = send({.method = "POST",
-            .query = "delete=",
-            .headers = {"Content-Type: application/xml",
-                        "Content-MD5: " + to_base64(std::string{checksum.begin(), checksum.end()})},
-            .body = body.str()});
+  if (keys.empty() || lacks_batch_deletion_)
+    return erase_one_by_one(keys);
+  const auto request = batch_deletion(settings_.bucket_url, keys);
+  const auto response = send_with_retries(request, sha256_hex(request.body));
   if (!response)
     return response.error();
+  // Services without this operation, such as Google Cloud Storage, reject it in different ways.
+  if (const auto code = response->status; code == s3_status_bad_request
+                                          || code == s3_status_wrong_method
+                                          || code == s3_status_not_implemented) {
+    auto ok = erase_one_by_one(keys);
+    lacks_batch_deletion_ = ok && !is_retryable(*response, s3_error_code(*response));
+    return ok;
+  }
+  if (!response->is_success())
+    return s3_failure(request, *response);
   const auto report = parse_s3_document(response->body, "DeleteResult");
   if (!report)
     return error{ec::unavailable,
@@ -149,44 +209,99 @@ status s3_client::erase(const std::vector<std::string>& keys) {
   return unit{};
 }
 
-result<s3_response> s3_client::send(const s3_request& request) {
-  constexpr auto attempts_max = 3;
-  constexpr std::chrono::milliseconds backoff{100};
+status s3_client::erase_one_by_one(const std::vector<std::string>& keys) {
+  constexpr std::size_t calls_max = 16;
+  return call_in_parallel(keys.size(), {.calls_max = calls_max}, [&](std::size_t index) -> status {
+    const auto response = send({.method = "DELETE", .url = url_of(keys[index])}, sha256_hex({}));
+    return response || response.error().code == ec::not_found ? status{unit{}} : response.error();
+  });
+}
+
+result<s3_response> s3_client::send(const s3_request& request, const std::string& body_sha256) {
+  auto response = send_with_retries(request, body_sha256);
+  if (!response || response->is_success()
+      || (response->status == s3_status_past_end && !request.range.empty()))
+    return response;
+  return s3_failure(request, *response);
+}
+
+/// Returns the last response, also if it reports a failure.
+result<s3_response> s3_client::send_with_retries(const s3_request& request,
+                                                 const std::string& body_sha256) {
+  constexpr auto attempts_min = 3;
+  const auto deadline = std::chrono::steady_clock::now() + settings_.retry_period;
   for (auto attempt = 1;; ++attempt) {
-    auto response = send_once(request);
+    auto response = send_once(request, body_sha256);
     if (!response)
       return error{ec::unavailable, response.error().message};
-    if (response->status / 100 == 2
-        || (response->status == s3_status_past_end && !request.range.empty()))
+    if (response->status != 0)
+      has_responded_ = true;
+    if (response->is_success())
       return response;
-    if (attempt == attempts_max || stopping_ || !is_transient(*response))
-      return s3_failure(settings_, request, *response);
-    std::this_thread::sleep_for(backoff * attempt * attempt);
+    const auto may_succeed = is_retryable(*response, s3_error_code(*response))
+                             || (identity_ && attempt < attempts_min
+                                 && has_outdated_credentials(request, *response));
+    // An endpoint that has never responded is more likely mistyped than busy.
+    const auto has_time = (attempt < attempts_min && !response->timed_out)
+                          || (has_responded_ && std::chrono::steady_clock::now() < deadline);
+    if (!may_succeed || !has_time || !wait_for_retry(attempt))
+      return response;
   }
 }
 
-result<s3_response> s3_client::send_once(const s3_request& request) {
+result<s3_response> s3_client::send_once(s3_request request, const std::string& body_sha256) {
+  const auto keys = credentials();
+  if (!keys && keys.error().code == ec::unavailable)
+    return s3_response{.failure = keys.error().message};
+  if (!keys)
+    return keys.error();
+  request.headers = sign_s3_request({request.method, request.url, request.headers, body_sha256},
+                                    *keys, settings_.region, std::time(nullptr));
   auto handle = take_handle();
-  if (!handle)
-    return error{ec::unavailable, "there is no memory for an S3 request"};
-  auto response = perform_s3_request(handle.get(), settings_, request, stopping_);
+  auto response = perform_s3_request(handle, settings_.route, request, stopping_);
   return_handle(std::move(handle));
+  if (identity_ && response && has_outdated_credentials(request, *response))
+    identity_->discard(keys->access_key_id);
   return response;
+}
+
+result<s3_credentials> s3_client::credentials() {
+  if (identity_)
+    return identity_->credentials(stopping_);
+  return settings_.credentials_file.empty() ? settings_.credentials
+                                            : read_s3_credentials(settings_.credentials_file);
+}
+
+/// False if the client is stopped meanwhile.
+bool s3_client::wait_for_retry(int attempt) const {
+  constexpr auto backoff_min_ms = 200;
+  constexpr auto backoff_max_ms = 20'000;
+  constexpr auto doublings_max = 10;
+  constexpr std::chrono::milliseconds stop_check_interval{50};
+  const auto backoff_ms = std::min(backoff_min_ms << std::min(attempt - 1, doublings_max),
+                                   backoff_max_ms);
+  thread_local std::minstd_rand random{std::random_device{}()};
+  const auto end = std::chrono::steady_clock::now()
+                   + std::chrono::milliseconds{
+                     std::uniform_int_distribution{backoff_ms / 2, backoff_ms}(random)};
+  while (!stopping_ && std::chrono::steady_clock::now() < end)
+    std::this_thread::sleep_for(stop_check_interval);
+  return !stopping_;
 }
 
 s3_client::curl_handle s3_client::take_handle() {
   const std::lock_guard guard{lock_};
   if (idle_handles_.empty())
-    return {curl_easy_init(), curl_easy_cleanup};
+    return make_s3_connection();
   auto handle = std::move(idle_handles_.back());
   idle_handles_.pop_back();
   return handle;
 }
 
 void s3_client::return_handle(curl_handle handle) {
-  constexpr std::size_t idle_max = 8;
+  constexpr std::size_t idle_max = 64;
   const std::lock_guard guard{lock_};
-  if (idle_handles_.size() < idle_max)
+  if (handle && idle_handles_.size() < idle_max)
     idle_handles_.push_back(std::move(handle));
 }
 

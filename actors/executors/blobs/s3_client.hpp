@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/executors/blobs/s3_settings.hpp"
+#include "actors/executors/blobs/s3_identity.hpp"
 #include "runtime/base/error.hpp"
 
 #include <atomic>
@@ -16,7 +16,7 @@ struct s3_request;
 struct s3_response;
 
 /// A client for one S3 bucket. Thread-safe; all calls block. It reuses connections, and retries
-/// broken connections and server errors twice.
+/// the failures that the AWS SDKs retry, with exponential backoff and jitter.
 ///
 /// Errors: `ec::not_found` for a missing key, `ec::disk_full` if the service has no space, and
 /// `ec::unavailable` for everything else, including a missing bucket and rejected credentials.
@@ -24,6 +24,7 @@ class s3_client {
 public:
   struct key_page {
     std::vector<std::string> keys{};
+    std::vector<std::int64_t> sizes{}; ///< one for each key
     bool is_truncated = false;
   };
 
@@ -49,13 +50,21 @@ public:
 private:
   using curl_handle = std::unique_ptr<void, void (*)(void*)>;
 
-  result<s3_response> send(const s3_request& request);
-  result<s3_response> send_once(const s3_request& request);
+  std::string url_of(const std::string& key) const;
+  status erase_one_by_one(const std::vector<std::string>& keys);
+  result<s3_response> send(const s3_request& request, const std::string& body_sha256);
+  result<s3_response> send_with_retries(const s3_request& request, const std::string& body_sha256);
+  result<s3_response> send_once(s3_request request, const std::string& body_sha256);
+  result<s3_credentials> credentials();
+  bool wait_for_retry(int attempt) const;
   curl_handle take_handle();
   void return_handle(curl_handle handle);
 
   s3_settings settings_;
+  std::optional<s3_identity> identity_;
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> has_responded_{false};
+  std::atomic<bool> lacks_batch_deletion_{false};
   std::mutex lock_;
   std::vector<curl_handle> idle_handles_; ///< each keeps its connection open
 };

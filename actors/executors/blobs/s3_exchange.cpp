@@ -1,13 +1,16 @@
 #include "actors/executors/blobs/s3_exchange.hpp"
 
-#include "actors/executors/blobs/sha256.hpp"
 #include "actors/transport/http_client/percent_encode.hpp"
 
+#include <boost/property_tree/xml_parser.hpp>
+
 #include <curl/curl.h>
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <sstream>
 
 namespace tutti::blobs {
 
@@ -53,21 +56,14 @@ int on_s3_progress(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t
   return static_cast<s3_transfer*>(context)->stopping ? 1 : 0;
 }
 
-std::string s3_url_of(const s3_settings& settings, const s3_request& request) {
-  auto url = settings.bucket_url + '/';
-  for (const auto& c : request.key)
-    url += c == '/' ? "/" : client::percent_encode({&c, 1});
-  return request.query.empty() ? url : url + '?' + request.query;
-}
-
-status set_s3_proxy(CURL* easy, const s3_settings& settings) {
+status set_s3_proxy(CURL* easy, const s3_route& route) {
   curl_easy_setopt(easy, CURLOPT_PROXY, "");
-  if (!settings.proxy || !settings.proxy->applies_to(settings.host))
+  if (!route.proxy || !route.proxy->applies_to(route.host))
     return unit{};
-  const auto login = settings.proxy->credentials();
+  const auto login = route.proxy->credentials();
   if (!login)
     return login.error();
-  curl_easy_setopt(easy, CURLOPT_PROXY, settings.proxy->url.c_str());
+  curl_easy_setopt(easy, CURLOPT_PROXY, route.proxy->url.c_str());
   curl_easy_setopt(easy, CURLOPT_NOPROXY, "");
   if (const auto colon = login->find(':'); colon != std::string::npos) {
     curl_easy_setopt(easy, CURLOPT_PROXYUSERNAME,
@@ -78,7 +74,7 @@ status set_s3_proxy(CURL* easy, const s3_settings& settings) {
   return unit{};
 }
 
-void set_s3_connection(CURL* easy, const s3_settings& settings, const s3_credentials& keys) {
+void set_s3_connection(CURL* easy, const s3_route& route) {
   curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
   curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
   curl_easy_setopt(easy, CURLOPT_USERAGENT, "tutti");
@@ -86,11 +82,8 @@ void set_s3_connection(CURL* easy, const s3_settings& settings, const s3_credent
   curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, s3_connect_timeout_s);
   curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
   curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, s3_stall_timeout_s);
-  curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, ("aws:amz:" + settings.region + ":s3").c_str());
-  curl_easy_setopt(easy, CURLOPT_USERNAME, keys.access_key_id.c_str());
-  curl_easy_setopt(easy, CURLOPT_PASSWORD, keys.secret_access_key.c_str());
-  if (!settings.ca_file.empty())
-    curl_easy_setopt(easy, CURLOPT_CAINFO, settings.ca_file.c_str());
+  if (!route.ca_file.empty())
+    curl_easy_setopt(easy, CURLOPT_CAINFO, route.ca_file.c_str());
 }
 
 void set_s3_transfer(CURL* easy, s3_transfer& transfer) {
@@ -100,6 +93,7 @@ void set_s3_transfer(CURL* easy, s3_transfer& transfer) {
   curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, &on_s3_progress);
   curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &transfer);
   curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
+  curl_easy_setopt(easy, CURLOPT_TIMEOUT, request.timeout_s);
   if (request.method == "PUT") {
     curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
     curl_easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, s3_buffer_bytes);
@@ -110,6 +104,8 @@ void set_s3_transfer(CURL* easy, s3_transfer& transfer) {
     curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request.body.c_str());
   } else if (request.method == "HEAD") {
     curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
+  } else if (request.method == "DELETE") {
+    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, "DELETE");
   } else if (!request.range.empty()) {
     curl_easy_setopt(easy, CURLOPT_RANGE, request.range.c_str());
     curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, s3_buffer_bytes);
@@ -117,37 +113,39 @@ void set_s3_transfer(CURL* easy, s3_transfer& transfer) {
   }
 }
 
-std::unique_ptr<curl_slist, void (*)(curl_slist*)> s3_headers_of(const s3_request& request,
-                                                                 const s3_credentials& keys) {
-  auto lines = request.headers;
-  lines.push_back("x-amz-content-sha256: "
-                  + (request.method == "PUT" ? request.file_sha256 : sha256_hex(request.body)));
-  if (!keys.session_token.empty())
-    lines.push_back("x-amz-security-token: " + keys.session_token);
-  curl_slist* list = nullptr;
-  for (const auto& line : lines)
-    if (auto* longer = curl_slist_append(list, line.c_str()))
+std::unique_ptr<curl_slist, void (*)(curl_slist*)> s3_header_list(const s3_request& request) {
+  // Waiting for permission to send a small body would double the time of the request.
+  constexpr std::int64_t expect_continue_min_bytes = std::int64_t{1} << 20U;
+  auto* list = request.file_size < expect_continue_min_bytes ? curl_slist_append(nullptr, "Expect:")
+                                                             : nullptr;
+  for (const auto& [name, value] : request.headers)
+    if (auto* longer = curl_slist_append(list, fmt::format("{}: {}", name, value).c_str()))
       list = longer;
   return {list, curl_slist_free_all};
 }
 
 } // namespace
 
-result<s3_response> perform_s3_request(void* handle, const s3_settings& settings,
+s3_connection make_s3_connection() {
+  [[maybe_unused]] static const auto once = curl_global_init(CURL_GLOBAL_DEFAULT);
+  return {curl_easy_init(), curl_easy_cleanup};
+}
+
+result<s3_response> perform_s3_request(const s3_connection& connection, const s3_route& route,
                                        const s3_request& request,
                                        const std::atomic<bool>& stopping) {
-  const auto keys = settings.credentials_file.empty()
-                      ? settings.credentials
-                      : read_s3_credentials(settings.credentials_file);
-  if (auto ok = keys ? set_s3_proxy(handle, settings) : keys.error(); !ok)
+  auto* handle = connection.get();
+  if (!handle)
+    return error{ec::unavailable, "there is no memory for an S3 request"};
+  if (auto ok = set_s3_proxy(handle, route); !ok)
     return ok.error();
   s3_transfer transfer{request, stopping};
-  const auto headers = s3_headers_of(request, *keys);
+  const auto headers = s3_header_list(request);
   std::array<char, CURL_ERROR_SIZE> detail{};
-  curl_easy_setopt(handle, CURLOPT_URL, s3_url_of(settings, request).c_str());
+  curl_easy_setopt(handle, CURLOPT_URL, request.url.c_str());
   curl_easy_setopt(handle, CURLOPT_HTTPHEADER, headers.get());
   curl_easy_setopt(handle, CURLOPT_ERRORBUFFER, detail.data());
-  set_s3_connection(handle, settings, *keys);
+  set_s3_connection(handle, route);
   set_s3_transfer(handle, transfer);
   s3_response response;
   if (const auto code = curl_easy_perform(handle); code == CURLE_OK) {
@@ -163,6 +161,31 @@ result<s3_response> perform_s3_request(void* handle, const s3_settings& settings
   // The handle must not keep pointers to these locals. Its connection stays open.
   curl_easy_reset(handle);
   return response;
+}
+
+std::optional<s3_document> parse_s3_document(const std::string& xml, const char* path) {
+  try {
+    std::istringstream in{xml};
+    s3_document document;
+    boost::property_tree::read_xml(in, document);
+    return std::move(document.get_child(path));
+  } catch (const boost::property_tree::ptree_error&) {
+    return std::nullopt;
+  }
+}
+
+bool is_retryable(const s3_response& response, std::string_view code) {
+  // 0 is a broken connection, and those from 520 on come from proxies in front of a service.
+  constexpr std::array<long, 8> statuses{0, 408, 429, 500, 502, 503, 504, 509};
+  constexpr long proxy_status_min = 520;
+  constexpr auto codes = std::to_array<std::string_view>(
+    {"BadDigest", "BandwidthLimitExceeded", "IDPCommunicationError", "InternalError",
+     "InvalidIdentityToken", "LimitExceededException", "PriorRequestNotComplete",
+     "RequestLimitExceeded", "RequestThrottled", "RequestThrottledException", "RequestTimeout",
+     "RequestTimeoutException", "SlowDown", "ThrottledException", "Throttling",
+     "ThrottlingException", "TooManyRequestsException"});
+  return std::ranges::count(statuses, response.status) > 0 || response.status >= proxy_status_min
+         || std::ranges::count(codes, code) > 0;
 }
 
 } // namespace tutti::blobs

@@ -1,28 +1,27 @@
 #pragma once
 
-#include "actors/executors/blobs/s3_settings.hpp"
+#include "actors/executors/blobs/s3_signature.hpp"
+
+#include <boost/property_tree/ptree.hpp>
 
 #include <atomic>
 #include <cstdint>
 #include <string>
-#include <vector>
 
-/// One signed HTTP request to S3, for `s3_client`.
+/// One HTTP request to S3, or to a service that issues credentials for it.
 namespace tutti::blobs {
 
 struct s3_request {
   std::string method = "GET";
-  std::string key{}; ///< empty for the bucket
-  /// Percent-encoded, and sorted by name: older versions of libcurl sign it as it is.
-  std::string query{};
+  std::string url{};
   std::string range{}; ///< `FIRST-LAST`
-  std::vector<std::string> headers{};
+  s3_headers headers{};
   std::string body{};
   /// For `PUT`, in place of `body`.
   int file = -1;
   std::int64_t file_size = 0;
-  std::string file_sha256{};
   std::size_t response_max_bytes = std::size_t{4} << 20U;
+  long timeout_s = 0; ///< 0: it only fails if it stalls
 };
 
 struct s3_response {
@@ -31,11 +30,26 @@ struct s3_response {
   std::int64_t content_length = 0;
   std::string failure{}; ///< why there was none
   bool timed_out = false;
+
+  bool is_success() const { return status / 100 == 2; }
 };
 
-/// `handle` is an easy handle of libcurl. Fails only if the request cannot be prepared.
-result<s3_response> perform_s3_request(void* handle, const s3_settings& settings,
+/// An easy handle of libcurl, which keeps its connection open. Null if there is no memory.
+using s3_connection = std::unique_ptr<void, void (*)(void*)>;
+
+s3_connection make_s3_connection();
+
+/// Fails only if the request cannot be prepared. It follows no redirects.
+result<s3_response> perform_s3_request(const s3_connection& connection, const s3_route& route,
                                        const s3_request& request,
                                        const std::atomic<bool>& stopping);
+
+using s3_document = boost::property_tree::ptree;
+
+/// The element at a path; nothing if there is none, or the text is not XML.
+std::optional<s3_document> parse_s3_document(const std::string& xml, const char* path);
+
+/// Whether the AWS SDKs repeat a request after this response and its error code.
+bool is_retryable(const s3_response& response, std::string_view code);
 
 } // namespace tutti::blobs

@@ -1,5 +1,6 @@
 #include "actors/executors/blobs/s3_settings.hpp"
 
+#include "actors/executors/blobs/identity_services.hpp"
 #include "actors/executors/http/http_client.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
@@ -34,8 +35,6 @@ result<s3_credentials> checked_credentials(s3_credentials keys, std::string_view
 
 /// Keys before the first section belong to `default`.
 std::map<std::string, s3_credentials> parse_s3_profiles(std::string text) {
-  if (constexpr std::string_view bom = "\xEF\xBB\xBF"; text.starts_with(bom))
-    text.erase(0, bom.size());
   std::replace(text.begin(), text.end(), '\r', '\n');
   std::map<std::string, s3_credentials> profiles;
   std::string section = "default";
@@ -64,8 +63,39 @@ std::string bucket_url_of(std::string_view endpoint, const std::string& bucket,
   if (!endpoint.empty())
     return fmt::format("{}/{}", trimmed(endpoint, "/"), bucket);
   if (bucket.find('.') != std::string::npos)
-    return fmt::format("https://s3.{}.amazonaws.com/{}", region, bucket);
-  return fmt::format("https://{}.s3.{}.amazonaws.com", bucket, region);
+    return fmt::format("https://s3.{}.{}/{}", region, aws_domain_of(region), bucket);
+  return fmt::format("https://{}.s3.{}.{}", bucket, region, aws_domain_of(region));
+}
+
+result<s3_credentials> access_key_of(const config::blob_options& options,
+                                     const variable_reader& variables) {
+  if (!options.s3_credentials_file.empty())
+    return read_s3_credentials(options.s3_credentials_file);
+  s3_credentials keys{first_setting({}, {"AWS_ACCESS_KEY_ID"}, variables),
+                      first_setting({}, {"AWS_SECRET_ACCESS_KEY"}, variables),
+                      first_setting({}, {"AWS_SESSION_TOKEN"}, variables)};
+  if (keys.access_key_id.empty() || keys.secret_access_key.empty())
+    return bad_request("S3 needs credentials: set s3-identity to use a role, s3-credentials-file, "
+                       "or the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  return checked_credentials(std::move(keys), "the environment");
+}
+
+status set_s3_credentials(s3_settings& settings, const config::blob_options& options,
+                          const variable_reader& variables) {
+  if (options.s3_identity != "keys") {
+    auto identity = identity_settings_of(options, settings.region, variables);
+    if (!identity)
+      return identity.error();
+    settings.identity = std::move(*identity);
+    return unit{};
+  }
+  auto keys = access_key_of(options, variables);
+  if (!keys)
+    return keys.error();
+  settings.credentials_file = options.s3_credentials_file;
+  if (settings.credentials_file.empty())
+    settings.credentials = std::move(*keys);
+  return unit{};
 }
 
 } // namespace
@@ -85,17 +115,10 @@ result<s3_location> parse_s3_url(std::string_view url) {
 }
 
 result<s3_credentials> read_s3_credentials(const std::string& file) {
-  constexpr std::streamsize file_max_bytes = 65'536;
-  std::string text(file_max_bytes, '\0');
-  std::ifstream in{file, std::ios::binary};
-  in.read(text.data(), file_max_bytes);
-  if (!in.eof())
-    return bad_request(
-      fmt::format("s3-credentials-file {} cannot be read, or is larger than 64 KiB", file));
-  text.resize(static_cast<std::size_t>(in.gcount()));
-  if (text.find('\0') != std::string::npos)
-    return bad_request(fmt::format("s3-credentials-file {} is not UTF-8 text", file));
-  const auto profiles = parse_s3_profiles(std::move(text));
+  auto text = read_small_file(file, "s3-credentials-file");
+  if (!text)
+    return text.error();
+  const auto profiles = parse_s3_profiles(std::move(*text));
   const auto found = profiles.size() == 1 ? profiles.begin() : profiles.find("default");
   if (found == profiles.end() || found->second.access_key_id.empty()
       || found->second.secret_access_key.empty())
@@ -105,24 +128,24 @@ result<s3_credentials> read_s3_credentials(const std::string& file) {
   return checked_credentials(found->second, file);
 }
 
-result<s3_settings>
-s3_settings_of(const config::blob_options& options, const std::string& bucket,
-               const std::function<std::optional<std::string>(const std::string&)>& variables) {
-  const auto first_of = [&](std::string value, std::initializer_list<const char*> names) {
-    for (const auto* name : names)
-      if (value.empty())
-        value = trimmed(variables(name).value_or(""));
-    return value;
-  };
-  s3_settings settings{.credentials_file = options.s3_credentials_file,
-                       .ca_file = options.s3_ca_file};
-  settings.region = first_of(options.s3_region, {"AWS_REGION", "AWS_DEFAULT_REGION"});
+result<s3_settings> s3_settings_of(const config::blob_options& options, const std::string& bucket,
+                                   const variable_reader& variables) {
+  if (auto ok = config::validate_s3(options); !ok)
+    return ok.error();
+  s3_settings settings{
+    .region = first_setting(options.s3_region, {"AWS_REGION", "AWS_DEFAULT_REGION"}, variables),
+    .route = {.ca_file = options.s3_ca_file},
+    .encryption = options.s3_encryption == "default" ? "" : options.s3_encryption,
+    .kms_key = options.s3_kms_key};
   if (settings.region.empty())
     settings.region = "us-east-1";
   if (!is_s3_name(settings.region))
     return bad_request(
       fmt::format("s3-region is '{}'; expected a name such as eu-west-1", settings.region));
-  const auto endpoint = first_of(options.s3_endpoint, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
+  if (!is_printable_ascii(settings.kms_key))
+    return bad_request("s3-kms-key has a space or a non-ASCII character");
+  const auto endpoint = first_setting(options.s3_endpoint,
+                                      {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, variables);
   settings.bucket_url = bucket_url_of(endpoint, bucket, settings.region);
   const auto& url = settings.bucket_url;
   auto host = remote::host_of(url);
@@ -130,22 +153,44 @@ s3_settings_of(const config::blob_options& options, const std::string& bucket,
       || url.find_first_of("@?#") != std::string::npos)
     return bad_request("s3-endpoint must be a URL such as https://minio.example.com:9000, without "
                        "a login or a query");
-  settings.host = std::move(*host);
-  auto keys = options.s3_credentials_file.empty()
-                ? checked_credentials({first_of({}, {"AWS_ACCESS_KEY_ID"}),
-                                       first_of({}, {"AWS_SECRET_ACCESS_KEY"}),
-                                       first_of({}, {"AWS_SESSION_TOKEN"})},
-                                      "the environment")
-                : read_s3_credentials(options.s3_credentials_file);
-  if (!keys)
-    return keys.error();
-  if (keys->access_key_id.empty() || keys->secret_access_key.empty())
-    return bad_request("S3 needs credentials: set s3-credentials-file, or the variables "
-                       "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
-  if (!settings.ca_file.empty() && !std::ifstream{settings.ca_file})
-    return bad_request(fmt::format("s3-ca-file {} cannot be read", settings.ca_file));
-  settings.credentials = std::move(*keys);
+  settings.route.host = std::move(*host);
+  if (auto ok = set_s3_credentials(settings, options, variables); !ok)
+    return ok.error();
+  if (!options.s3_ca_file.empty() && !std::ifstream{options.s3_ca_file})
+    return bad_request(fmt::format("s3-ca-file {} cannot be read", options.s3_ca_file));
   return settings;
+}
+
+std::string first_setting(std::string option, std::initializer_list<const char*> names,
+                          const variable_reader& variables) {
+  for (const auto* name : names)
+    if (option.empty())
+      option = trimmed(variables(name).value_or(""));
+  return option;
+}
+
+result<std::string> read_small_file(const std::string& file, std::string_view subject) {
+  constexpr std::streamsize file_max_bytes = 65'536;
+  std::string text(file_max_bytes, '\0');
+  std::ifstream in{file, std::ios::binary};
+  in.read(text.data(), file_max_bytes);
+  if (!in.eof())
+    return bad_request(
+      fmt::format("{} {} cannot be read, or is larger than 64 KiB", subject, file));
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  if (text.find('\0') != std::string::npos)
+    return bad_request(fmt::format("{} {} is not UTF-8 text", subject, file));
+  if (constexpr std::string_view bom = "\xEF\xBB\xBF"; text.starts_with(bom))
+    text.erase(0, bom.size());
+  return text;
+}
+
+bool is_header_value(std::string_view text) {
+  return std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
+}
+
+std::string_view aws_domain_of(std::string_view region) {
+  return region.starts_with("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
 }
 
 } // namespace tutti::blobs

@@ -4,6 +4,7 @@
 #include "config/options/blob_options.hpp"
 #include "runtime/base/error.hpp"
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -18,16 +19,43 @@ struct s3_credentials {
   std::string session_token{}; ///< empty for a permanent key
 };
 
+/// How a server is reached.
+struct s3_route {
+  std::string host{};
+  std::string ca_file{};
+  std::shared_ptr<const remote::outbound_proxy> proxy{}; ///< may be null
+};
+
+/// The service that issues the credentials of a role.
+struct identity_settings {
+  enum class kind : std::uint8_t {
+    web_identity,
+    container,
+    instance
+  };
+
+  kind source = kind::web_identity;
+  std::string url{};
+  std::string host{};
+  std::string token_file{};
+  std::string token{}; ///< applies without a `token_file`
+  std::string role_arn{};
+  std::string session_name{};
+};
+
 struct s3_settings {
   /// The URL of the bucket, without a trailing slash.
   std::string bucket_url{};
-  std::string host{};
   std::string region{};
-  /// Read for each request, so that keys can be rotated. Empty: `credentials` apply.
-  std::string credentials_file{};
+  s3_route route{};
+  /// Exactly one of the next three is set.
+  std::optional<identity_settings> identity{};
+  std::string credentials_file{}; ///< read for each request, so that keys can be rotated
   s3_credentials credentials{};
-  std::string ca_file{};
-  std::shared_ptr<const remote::outbound_proxy> proxy{}; ///< may be null
+  std::string encryption{}; ///< empty: that of the bucket
+  std::string kms_key{};
+  /// For how long a request is repeated after its first three attempts.
+  std::chrono::milliseconds retry_period{0};
 };
 
 struct s3_location {
@@ -35,15 +63,28 @@ struct s3_location {
   std::string prefix{}; ///< empty, or ends with a slash
 };
 
+using variable_reader = std::function<std::optional<std::string>(const std::string&)>;
+
 /// Parses `s3://BUCKET/PREFIX`.
 result<s3_location> parse_s3_url(std::string_view url);
 
 /// Completes the options from the `AWS_*` variables, and checks that there are credentials.
-result<s3_settings>
-s3_settings_of(const config::blob_options& options, const std::string& bucket,
-               const std::function<std::optional<std::string>(const std::string&)>& variables);
+result<s3_settings> s3_settings_of(const config::blob_options& options, const std::string& bucket,
+                                   const variable_reader& variables);
 
 /// Reads the profile `default`, or the only one, from a file like `~/.aws/credentials`.
 result<s3_credentials> read_s3_credentials(const std::string& file);
+
+/// The option, or else the first of the variables that is not empty.
+std::string first_setting(std::string option, std::initializer_list<const char*> names,
+                          const variable_reader& variables);
+
+/// Reads up to 64 KiB of UTF-8, without a byte order mark. Errors start with `subject`.
+result<std::string> read_small_file(const std::string& file, std::string_view subject);
+
+/// Whether the string has only printable ASCII characters.
+bool is_header_value(std::string_view text);
+
+std::string_view aws_domain_of(std::string_view region);
 
 } // namespace tutti::blobs

@@ -1,12 +1,15 @@
 #include "actors/executors/blobs/file_io.hpp"
 #include "actors/executors/blobs/object_store.hpp"
 #include "actors/executors/blobs/s3_client.hpp"
+#include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/process/unique_fd.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/blob/reasons.hpp"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 
+#include <algorithm>
 #include <cerrno>
 
 namespace tutti::blobs {
@@ -20,7 +23,7 @@ result<T> with_store_reason(result<T> outcome) {
   return outcome;
 }
 
-class s3_store final : public object_store {
+class s3_store final : public markable_store {
 public:
   s3_store(std::unique_ptr<s3_client> client, std::string prefix)
     : client_(std::move(client)),
@@ -50,6 +53,26 @@ public:
     return !page->is_truncated;
   }
 
+  /// It lists first, because some policies make S3 deny the request for a missing object.
+  result<std::string> read_marker() override {
+    const auto page = with_store_reason(client_->list(prefix_ + owner_marker));
+    if (!page)
+      return page.error();
+    if (std::ranges::count(page->keys, prefix_ + owner_marker) == 0)
+      return std::string{};
+    return read(owner_marker, 0, owner_marker_max_bytes);
+  }
+
+  status write_marker(const std::string& content) override {
+    const worker::unique_fd fd{::memfd_create(owner_marker, MFD_CLOEXEC)};
+    if (auto ok = fd ? write_fully(fd.get(), owner_marker, content)
+                     : file_error("create", owner_marker, errno);
+        !ok)
+      return ok;
+    return with_store_reason(
+      client_->put(prefix_ + owner_marker, fd.get(), std::ssize(content), sha256_hex(content)));
+  }
+
   void stop() override { client_->stop(); }
 
 private:
@@ -59,7 +82,8 @@ private:
 
 } // namespace
 
-std::unique_ptr<object_store> make_s3_store(std::unique_ptr<s3_client> client, std::string prefix) {
+std::unique_ptr<markable_store> make_s3_store(std::unique_ptr<s3_client> client,
+                                              std::string prefix) {
   return std::make_unique<s3_store>(std::move(client), std::move(prefix));
 }
 

@@ -119,10 +119,16 @@ result<std::unique_ptr<staged_blob>> staging_area::claim(const std::string& key)
 
 void staging_area::release(const std::string& key, std::unique_ptr<staged_blob> blob) {
   const std::lock_guard guard{lock_};
-  if (blob)
-    uploads_[key] = {std::move(blob), std::chrono::steady_clock::now()};
+  if (const auto received = blob ? blob->received() : 0; blob)
+    uploads_[key] = {std::move(blob), std::chrono::steady_clock::now(), received};
   else
     uploads_.erase(key);
+}
+
+std::int64_t staging_area::received_bytes(const std::string& key) const {
+  const std::lock_guard guard{lock_};
+  const auto found = uploads_.find(key);
+  return found == uploads_.end() ? 0 : found->second.received;
 }
 
 void staging_area::discard_abandoned() {

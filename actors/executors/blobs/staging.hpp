@@ -64,6 +64,9 @@ public:
   /// Keeps `blob` for the next piece. With null, the upload is over.
   void release(const std::string& key, std::unique_ptr<staged_blob> blob);
 
+  /// As of the last `release`; 0 for an unknown upload.
+  std::int64_t received_bytes(const std::string& key) const;
+
   /// Discards the uploads that got no piece for a while.
   void discard_abandoned();
 
@@ -73,6 +76,7 @@ private:
   struct upload {
     std::unique_ptr<staged_blob> blob{}; ///< null while a request has claimed it
     std::chrono::steady_clock::time_point last_use{};
+    std::int64_t received = 0;
   };
 
   std::filesystem::path directory_;

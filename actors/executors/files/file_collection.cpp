@@ -5,6 +5,7 @@
 #include "actors/executors/process/run_folder.hpp"
 #include "runtime/base/relative_path.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/engine/blob/state.hpp"
 
 #include <fcntl.h>
 #include <fmt/core.h>
@@ -87,6 +88,7 @@ private:
 struct job_file {
   worker::unique_fd fd;
   bool executable = false;
+  std::int64_t size = 0;
 };
 
 /// An attachment is masked in place, so a link to another file would bypass the masking.
@@ -102,7 +104,7 @@ result<job_file> open_job_file(int root, const std::string& path, file_kind kind
     return worker::io_error("cannot open it", errno);
   if (!S_ISREG(info.st_mode))
     return bad_request("it is not a regular file");
-  return job_file{std::move(fd), (info.st_mode & S_IXUSR) != 0};
+  return job_file{std::move(fd), (info.st_mode & S_IXUSR) != 0, info.st_size};
 }
 
 file_kind attachment_kind(const std::string& name) {
@@ -144,7 +146,27 @@ public:
     : plan_(plan),
       transfer_(transfer) {}
 
-  model::job_file_report take() { return std::move(report_); }
+  collected_files take() { return {std::move(report_), std::move(outage_)}; }
+
+  /// The outputs refer to them, so the attempt fails unless all are stored.
+  void store_pending_blobs(int out) {
+    constexpr std::size_t pending_blobs_max = 100'000;
+    const auto directory = open_beneath(out, pending_blobs_directory,
+                                        O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
+    const auto names = directory ? worker::names_in(directory.get(), pending_blobs_max + 1)
+                                 : worker::io_error("cannot open their directory", errno);
+    if (!names || names->size() > pending_blobs_max)
+      return set_failure("the values of the step",
+                         names ? error{ec::too_large, "there are too many"} : names.error());
+    for (const auto& name : *names) {
+      const auto file = store(directory.get(), name, file_kind::file);
+      if (!file || file->sha256 != name)
+        return set_failure("a value of the step",
+                           file ? bad_request("its file does not match its digest") : file.error());
+    }
+  }
+
+  bool has_failed() const { return !report_.message.empty(); }
 
   void store_attachments(int root) {
     auto listed = worker::attachment_names(root);
@@ -192,7 +214,7 @@ public:
       auto file = store(root->get(), path, file_kind::output);
       if (file)
         files.push_back(std::move(*file));
-      else
+      else if (!has_failed())
         fail(fmt::format("the output file [{}]", path), file.error());
       if (has_failed())
         return;
@@ -201,13 +223,19 @@ public:
   }
 
 private:
-  result<model::step_file> store(int root, const std::string& path, file_kind kind) const {
+  result<model::step_file> store(int root, const std::string& path, file_kind kind) {
     const auto file = open_job_file(root, path, kind);
     if (!file)
       return file.error();
     if (kind == file_kind::link)
       return read_link(path, file->fd.get());
     const auto blob = transfer_.upload(plan_.scope, file->fd.get());
+    if (!blob && is_outage(blob.error()))
+      outage_ = blob.error().message;
+    // The file is within every limit, so other runs have filled the shard. That is never a warning.
+    if (!blob && kind == file_kind::output && blob.error().code == ec::too_large
+        && file->size <= engine::row_blob_max_bytes)
+      set_failure(fmt::format("the output file [{}]", path), blob.error());
     if (!blob)
       return blob.error();
     return model::step_file{.name = path,
@@ -223,13 +251,15 @@ private:
       report_.warnings.push_back(std::move(message));
   }
 
-  bool has_failed() const { return !report_.message.empty(); }
-
   /// If no step reads the outputs, `output_files` may be a param with another purpose, and what a
   /// retry cannot fix is only a warning.
   void fail(const std::string& what, const error& cause) {
     if (is_permanent(cause) && plan_.required_outputs.empty())
       return warn(fmt::format("Cannot store {}: {}", what, cause.message));
+    set_failure(what, cause);
+  }
+
+  void set_failure(const std::string& what, const error& cause) {
     report_.failure = is_permanent(cause) ? model::file_failure::invalid_files
                                           : model::file_failure::store_unavailable;
     report_.message = fmt::format("Cannot store {}: {}", what, cause.message);
@@ -237,6 +267,7 @@ private:
 
   const file_plan& plan_;
   const file_transfer& transfer_;
+  std::string outage_;
   model::job_file_report report_;
 };
 
@@ -251,13 +282,23 @@ bool has_attachments(const std::string& run_folder) {
   return !names || !names->empty();
 }
 
-model::job_file_report collect_files(const std::string& run_folder, const file_plan& plan,
-                                     bool succeeded, const file_transfer& transfer) {
+bool has_pending_blobs(const std::string& run_folder) {
+  struct stat info = {};
+  const auto path = fmt::format("{}/{}/{}", run_folder, worker::file_name::out,
+                                pending_blobs_directory);
+  return ::lstat(path.c_str(), &info) == 0 || errno != ENOENT;
+}
+
+collected_files collect_files(const std::string& run_folder, const file_plan& plan, bool succeeded,
+                              const file_transfer& transfer) {
   file_collector collector{plan, transfer};
-  if (succeeded && !plan.outputs.empty())
+  const auto out = open_directory(run_folder + "/" + worker::file_name::out);
+  if (succeeded && plan.may_leave_blobs && has_pending_blobs(run_folder))
+    collector.store_pending_blobs(out ? out->get() : -1);
+  if (succeeded && !plan.outputs.empty() && !collector.has_failed())
     collector.store_outputs(run_folder + "/" + worker::file_name::work);
-  if (const auto directory = open_directory(run_folder + "/" + worker::file_name::out))
-    collector.store_attachments(directory->get());
+  if (out)
+    collector.store_attachments(out->get());
   return collector.take();
 }
 

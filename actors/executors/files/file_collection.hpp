@@ -12,9 +12,22 @@ inline constexpr std::size_t attachments_max = 50;
 
 bool has_attachments(const std::string& run_folder);
 
-/// Stores the attachments and, if the job has succeeded, its output files. An attachment that
-/// cannot be stored is only a warning.
-model::job_file_report collect_files(const std::string& run_folder, const file_plan& plan,
-                                     bool succeeded, const file_transfer& transfer);
+/// Whether a Python step has left values that the store did not take while it ran. They are in a
+/// hidden directory of `out/`, each named by its digest.
+bool has_pending_blobs(const std::string& run_folder);
+
+/// Tells the runtime of a Python step that it may leave such values.
+inline constexpr char pending_blobs_variable[] = "TUTTI_PENDING_BLOBS";
+inline constexpr char pending_blobs_directory[] = ".blobs";
+
+struct collected_files {
+  model::job_file_report report{};
+  std::string outage{}; ///< not empty: why a later try may store more
+};
+
+/// Stores the attachments and, if the job has succeeded, its pending blobs and output files. An
+/// attachment that cannot be stored is only a warning.
+collected_files collect_files(const std::string& run_folder, const file_plan& plan, bool succeeded,
+                              const file_transfer& transfer);
 
 } // namespace tutti::files

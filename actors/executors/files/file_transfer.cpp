@@ -17,15 +17,20 @@ bool is_permanent(const error& failure) {
          || failure.code == ec::forbidden;
 }
 
+bool is_outage(const error& failure) {
+  return failure.code == ec::unavailable || failure.code == ec::overloaded
+         || failure.code == ec::timeout || failure.code == ec::disk_full;
+}
+
 status file_transfer::with_retries(const std::function<status()>& attempt) const {
   using namespace std::chrono_literals;
-  const auto deadline = std::chrono::steady_clock::now() + 1min;
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
   status outcome = error{ec::unavailable, "the transfer was canceled"};
   for (auto backoff = 0ms; pause(backoff); backoff = std::min(2 * backoff + 100ms, 5000ms)) {
     outcome = attempt();
     const auto code = outcome ? ec::ok : outcome.error().code;
     if ((code != ec::unavailable && code != ec::overloaded && code != ec::timeout)
-        || std::chrono::steady_clock::now() > deadline)
+        || std::chrono::steady_clock::now() >= deadline)
       break;
   }
   return outcome;

@@ -14,8 +14,9 @@ struct file_transfer {
   engine::blob_client& blobs;
   /// Waits, and returns false if the result is no longer needed.
   std::function<bool(std::chrono::milliseconds)> pause;
+  std::chrono::milliseconds timeout = std::chrono::minutes{1};
 
-  /// Calls `attempt` until it succeeds or fails permanently, for about a minute.
+  /// Calls `attempt` until it succeeds or fails permanently, for about `timeout`.
   status with_retries(const std::function<status()>& attempt) const;
 
   /// Creates the files and directories in an empty directory.
@@ -30,5 +31,12 @@ struct file_transfer {
 
 /// Whether the failure is the user's, so that a retry would fail in the same way.
 bool is_permanent(const error& failure);
+
+/// Whether the store or the way to it is down or full, so that waiting may help.
+bool is_outage(const error& failure);
+
+/// Results are retried for this long on their own thread, which covers a change of the member or
+/// the leader. Then they are parked.
+inline constexpr std::chrono::seconds first_upload_timeout{2};
 
 } // namespace tutti::files

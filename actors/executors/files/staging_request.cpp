@@ -12,7 +12,8 @@ std::string encode_file_plan(const file_plan& plan) {
                                       {"required_outputs", json::value_from(plan.required_outputs)},
                                       {"bundle_key", plan.bundle_key},
                                       {"environment_key", plan.environment_key},
-                                      {"step_cache_key", plan.step_cache_key}});
+                                      {"step_cache_key", plan.step_cache_key},
+                                      {"may_leave_blobs", plan.may_leave_blobs}});
 }
 
 std::optional<file_plan> decode_file_plan(std::string_view text) {
@@ -36,6 +37,7 @@ std::optional<file_plan> decode_file_plan(std::string_view text) {
   read("bundle_key", plan.bundle_key);
   read("environment_key", plan.environment_key);
   read("step_cache_key", plan.step_cache_key);
+  read("may_leave_blobs", plan.may_leave_blobs);
   return plan.scope.holds_bundles() ? std::nullopt : std::optional{std::move(plan)};
 }
 

@@ -31,6 +31,7 @@ struct file_plan {
   std::string bundle_key{};
   std::string environment_key{};
   std::string step_cache_key{};
+  bool may_leave_blobs = false; ///< see `has_pending_blobs`
 };
 
 std::string encode_file_plan(const file_plan& plan);

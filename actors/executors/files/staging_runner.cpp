@@ -14,6 +14,11 @@ constexpr std::size_t cached_bundles_max = 256;
 constexpr std::size_t cached_environments_max = 64;
 constexpr std::size_t step_caches_max = 256;
 
+bool has_succeeded(const worker::job_result& how) {
+  return how.how == worker::job_result::outcome::exited && how.exit_code == 0
+         && how.outputs_error.empty();
+}
+
 } // namespace
 
 staging_runner::staging_runner(staging_deps deps)
@@ -41,6 +46,9 @@ status staging_runner::launch(worker::job_spec spec) {
   const auto one = std::make_shared<job>();
   one->uuid = spec.step_uuid;
   one->plan = {request->scope, files.outputs, files.required_outputs};
+  one->plan.may_leave_blobs = spec.python.has_value();
+  if (spec.python)
+    spec.env.emplace_back(pending_blobs_variable, pending_blobs_directory);
   // The files of a job that has a run folder are in place already, and may be in use.
   if (find_job(one->uuid) || (is_staged && deps_.runner->knows(one->uuid)))
     return attach(one->uuid);
@@ -68,6 +76,8 @@ status staging_runner::attach(std::string step_uuid) {
     return deps_.runner->attach(std::move(step_uuid));
   if (found->second->awaits_environment)
     deps_.on_preparing(step_uuid);
+  if (const auto& obstacle = found->second->storage_obstacle; !obstacle.empty())
+    deps_.on_storing(step_uuid, found->second->start_time, obstacle);
   return unit{};
 }
 
@@ -91,6 +101,7 @@ status staging_runner::terminate(const std::string& step_uuid, std::int64_t grac
   }
   found->second->canceled = true;
   canceled_.notify_all();
+  deps_.parked->wake(step_uuid);
   if (found->second->state == phase::staging) {
     jobs_.erase(found);
     deps_.on_event(step_uuid,
@@ -190,16 +201,39 @@ void staging_runner::on_job_ended(const std::string& uuid, const worker::job_end
   const auto& how = ended.result;
   // Nobody has masked the attachments of a lost job.
   const auto has_run = how.how == outcome::exited || how.how == outcome::signalled;
-  const auto succeeded = how.how == outcome::exited && how.exit_code == 0
-                         && how.outputs_error.empty();
+  const auto succeeded = has_succeeded(how);
   const auto folder = deps_.runs_dir + "/" + uuid;
-  if (!has_run || ((!succeeded || one->plan.outputs.empty()) && !has_attachments(folder)))
+  const auto has_outputs = !one->plan.outputs.empty()
+                           || (one->plan.may_leave_blobs && has_pending_blobs(folder));
+  if (!has_run || (!(succeeded && has_outputs) && !has_attachments(folder)))
     return report_end(*one, ended, {});
   // A quick job has not reported its start, and its step would seem to wait for a slot.
   deps_.on_event(uuid, worker::job_started{.time = how.start_time}, {});
-  deps_.call_aside([this, one, ended, folder, succeeded] {
-    report_end(*one, ended, collect_files(folder, one->plan, succeeded, transfer_for(one)));
-  });
+  const auto deadline = clock::now() + storage_timeout_of(succeeded, deps_.storage_timeout_ms);
+  deps_.call_aside(
+    [this, one, ended, deadline] { store_results(one, ended, deadline, first_upload_timeout); });
+}
+
+void staging_runner::store_results(const job_ptr& one, const worker::job_ended& ended,
+                                   clock::time_point deadline,
+                                   std::chrono::milliseconds transfer_timeout) {
+  auto transfer = transfer_for(one);
+  transfer.timeout = transfer_timeout;
+  auto stored = collect_files(deps_.runs_dir + "/" + one->uuid, one->plan,
+                              has_succeeded(ended.result), transfer);
+  if (!stored.outage.empty()) {
+    const auto retry = [this, one, ended, deadline] { store_results(one, ended, deadline, {}); };
+    const std::scoped_lock guard{mutex_};
+    if (!one->canceled && !stopping_ && deps_.parked->park(one->uuid, deadline, retry)) {
+      if (one->storage_obstacle.empty()) {
+        one->storage_obstacle = stored.outage;
+        one->start_time = ended.result.start_time;
+        deps_.on_storing(one->uuid, one->start_time, stored.outage);
+      }
+      return;
+    }
+  }
+  report_end(*one, ended, std::move(stored.report));
 }
 
 void staging_runner::report_end(job& one, const worker::job_ended& ended,

@@ -3,6 +3,7 @@
 #include "actors/executors/files/directory_cache.hpp"
 #include "actors/executors/files/environment_builder.hpp"
 #include "actors/executors/files/file_transfer.hpp"
+#include "actors/executors/files/parked_uploads.hpp"
 #include "actors/executors/files/staging_request.hpp"
 #include "actors/executors/process/process_runner.hpp"
 
@@ -29,8 +30,12 @@ struct staging_deps {
     plan_sandbox{};
   /// Makes a call on a thread that may block; not at all once the node stops.
   std::function<void(std::function<void()>)> call_aside{};
-  /// Neither may block.
+  std::shared_ptr<parked_uploads> parked{};
+  std::int64_t storage_timeout_ms = 0;
+  /// None of these may block.
   std::function<void(const std::string& uuid)> on_preparing{};
+  std::function<void(const std::string& uuid, std::int64_t start_time, const std::string& obstacle)>
+    on_storing{};
   std::function<void(const std::string& uuid, const worker::job_event&, model::job_file_report)>
     on_event{};
 };
@@ -91,6 +96,8 @@ private:
     bool awaits_environment = false;   ///< mutex
     std::int64_t lease_ms = 0;         ///< constant
     clock::time_point lease_renewed{}; ///< mutex
+    std::string storage_obstacle{};    ///< mutex; the first one, once it has been parked
+    std::int64_t start_time = 0;       ///< mutex; likewise
   };
 
   using job_ptr = std::shared_ptr<job>;
@@ -100,6 +107,8 @@ private:
   job_ptr recover_job(const std::string& uuid);
   file_transfer transfer_for(const job_ptr& one);
   void on_job_ended(const std::string& uuid, const worker::job_ended& ended);
+  void store_results(const job_ptr& one, const worker::job_ended& ended, clock::time_point deadline,
+                     std::chrono::milliseconds transfer_timeout);
   void report_end(job& one, const worker::job_ended& ended, model::job_file_report report);
 
   // staging_steps.cpp
@@ -125,7 +134,7 @@ private:
   mutable std::mutex mutex_;
   std::condition_variable canceled_;
   bool stopping_ = false;
-  std::map<std::string, job_ptr> jobs_; ///< each holds a process slot
+  std::map<std::string, job_ptr> jobs_; ///< each holds a process slot until it is parked
 };
 
 } // namespace tutti::files

@@ -245,6 +245,13 @@ result<pod_seen> read_pod(const json::value& x) {
   using kind = pod_seen::phase_type;
   out.phase = phase_of_pod(metadata, status);
   out.cannot_start = text_in(container_state(status, "waiting"), "reason") == "InvalidImageName";
+  out.is_executor = member(member(metadata, "labels"), engine::executor_pod_label) != nullptr;
+  out.is_scheduled = !text_in(member(&x, "spec"), "nodeName").empty();
+  out.has_exited = container_state(status, "terminated") != nullptr;
+  out.out_of_memory = out.phase == kind::failed
+                      && text_in(container_state(status, "terminated"), "reason") == "OOMKilled";
+  if (out.terminating || is_evicted(status))
+    out.disruption = why_disrupted(status);
   if (out.phase == kind::waiting)
     out.message = why_waiting(status);
   else if (out.has_ended() && out.phase != kind::succeeded)

@@ -47,6 +47,11 @@ struct pod_seen {
   bool terminating = false;  ///< its deletion has started
   bool has_container_output = false; ///< `message` may quote what a container wrote
   bool cannot_start = false; ///< it would wait permanently, because its image name is malformed
+  bool is_executor = false;
+  bool is_scheduled = false;
+  bool has_exited = false; ///< its kubelet has reported that the step's container has terminated
+  bool out_of_memory = false;
+  std::string disruption; ///< why its termination has started; empty if it has not
 
   bool has_ended() const { return phase > phase_type::running; }
 };

@@ -1,6 +1,7 @@
 #include "actors/executors/kubernetes/pod_secret.hpp"
 
 #include "runtime/base/base64.hpp"
+#include "runtime/base/pod_layout.hpp"
 #include "runtime/model/json.hpp"
 
 #include <boost/json.hpp>
@@ -79,6 +80,16 @@ std::string with_pod_secret(const std::string& manifest, const std::string& step
     const boost::json::object source{{"secretName", secret.c_str()}, {"items", std::move(files)}};
     append_to_member(spec, "volumes", {{"name", pod_secret_volume}, {"secret", source}});
   }
+  return model::to_text(*pod);
+}
+
+std::string with_pod_token(const std::string& manifest, const std::string& step_uuid) {
+  auto pod = model::parse_text(manifest);
+  if (!pod)
+    return manifest;
+  append_to_member(pod->at("spec").at("containers").at(0), "env",
+                   variable_from_secret(pod_secret_name(step_uuid), pod_layout::token_variable,
+                                        false));
   return model::to_text(*pod);
 }
 

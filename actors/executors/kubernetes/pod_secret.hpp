@@ -18,6 +18,9 @@ std::string pod_secret_owner_json(const std::string& pod, const std::string& uid
 std::string with_pod_secret(const std::string& manifest, const std::string& step_uuid,
                             const model::secret_references& secrets);
 
+/// Adds the variable with the token of an executor pod.
+std::string with_pod_token(const std::string& manifest, const std::string& step_uuid);
+
 /// Masks the values in a Secret as the API gives it: those that the pod got, whatever was rotated
 /// since.
 result<masker> pod_secret_masker(std::string_view secret_json,

@@ -50,7 +50,7 @@ void pods::on_work(const wire::work& x) {
   if (auto* order = std::get_if<engine::run_pod>(x.what.get()))
     on_order(x, *order);
   else if (auto* last = std::get_if<engine::end_remote>(x.what.get()))
-    last->remove ? on_remove(x, *last) : on_forget(*last);
+    last->discard ? on_discard(x, *last) : last->remove ? on_remove(x, *last) : on_forget(*last);
 }
 
 void pods::on_order(const wire::work& by, const engine::run_pod& order) {
@@ -70,6 +70,13 @@ void pods::on_order(const wire::work& by, const engine::run_pod& order) {
     return;
   }
   x.name = order.name;
+  if (!order.grant.empty()) {
+    x.is_executor = true;
+    x.grant = order.grant;
+    x.manifest = order.manifest_json;
+    x.credentials.emplace();
+    return go_on(i->first, x);
+  }
   std::optional defaults{engine::default_environment{}};
   if (const auto& source = deps_.credentials)
     defaults = source->is_needed(order.credentials)
@@ -141,7 +148,11 @@ void pods::tell(const awaited_pod& x, const engine::pod_update& news) const {
     log::debug("pod-news", {{"step", to_string(x.step)},
                             {"phase", std::to_string(static_cast<int>(news.phase))},
                             {"why", news.message}});
-  deps_.tell(x.step, engine::make_message(news));
+  if (x.is_discarded)
+    return;
+  auto update = news;
+  update.is_scheduled = x.is_scheduled;
+  deps_.tell(x.step, engine::make_message(std::move(update)));
 }
 
 void pods::tell_waiting(const std::string& uuid, awaited_pod& x, const std::string& reason) {
@@ -161,6 +172,8 @@ void pods::tell_reading(const std::string& uuid, awaited_pod& x, const std::stri
 void pods::end(awaited_pod& x, engine::pod_update news) {
   x.manifest = {};
   x.end = std::move(news);
+  if (x.is_discarded)
+    return forget_later(x.end->step_uuid);
   tell(x, *x.end);
   tell_again_later(x.end->step_uuid, 1);
 }

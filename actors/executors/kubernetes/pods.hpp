@@ -33,6 +33,11 @@ struct pods_deps {
   std::size_t log_reads_max = http_limits{}.streams_max - 1;
   /// Null: pods get neither secrets nor a token.
   std::shared_ptr<engine::credential_source> credentials{};
+  /// Gets the token of an executor pod for `run_pod::grant`, and calls `done` on another thread.
+  std::function<void(std::string grant, std::function<void(result<std::string>)> done)>
+    issue_pod_token{};
+  /// An executor pod that has finished is deleted after this time if its step has not done so.
+  std::chrono::milliseconds orphan_delay{60'000};
 };
 
 /// Spawns the actor that carries out `run_pod`, and `end_remote` for pods: it makes and deletes

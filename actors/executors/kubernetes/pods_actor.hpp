@@ -10,11 +10,13 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 
 /// The actor that `spawn_pods` makes; only its own files include this. By topic: `pods.cpp` (orders
 /// and reports), `pods_requests.cpp` (the life of one pod), `pods_logs.cpp` (logs of ended pods),
-/// `pods_secrets.cpp`, `pods_obstacles.cpp` (pods that cannot be created, started or deleted).
+/// `pods_secrets.cpp`, `pods_obstacles.cpp` (pods that cannot be created, started or deleted),
+/// `pods_executors.cpp` (pods that run an executor).
 namespace tutti::remote::pod_actor {
 
 using phase = engine::pod_update::phase_type;
@@ -79,6 +81,11 @@ struct awaited_pod {
   bool secret_made = false;
   /// Its `credentials`, if they were dropped because the node may not create Secrets.
   std::optional<engine::credential_order> dropped_credentials;
+  bool is_executor = false;
+  std::string grant; ///< of an executor pod, until it is there
+  bool is_scheduled = false;
+  bool is_running = false;
+  bool is_discarded = false; ///< no step waits for its deletion
 };
 
 class pods : public wire::pods_actor::base {
@@ -187,6 +194,15 @@ private:
   void end_without_log(awaited_pod& x, const pod_seen& now, const result<http_response>& answer);
   void end_with_log(awaited_pod& x, const pod_seen& now, const pod_log& text);
 
+  // -- pods that run an executor ------------------------------------------------------------------
+
+  void make_token_secret(const std::string& uuid, awaited_pod& pod);
+  void take_executor(const std::string& uuid, awaited_pod& pod, const pod_seen& now);
+  void on_discard(const wire::work& by, const engine::end_remote& order);
+  void forget_later(const std::string& uuid);
+  /// Its step may have ended under a leader that failed before it could delete the pod.
+  void remove_orphan_later(const pod_seen& now);
+
   // -- what the watch tells -----------------------------------------------------------------------
 
   void on_seen(const pod_seen& now);
@@ -215,6 +231,7 @@ private:
   std::unordered_map<std::string, awaited_pod> pods_; ///< by the uuid of the attempt
   std::deque<pod_seen> log_queue_;                    ///< ended pods whose logs wait for their turn
   std::size_t log_reads_ = 0;                         ///< under way
+  std::unordered_set<std::string> orphans_;           ///< uids that `remove_orphan_later` watches
 };
 
 } // namespace tutti::remote::pod_actor

@@ -12,7 +12,7 @@ void pods::go_on(const std::string& uuid, awaited_pod& x) {
   else if (x.removing || x.manifest.empty())
     ask(uuid, x, get_pod_request(link_.place, x.name), &pods::on_looked);
   else if (x.credentials && !x.secret_made)
-    make_secret(uuid, x);
+    x.is_executor ? make_token_secret(uuid, x) : make_secret(uuid, x);
   else
     ask(uuid, x, make_pod_request(link_.place, x.manifest), &pods::on_made);
 }
@@ -66,7 +66,7 @@ void pods::on_looked(const std::string& uuid, awaited_pod& x, const result<http_
   if (found && !x.manifest.empty())
     return on_name_taken(uuid, x, *found);
   // A name of its own was taken by nobody else: the pod was there, and must not run twice.
-  if (x.manifest.empty() || x.name == uuid)
+  if (x.manifest.empty() || x.name == uuid || x.is_executor)
     end(x, news_of(uuid, phase::gone, "The pod was deleted externally"));
   else
     try_again(uuid, x, "the pod that had the name is gone");
@@ -76,9 +76,10 @@ void pods::on_removed(const std::string& uuid, awaited_pod& x,
                       const result<http_response>& answer) {
   constexpr long status_not_found = 404;
   constexpr long status_conflict = 409;
-  if (is_good(answer))
+  if (is_good(answer) && !x.is_discarded)
     x.deleted = true; // The watch tells when it has gone.
-  else if (answer && (answer->status == status_not_found || answer->status == status_conflict))
+  else if (is_good(answer)
+           || (answer && (answer->status == status_not_found || answer->status == status_conflict)))
     end(x, news_of(uuid, phase::deleted));
   else
     try_again(uuid, x, why(answer));
@@ -96,7 +97,9 @@ void pods::take(const std::string& uuid, awaited_pod& x, const pod_seen& now) {
     x.tries = 0;
     tell(x, news_of(uuid, phase::created));
   }
-  if (now.has_ended())
+  if (x.is_executor)
+    take_executor(uuid, x, now);
+  else if (now.has_ended())
     on_end(uuid, x, now);
   else if (x.removing)
     go_on(uuid, x);
@@ -128,12 +131,13 @@ void pods::on_end(const std::string& uuid, awaited_pod& x, const pod_seen& now) 
 void pods::on_seen(const pod_seen& now) {
   auto i = pods_.find(now.step_uuid);
   if (i == pods_.end())
-    return;
+    return remove_orphan_later(now);
   i->second.listed = watch_.list();
   take(i->first, i->second, now);
 }
 
 void pods::on_gone(const pod_seen& last) {
+  orphans_.erase(last.uid);
   auto i = pods_.find(last.step_uuid);
   if (i == pods_.end())
     return;
@@ -143,6 +147,8 @@ void pods::on_gone(const pod_seen& last) {
     return look(i->first, x);
   if (x.uid != last.uid)
     return;
+  if (x.is_executor && last.has_ended() && !x.removing)
+    return take(i->first, x, last);
   // Somebody cleans up quickly; the log may be gone, too.
   if (last.phase == pod_seen::phase_type::succeeded && !x.removing && !x.reading && !x.end)
     return read_log(i->first, x, last);

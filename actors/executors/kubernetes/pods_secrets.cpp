@@ -33,8 +33,9 @@ void pods::on_secret_made(const std::string& uuid, awaited_pod& x,
     return try_again(uuid, x, why(answer));
   if (is_good(answer) || answer->status == status_conflict) {
     x.secret_made = true;
-    x.manifest = with_pod_secret(x.manifest, uuid, x.credentials->secrets);
-  } else if (x.credentials->secrets.empty()) {
+    x.manifest = x.is_executor ? with_pod_token(x.manifest, uuid)
+                               : with_pod_secret(x.manifest, uuid, x.credentials->secrets);
+  } else if (x.credentials->secrets.empty() && !x.is_executor) {
     // Where the node may make no Secrets, pods run without a token.
     x.dropped_credentials = std::exchange(x.credentials, std::nullopt);
   } else {

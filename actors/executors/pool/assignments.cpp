@@ -155,7 +155,8 @@ void executor_pool::on_report(std::uint64_t executor, pool::job_report report) {
     return;
   job.ended = job.ended || pool::is_final(*report.update);
   const auto is_repeated = report.update->phase == engine::job_update::phase_type::started
-                           && std::exchange(job.started, true) && !report.update->external_id;
+                           && std::exchange(job.started, true) && !report.update->external_id
+                           && !report.update->is_storing;
   if (!is_repeated)
     scheduler_.update_step(report.step, *report.update);
 }
@@ -172,24 +173,34 @@ void executor_pool::review_assignments() {
   }
 }
 
+void executor_pool::give_up(const std::string& step_uuid) {
+  const auto found = assignments_.find(step_uuid);
+  if (found != assignments_.end() && found->second.order && !found->second.ended)
+    report_lost(found->second,
+                fmt::format("The executor [{}] has exited", found->second.executor.name));
+}
+
+void executor_pool::report_lost(assignment& job, std::string why) {
+  log::warning("executor-job-lost",
+               {{"executor", job.executor.name}, {"step", to_string(job.order->step)}});
+  engine::job_update lost;
+  lost.step_uuid = job.order->job.step_uuid;
+  lost.phase = engine::job_update::phase_type::lost;
+  lost.time = scheduler_.wall_time();
+  lost.message = std::move(why);
+  lost.logs = std::move(job.log_tail);
+  job.ended = true;
+  scheduler_.update_step(job.order->step, lost);
+}
+
 void executor_pool::review(assignment& job) {
   const auto found = routes_.find(job.executor.id);
   const auto* known = found == routes_.end() ? nullptr : &found->second;
   const auto silent_since_ms = std::max(known ? known->heard_ms : job.since_ms,
                                         listening_since_ms_);
-  if (now_ms_ - silent_since_ms > deps_.lease_ms) {
-    log::warning("executor-job-lost",
-                 {{"executor", job.executor.name}, {"step", to_string(job.order->step)}});
-    engine::job_update lost;
-    lost.step_uuid = job.order->job.step_uuid;
-    lost.phase = engine::job_update::phase_type::lost;
-    lost.time = scheduler_.wall_time();
-    lost.message = fmt::format("The executor [{}] was unreachable for {} s", job.executor.name,
-                               deps_.lease_ms / 1000);
-    lost.logs = std::move(job.log_tail);
-    job.ended = true;
-    return scheduler_.update_step(job.order->step, lost);
-  }
+  if (now_ms_ - silent_since_ms > deps_.lease_ms)
+    return report_lost(job, fmt::format("The executor [{}] was unreachable for {} s",
+                                        job.executor.name, deps_.lease_ms / 1000));
   if (!known || !known->connected)
     return;
   if (job.sent_through != std::pair{known->info.node, known->info.link}) {

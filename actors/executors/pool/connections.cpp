@@ -1,5 +1,7 @@
 #include "actors/executors/pool/executor_pool.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/engine/job/pod_grant.hpp"
+#include "runtime/model/stored.hpp"
 
 // The executors that are connected to this member.
 namespace tutti::actors {
@@ -62,7 +64,7 @@ void executor_pool::on_executor_frame(std::uint64_t link, pool::frame frame) {
   } else if (auto* response = std::get_if<pool::log_response>(&frame.body)) {
     if (response->node != deps_.node)
       return send_to_member(response->node, frame);
-    on_log_response(std::move(*response));
+    on_log_response(frame.executor, std::move(*response));
   }
 }
 
@@ -88,14 +90,34 @@ void executor_pool::on_heartbeat(std::uint64_t link, pool::heartbeat beat) {
   const pool::heartbeat_ack ack{.sent_ms = beat.sent_ms,
                                 .lease_ms = deps_.lease_ms,
                                 .login_required = deps_.login_required && deps_.login_required(),
-                                .may_exit = beat.info.draining && !slots_.has_grants(ref.id)};
+                                .may_exit = beat.info.draining && !slots_.has_grants(ref.id),
+                                .is_member_unhealthy = deps_.is_healthy && !deps_.is_healthy()};
+  const auto grant = std::exchange(beat.info.pod_grant, {});
+  beat.info.is_pod = !grant.empty();
+  const auto is_idle_pod = beat.info.is_pod && beat.jobs.empty();
   const auto changed = slots_.on_heartbeat(std::move(beat));
   write({ref.id, ack});
-  if (!changed)
+  if (changed) {
+    routes_[ref.id] = {.info = *slots_.find(ref.id), .heard_ms = now_ms_};
+    // Other members need the route before they get a grant.
+    send_to_member(0, {.body = pool::roster{slots_.list()}});
+  }
+  if (is_idle_pod)
+    propose_pod(ref, grant);
+}
+
+/// The step commits the first session that is proposed, so a pod that runs twice starts its job
+/// once.
+void executor_pool::propose_pod(const model::executor_ref& executor,
+                                std::string_view encoded_grant) {
+  const auto grant = model::decode<engine::pod_grant>(encoded_grant);
+  if (!grant)
     return;
-  routes_[ref.id] = {.info = *slots_.find(ref.id), .heard_ms = now_ms_};
-  // Other members need the route before they get a grant.
-  send_to_member(0, {.body = pool::roster{slots_.list()}});
+  engine::job_update proposal;
+  proposal.step_uuid = grant->job_uuid;
+  proposal.phase = engine::job_update::phase_type::placed;
+  proposal.executor = executor;
+  scheduler_.update_step(grant->step, proposal);
 }
 
 void executor_pool::deliver(pool::frame frame) {
@@ -114,17 +136,21 @@ void executor_pool::deliver_with_credentials(pool::frame frame) {
                                      .order = run.order.job.credentials,
                                      .is_local = true};
   auto& source = *deps_.credentials;
+  run.credentials.allows_relay = deps_.allows_relay && deps_.allows_relay();
   if (const auto defaults = source.is_needed(request.order) ? std::nullopt
                                                             : source.defaults_for(request)) {
     run.credentials.defaults = to_variable_map(*defaults);
     return write(frame);
   }
-  source.resolve(std::move(request), [post = deps_.post,
-                                      waiting = std::make_shared<pool::frame>(std::move(frame))](
-                                       const result<engine::credentials>& found) {
-    std::get<pool::run_request>(waiting->body).credentials = to_job_credentials(found);
-    post([waiting](executor_pool& self) { self.write(*waiting); });
-  });
+  source.resolve(std::move(request),
+                 [post = deps_.post, waiting = std::make_shared<pool::frame>(std::move(frame))](
+                   const result<engine::credentials>& found) {
+                   auto& credentials = std::get<pool::run_request>(waiting->body).credentials;
+                   const auto allows_relay = credentials.allows_relay;
+                   credentials = to_job_credentials(found);
+                   credentials.allows_relay = allows_relay;
+                   post([waiting](executor_pool& self) { self.write(*waiting); });
+                 });
 }
 
 void executor_pool::write(const pool::frame& frame) {

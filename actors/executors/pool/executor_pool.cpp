@@ -16,6 +16,10 @@ constexpr std::int64_t pool_tick_ms = 1000;
 constexpr std::int64_t announcement_interval_ms = 100;
 /// After this time without a roster, the executors of a member count as disconnected.
 constexpr std::int64_t roster_timeout_ms = 4000;
+/// A move to another member takes less.
+constexpr std::int64_t lost_after_ms = 6000;
+constexpr std::int64_t lost_listed_ms = 3'600'000;
+constexpr std::size_t lost_executors_max = 1000;
 constexpr std::size_t demand_lanes_max = 256;
 constexpr std::size_t open_log_reads_max = 1000;
 constexpr std::int64_t log_read_timeout_ms = 4000;
@@ -62,6 +66,7 @@ void executor_pool::tick() {
   }
   for (auto& [id, known] : routes_)
     known.connected = known.connected && now_ms_ - known.heard_ms < roster_timeout_ms;
+  note_lost_executors();
   review_assignments();
   std::erase_if(routes_, [this](const auto& entry) {
     return now_ms_ - entry.second.heard_ms > 2 * deps_.lease_ms;
@@ -75,6 +80,26 @@ void executor_pool::tick() {
   // Demand expires at the other members unless it is repeated.
   if (!announced_demand_.empty())
     announce();
+}
+
+void executor_pool::note_lost_executors() {
+  const auto wall_now = scheduler_.wall_time();
+  for (auto& [id, known] : routes_) {
+    const auto& info = known.info;
+    const auto silent_ms = now_ms_ - std::max(known.heard_ms, listening_since_ms_);
+    const auto is_expected_to_exit = info.is_pod || (info.draining && info.problem.empty());
+    if (!known.connected && !is_expected_to_exit && silent_ms > lost_after_ms
+        && lost_.size() < lost_executors_max && !std::exchange(known.is_counted_as_lost, true))
+      lost_[info.ref.name] = {info.ref.name, info.address, info.running,
+                              wall_now - (now_ms_ - known.heard_ms)};
+  }
+  if (lost_.empty())
+    return;
+  for (const auto& [id, known] : routes_)
+    if (known.connected)
+      lost_.erase(known.info.ref.name);
+  std::erase_if(lost_,
+                [&](const auto& entry) { return wall_now - entry.second.time > lost_listed_ms; });
 }
 
 std::vector<pool::slot_demand> executor_pool::own_demand() const {
@@ -143,7 +168,7 @@ void executor_pool::on_member_frame(jobs::node_no from, pool::frame frame) {
                },
                [&](pool::grant_batch& body) { on_grants(from, body.grants); },
                [&](pool::job_report& body) { on_report(frame.executor, std::move(body)); },
-               [&](pool::log_response& body) { on_log_response(std::move(body)); },
+               [&](pool::log_response& body) { on_log_response(frame.executor, std::move(body)); },
                [&](auto& /*for an executor*/) { deliver(std::move(frame)); },
              },
              frame.body);
@@ -164,9 +189,13 @@ pool_status executor_pool::status() const {
   for (const auto& [id, known] : routes_)
     if (known.connected && known.info.node != deps_.node && !slots_.find(id))
       out.executors.push_back(known.info);
+  std::erase_if(out.executors, [](const pool::executor_info& info) { return info.is_pod; });
   std::ranges::sort(out.executors, {}, [](const pool::executor_info& info) {
     return std::tie(info.ref.name, info.ref.id);
   });
+  for (const auto& [name, executor] : lost_)
+    if (scheduler_.wall_time() - executor.time <= lost_listed_ms)
+      out.lost.push_back(executor);
   auto lanes = slots_.remote_demand();
   for (auto& lane : own_demand())
     lanes.push_back(std::move(lane));
@@ -197,14 +226,15 @@ void executor_pool::read_log(std::uint64_t executor, pool::log_request request, 
     return done(error{ec::overloaded, "too many logs of executors are being read; try again"});
   request.node = deps_.node;
   request.number = ++last_log_read_;
-  log_reads_[request.number] = {std::move(done), now_ms_ + log_read_timeout_ms};
+  log_reads_[request.number] = {std::move(done), now_ms_ + log_read_timeout_ms, executor};
   send_to_executor({executor, std::move(request)});
 }
 
-void executor_pool::on_log_response(pool::log_response response) {
-  const auto open = log_reads_.extract(response.number);
-  if (!open)
+void executor_pool::on_log_response(std::uint64_t executor, pool::log_response response) {
+  const auto found = log_reads_.find(response.number);
+  if (found == log_reads_.end() || found->second.executor != executor)
     return;
+  const auto open = log_reads_.extract(found);
   if (response.piece)
     open.mapped().done(std::move(*response.piece));
   else

@@ -28,6 +28,9 @@ struct pool_deps {
   /// The member that leads the step; 0 if that is this one, or is not known.
   std::function<jobs::node_no(const engine::entity_id&)> remote_leader{};
   std::function<bool()> login_required{};
+  std::function<bool()> allows_relay{}; ///< see `job_credentials::allows_relay`
+  /// False while executors are better off at another member. Null on a single node.
+  std::function<bool()> is_healthy{};
   std::shared_ptr<engine::credential_source> credentials{}; ///< may be null
   /// Runs a task on the pool's thread. Any thread may call it.
   std::function<void(pool_task)> post{};
@@ -57,12 +60,22 @@ struct executor_connection {
   std::function<void(std::string why)> close{};
 };
 
+/// An executor that has disappeared without a drain.
+struct lost_executor {
+  std::string name{};
+  std::string address{};
+  std::uint64_t running = 0;
+  engine::time_ms time = 0;
+};
+
 /// The executors and the waiting jobs of the whole cluster.
 struct pool_status {
   std::vector<jobs::pool::executor_info> executors{};
   /// One entry for each set of labels. A feature, such as sandboxes, counts as a label only if all
   /// executors lack it.
   std::vector<jobs::pool::slot_demand> waiting{};
+  /// Of the last hour, unless an executor of that name has connected since.
+  std::vector<lost_executor> lost{};
 };
 
 /// A member's side of executor nodes. It grants the slots of the executors that are connected here
@@ -93,6 +106,8 @@ public:
 
   bool launch(jobs::launch_order& order);
   bool terminate(const std::string& step_uuid);
+  /// Reports the job as lost, unless its end is known. @pre its executor has exited
+  void give_up(const std::string& step_uuid);
   bool confirm_external_id(const std::string& step_uuid, std::int64_t seq);
   bool forget(const std::string& step_uuid);
 
@@ -116,6 +131,7 @@ private:
     jobs::pool::executor_info info{};
     std::int64_t heard_ms = 0;
     bool connected = true;
+    bool is_counted_as_lost = false;
   };
 
   struct connection_state {
@@ -142,21 +158,24 @@ private:
   struct open_log_read {
     log_handler done{};
     std::int64_t deadline_ms = 0;
+    std::uint64_t executor = 0;
   };
 
   // executor_pool.cpp
   bool is_idle() const;
   void tick();
+  void note_lost_executors();
   void grant_slots();
   void announce();
   std::vector<jobs::pool::slot_demand> own_demand() const;
   void send_to_member(jobs::node_no member, const jobs::pool::frame& frame) const;
   void send_to_executor(jobs::pool::frame frame);
   void on_roster(jobs::node_no from, std::vector<jobs::pool::executor_info> executors);
-  void on_log_response(jobs::pool::log_response response);
+  void on_log_response(std::uint64_t executor, jobs::pool::log_response response);
 
   // connections.cpp
   void on_heartbeat(std::uint64_t link, jobs::pool::heartbeat beat);
+  void propose_pod(const model::executor_ref& executor, std::string_view encoded_grant);
   void deliver(jobs::pool::frame frame);
   void deliver_with_credentials(jobs::pool::frame frame);
   void write(const jobs::pool::frame& frame);
@@ -169,12 +188,14 @@ private:
   void on_report(std::uint64_t executor, jobs::pool::job_report report);
   void review_assignments();
   void review(assignment& job);
+  void report_lost(assignment& job, std::string why);
 
   pool_deps deps_;
   pool_scheduler& scheduler_;
   jobs::pool::slot_allocator slots_;
   std::map<std::uint64_t, connection_state> connections_;
   std::map<std::uint64_t, route> routes_;
+  std::map<std::string, lost_executor> lost_; ///< by name
   std::map<std::string, assignment> assignments_;
   std::map<std::uint64_t, open_log_read> log_reads_;
   std::uint64_t last_log_read_ = 0;

@@ -21,14 +21,6 @@ result<store_reply> serve_blob_read(const store_call& call, blobs::blob_service&
   return store_reply{.bytes = std::move(*bytes), .size = blob->size};
 }
 
-result<store_reply> serve_blob_upload(store_call& call, blobs::blob_service& blobs) {
-  const auto progress = blobs.upload(
-    {call.scope, call.sha256, call.upload_id, call.size, call.offset, std::move(call.bytes)});
-  if (!progress)
-    return progress.error();
-  return store_reply{.next_offset = progress->next_offset, .is_complete = progress->is_complete};
-}
-
 result<store_reply> serve_input_search(const store_call& call, const input_locator& locate) {
   auto found = locate(call.step, call.inputs);
   if (!found)
@@ -39,13 +31,11 @@ result<store_reply> serve_input_search(const store_call& call, const input_locat
 
 } // namespace
 
-store_reply serve_store_call(store_call call, blobs::blob_service& blobs,
+store_reply serve_store_call(const store_call& call, blobs::blob_service& blobs,
                              const input_locator& locate) {
   result<store_reply> reply = bad_request("this member does not know the call; upgrade it");
   if (call.kind == store_call::kind_type::read_blob)
     reply = serve_blob_read(call, blobs);
-  else if (call.kind == store_call::kind_type::upload_piece)
-    reply = serve_blob_upload(call, blobs);
   else if (call.kind == store_call::kind_type::locate_inputs)
     reply = serve_input_search(call, locate);
   if (!reply)

@@ -71,8 +71,8 @@ struct store_reply {
 using input_locator = std::function<result<engine::views::located_inputs>(
   const engine::entity_id& step, const ordered_map<std::string>& inputs)>;
 
-/// The member's side. It blocks.
-store_reply serve_store_call(store_call call, blobs::blob_service& blobs,
+/// The member's side of all calls but uploads. It blocks.
+store_reply serve_store_call(const store_call& call, blobs::blob_service& blobs,
                              const input_locator& locate);
 
 } // namespace tutti::actors

@@ -15,6 +15,7 @@ namespace {
 
 /// What there is room for is told no more often.
 constexpr auto room_pause = std::chrono::milliseconds{50};
+constexpr auto health_recheck_interval = std::chrono::seconds{1};
 
 constexpr std::size_t refused_max = 100'000;
 
@@ -86,7 +87,9 @@ void executor::on_work(const wire::work& x) {
                [&](const engine::launch_job& job) {
                  on_launch({x.step, job, x.term});
                },
-               [&](const engine::terminate_job& job) { on_terminate(job.step_uuid); },
+               [&](const engine::terminate_job& job) {
+                 job.executor_exited ? pool().give_up(job.step_uuid) : on_terminate(job.step_uuid);
+               },
                [&](const engine::confirm_external_id& job) {
                  if (pool().confirm_external_id(job.step_uuid, job.seq))
                    return;
@@ -221,7 +224,7 @@ void executor::review_survivors() {
 }
 
 jobs::node_room executor::room() const {
-  return places_.own(!deps_.peers || (deps_.peers->is_open_here() && in_touch()));
+  return places_.own(!deps_.peers || (deps_.peers->is_open_here() && in_touch() && is_healthy()));
 }
 
 std::vector<jobs::node_room> executor::rooms_abroad() const {
@@ -261,6 +264,9 @@ void executor::on_tell_room() {
   if (now != told_room_)
     deps_.peers->send_capacity(now);
   told_room_ = std::move(now);
+  // No event marks the moment at which the disk has free space again.
+  if (!is_healthy() && !std::exchange(telling_room_, true))
+    delayed_send(this, health_recheck_interval, wire::tell_room{});
   // A node may have become open, or come.
   start_waiting();
 }
@@ -477,13 +483,13 @@ void executor::on_news(engine::job_update x) {
     untold_.add(x);
     look_later();
   }
-  if (x.phase == engine::job_update::phase_type::started
+  if ((x.phase == engine::job_update::phase_type::started && !x.is_storing)
       || x.phase == engine::job_update::phase_type::preparing)
     return;
   places_.finish(x.step_uuid, deps_.now());
   deps_.slots->free(x.step_uuid);
   room_later();
-  if (fence_.is_finished(x.step_uuid) && deps_.cleaner)
+  if (!x.is_storing && fence_.is_finished(x.step_uuid) && deps_.cleaner)
     deps_.cleaner->forget(x.step_uuid);
   start_waiting();
 }

@@ -79,6 +79,8 @@ public:
 };
 
 struct executor_deps {
+  /// False while the node's disk is full, so that other members run the jobs. May be null.
+  std::function<bool()> is_healthy{};
   std::shared_ptr<worker::job_runner> runner;
   engine::shard_no shards = 0;
   std::function<wire::shard_keeper_actor(engine::shard_no)> peer;

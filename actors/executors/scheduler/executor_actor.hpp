@@ -146,6 +146,9 @@ private:
   /// Frees the places of those that have ended unclaimed: their steps have gone on elsewhere.
   void review_survivors();
   jobs::node_room room() const;
+
+  bool is_healthy() const { return !deps_.is_healthy || deps_.is_healthy(); }
+
   std::vector<jobs::node_room> rooms_abroad() const;
   /// With a `share`, slots that are held from it do not count.
   jobs::node_no place_for(const jobs::needs& what, const engine::job_share* share = nullptr) const;

@@ -46,6 +46,15 @@ engine::job_update vanished_job(const std::string& uuid, engine::time_ms now) {
   return out;
 }
 
+engine::job_update storing_job(const std::string& uuid, engine::time_ms start_time,
+                               std::string obstacle) {
+  auto out = news_of(uuid, engine::job_update::phase_type::started, start_time);
+  out.start_time = start_time;
+  out.is_storing = true;
+  out.message = std::move(obstacle);
+  return out;
+}
+
 engine::job_update unstarted_job(const std::string& uuid, engine::time_ms now) {
   auto out = news_of(uuid, engine::job_update::phase_type::ended, now);
   out.message = "ended before it was started";
@@ -121,6 +130,7 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
     news.time = r.end_time;
   news.process = {.cpu_ms = r.cpu_ms, .peak_memory_bytes = r.max_rss_bytes};
   news.external_id = r.external_id;
+  news.was_terminated = r.terminated;
   news.exit_code = r.exit_code;
   news.signal = r.signal;
   news.outputs_json = r.outputs_json;

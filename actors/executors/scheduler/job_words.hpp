@@ -32,4 +32,8 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
 worker::job_spec staged_spec_of(const jobs::launch_order& order, const worker::job_limits& limits,
                                 std::int64_t grace_ms);
 
+/// Its process has finished, and `obstacle` keeps its results from being stored.
+engine::job_update storing_job(const std::string& uuid, engine::time_ms start_time,
+                               std::string obstacle);
+
 } // namespace tutti::actors

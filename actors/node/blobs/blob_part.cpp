@@ -1,13 +1,17 @@
 #include "actors/node/blobs/blob_part.hpp"
 
+#include "actors/executors/blobs/owned_store.hpp"
 #include "actors/executors/blobs/s3_client.hpp"
+#include "actors/node/blobs/upload_router.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/proxy_settings.hpp"
+#include "actors/node/uuid.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "actors/transport/peer/durable_file.hpp"
 #include "config/load/environment.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 
 #include <fmt/format.h>
 
@@ -22,7 +26,7 @@ constexpr std::chrono::seconds blob_collection_interval{5};
 constexpr std::size_t blob_deletions_per_batch = 100;
 
 struct blob_backend {
-  std::unique_ptr<blobs::object_store> objects{};
+  std::unique_ptr<blobs::markable_store> objects{};
   std::filesystem::path staging{};
   bool is_in_data_directory = true;
 };
@@ -34,7 +38,7 @@ result<blob_backend> open_s3_backend(const config::node_options& options) {
   auto settings = blobs::s3_settings_of(options, location->bucket, config::process_environment());
   if (!settings)
     return settings.error();
-  settings->proxy = proxy_of(options);
+  settings->route.proxy = proxy_of(options);
   log::info("blob-store", {{"url", settings->bucket_url + '/' + location->prefix}});
   return blob_backend{blobs::make_s3_store(std::make_unique<blobs::s3_client>(std::move(*settings)),
                                            std::move(location->prefix)),
@@ -56,6 +60,15 @@ result<blob_backend> open_blob_backend(const node& owner, const config::node_opt
                       uploads / std::to_string(owner.id()), false};
 }
 
+std::vector<cluster::node_no> upload_peers_of(cluster_part* cluster) {
+  std::vector<cluster::node_no> up;
+  if (cluster && cluster->protocol() >= engine::protocol_5)
+    for (const auto& peer : cluster->links().peers())
+      if (peer.up)
+        up.push_back(peer.node);
+  return up;
+}
+
 blobs::catalog_deps blob_catalog_deps(node& owner) {
   const auto local = std::make_shared<std::deque<shard_rows>>();
   for (engine::shard_no shard = 0; !owner.cluster() && shard < owner.shards(); ++shard)
@@ -68,6 +81,18 @@ blobs::catalog_deps blob_catalog_deps(node& owner) {
                    std::function<void(result<engine::answer>)> done) {
             owner.ask(std::move(receiver), std::move(request), std::move(done));
           }};
+}
+
+blobs::owner_deps store_owner_deps(node& owner, const config::node_options& options) {
+  return {.location = options.blob_store,
+          .in_cluster = owner.cluster() != nullptr,
+          .records = owner.records(),
+          .is_enabled =
+            [&owner] {
+              return !owner.cluster() || owner.cluster()->protocol() >= engine::protocol_5;
+            },
+          .make_uuid = [] { return uuid_source{}(); },
+          .now_ms = wall_ms};
 }
 
 } // namespace
@@ -101,14 +126,43 @@ result<std::shared_ptr<blob_part>> blob_part::make(node& owner,
   auto staging = std::make_unique<blobs::staging_area>(std::move(backend->staging),
                                                        backend->is_in_data_directory,
                                                        options.reserve_disk_bytes);
-  return std::make_shared<blob_part>(
-    owner, std::make_shared<blobs::blob_service>(blob_catalog_deps(owner),
-                                                 std::move(backend->objects), std::move(staging)));
+  std::unique_ptr<blobs::object_store> objects;
+  blobs::owned_store* owned = nullptr;
+  if (options.blob_store.empty()) {
+    objects = std::move(backend->objects);
+  } else {
+    auto guarded = std::make_unique<blobs::owned_store>(std::move(backend->objects),
+                                                        store_owner_deps(owner, options));
+    owned = guarded.get();
+    objects = std::move(guarded);
+  }
+  return std::make_shared<blob_part>(owner,
+                                     std::make_shared<blobs::blob_service>(blob_catalog_deps(owner),
+                                                                           std::move(objects),
+                                                                           std::move(staging)),
+                                     owned);
 }
 
-blob_part::blob_part(node& owner, std::shared_ptr<blobs::blob_service> service)
+blob_part::blob_part(node& owner, std::shared_ptr<blobs::blob_service> service,
+                     blobs::owned_store* store)
   : node_(owner),
-    service_(std::move(service)) {}
+    service_(std::move(service)),
+    store_(store) {
+  auto* cluster = owner.cluster();
+  uploads_ = std::make_shared<upload_router>(upload_router::dependencies{
+    .service = service_,
+    .run = std::bind_front(&blob_part::run, this),
+    .peers = std::bind_front(upload_peers_of, cluster),
+    .send = [cluster](cluster::node_no to, shard_word kind, std::string_view payload) {
+      return cluster->links().send(to, link::lane::bulk, kind_of(kind), payload);
+    }});
+  if (cluster)
+    cluster->wire_up(uploads_);
+}
+
+std::optional<error> blob_part::rejection() const {
+  return store_ ? store_->rejection() : std::nullopt;
+}
 
 blob_part::~blob_part() {
   stop();
@@ -177,13 +231,32 @@ status blob_part::collect_shard(engine::shard_no shard) {
   return unit{};
 }
 
+/// The first attempts fail until the shards have leaders.
+void blob_part::verify_store_at_start() {
+  constexpr std::chrono::milliseconds retry_interval{100};
+  const auto deadline = std::chrono::steady_clock::now() + blob_collection_interval;
+  std::unique_lock guard{lock_};
+  while (store_ && !store_->is_verified() && !store_->rejection()
+         && std::chrono::steady_clock::now() < deadline
+         && !stopped_.wait_for(guard, retry_interval, [this] { return stopping_; })) {
+    guard.unlock();
+    static_cast<void>(store_->verify());
+    guard.lock();
+  }
+}
+
 void blob_part::collect() {
+  verify_store_at_start();
   auto was_failing = false;
   engine::shard_no shard = 0;
   std::unique_lock guard{lock_};
   while (!stopped_.wait_for(guard, blob_collection_interval, [this] { return stopping_; })) {
     guard.unlock();
+    // It logs a rejection, and whoever uses the store reports the other failures.
+    if (store_)
+      static_cast<void>(store_->verify());
     service_->staging().discard_abandoned();
+    uploads_->expire();
     // A failure ends the round. The next round starts with the next shard, so that none starves.
     status ok = unit{};
     for (engine::shard_no visited = 0; ok && visited < node_.shards(); ++visited) {

@@ -11,9 +11,16 @@
 #include <optional>
 #include <thread>
 
+namespace tutti::blobs {
+
+class owned_store;
+
+} // namespace tutti::blobs
+
 namespace tutti::actors {
 
 class node;
+class upload_router;
 
 /// Where a single node keeps values unless `blob-store` is set.
 std::filesystem::path default_blob_directory(const std::filesystem::path& data);
@@ -28,15 +35,22 @@ public:
   /// Fails if the options name a store that cannot work. It does not contact S3.
   static result<std::shared_ptr<blob_part>> make(node& owner, const config::node_options& options);
 
-  blob_part(node& owner, std::shared_ptr<blobs::blob_service> service);
+  /// `store` is part of `service`; null without the option `blob-store`.
+  blob_part(node& owner, std::shared_ptr<blobs::blob_service> service, blobs::owned_store* store);
   blob_part(const blob_part&) = delete;
   blob_part& operator=(const blob_part&) = delete;
   ~blob_part();
 
   const std::shared_ptr<blobs::blob_service>& service() const { return service_; }
 
+  /// For the pieces that clients and executors send.
+  const std::shared_ptr<upload_router>& uploads() const { return uploads_; }
+
   /// Runs a task that may block on the store. The task is dropped if the node stops.
   void run(std::function<void()> task);
+
+  /// Why `blob-store` is known not to be the store of this cluster.
+  std::optional<error> rejection() const;
 
   /// The sums over the shards that this node leads.
   engine::blob_totals totals() const;
@@ -48,10 +62,13 @@ public:
 private:
   bool leads(engine::shard_no shard) const;
   status collect_shard(engine::shard_no shard);
+  void verify_store_at_start();
   void collect();
 
   node& node_;
   std::shared_ptr<blobs::blob_service> service_;
+  std::shared_ptr<upload_router> uploads_;
+  blobs::owned_store* store_;
   std::mutex lock_;
   std::condition_variable stopped_;
   bool stopping_ = false;

@@ -35,6 +35,7 @@ namespace tutti::actors {
 class applied_watch;
 class job_broker;
 class pool_handle;
+class upload_router;
 
 /// What a node has to do with other nodes, as one part: links, pictures, the care for replicas,
 /// reads of what others lead. Wires, and decides nothing. Any thread, unless said otherwise.
@@ -57,6 +58,8 @@ public:
   engine::steady_time steady_now() const;
 
   void wire_up(std::shared_ptr<job_broker> broker) { broker_ = std::move(broker); }
+
+  void wire_up(std::shared_ptr<upload_router> uploads) { uploads_ = std::move(uploads); }
 
   void wire_up(std::shared_ptr<pool_handle> pool, pool_deps& deps);
 
@@ -228,9 +231,10 @@ private:
   std::shared_ptr<cluster_logs> logs_;
   std::shared_ptr<job_broker> broker_;
   std::shared_ptr<pool_handle> pool_;
+  std::shared_ptr<upload_router> uploads_;
 
   std::mutex shell_lock_;
-  shell_listener shell_listener_; ///< guarded by `shell_lock_`, also while it is called
+  shell_listener shell_listener_;  ///< guarded by `shell_lock_`, also while it is called
   shell_listener backup_listener_; ///< likewise
 
   mutable std::mutex lock_; ///< guards what follows

@@ -218,6 +218,11 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
     unavailable.push_back(outage_json(outage));
     health.warnings.push_back(cluster::outage_warning(outage));
   }
+  boost::json::array broken_links;
+  for (const auto& broken : broken_links_of(seen)) {
+    broken_links.push_back(boost::json::array{broken.first, broken.second});
+    health.warnings.push_back(cluster::broken_link_warning(broken));
+  }
   return {
     {"name", seat_.cluster},
     {"node", links_->self()},
@@ -236,6 +241,7 @@ boost::json::object cluster_part::described(const std::vector<surveyed_node>& se
       {"unavailable", std::move(unavailable)},
       {"incomplete", boost::json::array(health.incomplete.begin(), health.incomplete.end())}}},
     {"nodes", std::move(nodes)},
+    {"broken_links", std::move(broken_links)},
     {"warnings", boost::json::array(health.warnings.begin(), health.warnings.end())},
   };
 }

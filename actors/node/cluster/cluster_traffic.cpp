@@ -1,6 +1,7 @@
 #include "actors/cluster/applied_watch.hpp"
 #include "actors/executors/pool/pool_handle.hpp"
 #include "actors/executors/workers/job_broker.hpp"
+#include "actors/node/blobs/upload_router.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "runtime/base/log.hpp"
 #include "storage/raft/membership.hpp"
@@ -121,6 +122,8 @@ void cluster_part::on_other(cluster::node_no from, link::frame_kind kind,
     on_backup_frame(from, word, payload);
   else if (word == shard_word::watch_applied || word == shard_word::applied_report)
     applied_->on_frame(from, word, payload);
+  else if ((word == shard_word::upload_request || word == shard_word::upload_response) && uploads_)
+    uploads_->on_frame(from, word, payload);
   else if (kind == broker_frame_kind && broker_)
     broker_->on_frame(from, payload);
   else if (kind == pool_frame_kind && pool_)
@@ -172,6 +175,8 @@ void cluster_part::on_down(cluster::node_no peer) {
   rows_->on_down(peer);
   applied_->on_down(peer);
   logs_->on_down(peer);
+  if (uploads_)
+    uploads_->on_down(peer);
   care_->wake();
 }
 

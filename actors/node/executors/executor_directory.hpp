@@ -12,6 +12,7 @@ namespace tutti::actors {
 ///
 ///     <data>/executor-id   a random number, with which members find its jobs after a restart
 ///     <data>/draining      exists while an administrator has drained it
+///     <data>/step-api      the port and key at which its steps reach the API
 ///     <data>/runs          as on a member, and so are the caches
 struct executor_directory {
   std::filesystem::path path{}; ///< absolute

@@ -22,17 +22,25 @@ bool is_stopped_within(const sigset_t& signals, std::chrono::milliseconds time) 
   return number == SIGTERM || number == SIGINT;
 }
 
-/// Exchanges the token for a certificate, waiting for as long as no member is available. Nothing if
-/// the process is stopped meanwhile.
-result<std::optional<link::node_identity>> join_as_executor(const config::node_options& options,
-                                                            const sigset_t& signals) {
-  using namespace std::chrono_literals;
+result<link::join_token> executor_token_of(const config::node_options& options) {
   const auto text = config::token_of(options);
   if (!text)
     return text.error();
-  const auto token = link::parse_token(*text);
+  if (auto token = link::parse_token(*text))
+    return token;
+  return bad_request("the token is not one that 'tutti executor token' prints");
+}
+
+/// Exchanges the token for a certificate, waiting for as long as no member is available. Nothing if
+/// the process is stopped meanwhile.
+result<std::optional<link::node_identity>> join_as_executor(const config::node_options& options,
+                                                            const std::optional<pod_context>& pod,
+                                                            const sigset_t& signals) {
+  using namespace std::chrono_literals;
+  const auto token = pod ? pod->token.join : executor_token_of(options);
   if (!token)
-    return bad_request("the token is not one that 'tutti executor token' prints");
+    return token.error();
+  const auto start = std::chrono::steady_clock::now();
   const auto key = link::make_key_request();
   if (!key)
     return key.error();
@@ -45,7 +53,8 @@ result<std::optional<link::node_identity>> join_as_executor(const config::node_o
       member, *token, {.address = {}, .version = std::string{program_version}, .key = *key}, 10s);
     if (joined)
       return std::optional{std::move(joined->identity)};
-    if (joined.error().code != ec::unavailable)
+    if (joined.error().code != ec::unavailable
+        || (pod && std::chrono::steady_clock::now() - start > pod_context::contact_timeout))
       return joined.error();
     constexpr std::size_t tries_per_warning = 30;
     if (tries % tries_per_warning == 0)
@@ -60,10 +69,17 @@ result<std::optional<link::node_identity>> join_as_executor(const config::node_o
 
 status run_executor_node(const config::node_options& options, const sigset_t& signals) {
   const auto wake_main_thread = [] { ::kill(::getpid(), SIGTERM); };
-  const auto process = executor_process::open(options, wake_main_thread);
+  std::optional<pod_context> pod;
+  if (options.is_pod()) {
+    auto opened = pod_context::open();
+    if (!opened)
+      return opened.error();
+    pod = std::move(*opened);
+  }
+  const auto process = executor_process::open(options, pod, wake_main_thread);
   if (!process)
     return process.error();
-  const auto identity = join_as_executor(options, signals);
+  const auto identity = join_as_executor(options, pod, signals);
   if (!identity || !*identity)
     return identity ? status{unit{}} : identity.error();
   if (auto connected = (*process)->connect(**identity); !connected)

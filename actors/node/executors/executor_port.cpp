@@ -1,9 +1,12 @@
 #include "actors/node/executors/executor_port.hpp"
 
+#include "actors/executors/pool/pod_access.hpp"
 #include "actors/executors/pool/pool_handle.hpp"
 #include "actors/executors/pool/store_calls.hpp"
 #include "actors/node/blobs/blob_part.hpp"
+#include "actors/node/blobs/upload_router.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/executors/pod_admission.hpp"
 #include "actors/node/file_part.hpp"
 #include "actors/node/node.hpp"
 #include "runtime/engine/messages/protocol.hpp"
@@ -18,17 +21,21 @@ namespace {
 
 /// Of all executors of this member. Each call holds up to one piece of a blob.
 constexpr std::size_t open_store_calls_max = 256;
+constexpr std::size_t unconfirmed_pod_calls_max = 256;
 
-/// Checks each connection, and passes its frames to the pool or to the blob threads.
+/// Checks each connection, and passes its frames to the pool, the blob threads or the API.
 class executor_gateway final : public executor_receiver {
 public:
-  executor_gateway(node& member, std::function<void(std::function<void()>)> in_background)
+  executor_gateway(node& member, relayed_api api,
+                   std::function<void(std::function<void()>)> in_background)
     : node_(member),
+      api_(std::move(api)),
       in_background_(std::move(in_background)) {}
 
   void on_up(port_link opened) override {
     const auto session = std::make_shared<executor_session>();
     session->port = std::move(opened);
+    session->pod = pod_access_for(node_, session->port.client_id);
     sessions_[session->port.number] = session;
     node_.executors()->post([session](executor_pool& pool) {
       const auto& port = session->port;
@@ -45,15 +52,20 @@ public:
       return session->port.close("this port is for executors");
     if (kind == link::service_word::store_call)
       return on_store_call(session, payload);
+    if (kind == link::service_word::api_call)
+      return on_api_call(session, payload);
     auto frame = jobs::pool::decode_frame(payload);
     if (!frame)
       return session->port.close("a frame cannot be read: " + frame.error().message);
+    if (session->pod && !admit_pod_frame(session, *frame))
+      return;
     node_.executors()->post([number, decoded = std::move(*frame)](executor_pool& pool) mutable {
       pool.on_executor_frame(number, std::move(decoded));
     });
   }
 
   void on_down(std::uint64_t number) override {
+    api_calls_.erase(number);
     if (sessions_.erase(number) > 0)
       node_.executors()->post([number](executor_pool& pool) { pool.on_disconnected(number); });
   }
@@ -62,10 +74,33 @@ private:
   struct executor_session {
     port_link port{};
     std::atomic<bool> accepted{false};
+    std::shared_ptr<pod_access> pod{};         ///< null for an executor node
+    std::vector<api_call> unconfirmed_calls{}; ///< of a pod; used on the thread of the port
   };
 
+  bool admit_pod_frame(const std::shared_ptr<executor_session>& session, jobs::pool::frame& frame) {
+    if (const auto admitted = session->pod->admit(frame); !admitted) {
+      session->port.close(admitted.error().message);
+      return false;
+    }
+    if (session->pod->start_check())
+      in_background_([session] {
+        const auto running = session->pod->check_attempt();
+        if (running || running.error().code != ec::unauthorized)
+          return;
+        // A rejection in place of the welcome makes the executor exit.
+        session->port.send(link::service_word::store_reply,
+                           model::encode(store_reply{.code = ec::unauthorized,
+                                                     .message = running.error().message}));
+        session->port.close(running.error().message);
+      });
+    return true;
+  }
+
   static void welcome(const node& member, executor_session& session) {
-    auto allowed = client_registry{member.records()}.check_executor(session.port.client_id);
+    auto allowed = session.pod
+                     ? status{unit{}}
+                     : client_registry{member.records()}.check_executor(session.port.client_id);
     if (allowed && member.cluster() && member.cluster()->protocol() < engine::protocol_4)
       allowed = error{ec::unavailable, "executors can join when all members are upgraded"};
     session.accepted = allowed.has_value();
@@ -75,6 +110,36 @@ private:
     session.port.send(link::service_word::store_reply, model::encode(reply));
     if (!allowed)
       session.port.close(reply.message);
+  }
+
+  void on_api_call(const std::shared_ptr<executor_session>& session, std::string_view payload) {
+    auto call = model::decode<api_call>(payload);
+    if (!call)
+      return session->port.close("a call cannot be read: " + call.error().message);
+    if (!session->pod || call->kind != api_call::kind_type::request || session->pod->is_confirmed())
+      return relay(session->port, std::move(*call));
+    if (session->unconfirmed_calls.size() >= unconfirmed_pod_calls_max)
+      return session->port.close("too many calls wait for the check of the pod's attempt");
+    session->unconfirmed_calls.push_back(std::move(*call));
+    if (session->unconfirmed_calls.size() == 1)
+      confirm_pod_calls(session);
+  }
+
+  /// The certificate of a pod outlives its attempt, and must not open a way to the API then.
+  void confirm_pod_calls(const std::shared_ptr<executor_session>& session) {
+    in_background_([this, session] {
+      if (const auto running = session->pod->check_attempt(); !running)
+        return session->port.close(running.error().message);
+      session->port.box->post([this, session] {
+        for (auto& call : std::exchange(session->unconfirmed_calls, {}))
+          if (sessions_.contains(session->port.number))
+            relay(session->port, std::move(call));
+      });
+    });
+  }
+
+  void relay(const port_link& port, api_call call) {
+    api_calls_.try_emplace(port.number, port, api_).first->second.on_call(std::move(call));
   }
 
   void on_store_call(const std::shared_ptr<executor_session>& session, std::string_view payload) {
@@ -88,18 +153,40 @@ private:
                                   .code = ec::overloaded,
                                   .message = "the member is busy with other transfers"}));
     ++*open_calls_;
-    node_.blob_store().run(
-      [&member = node_, session, open = open_calls_, request = std::move(*call)]() mutable {
-        const auto reply = serve_store_call(std::move(request), *member.blob_store().service(),
-                                            input_locator_of(member));
+    node_.blob_store().run([&member = node_, session, open = open_calls_,
+                            request = std::move(*call)]() mutable {
+      const auto respond = [session, open, number = request.number](store_reply reply) {
         --*open;
+        reply.number = number;
         session->port.send(link::service_word::store_reply, model::encode(reply));
+      };
+      if (const auto allowed = session->pod ? session->pod->check_call(request) : unit{}; !allowed)
+        respond({.code = allowed.error().code, .message = allowed.error().message});
+      else if (request.kind == store_call::kind_type::upload_piece)
+        upload(member, std::move(request), respond);
+      else
+        respond(
+          serve_store_call(request, *member.blob_store().service(), input_locator_of(member)));
+    });
+  }
+
+  static void upload(node& member, store_call call,
+                     const std::function<void(store_reply)>& respond) {
+    member.blob_store().uploads()->upload(
+      {call.scope, call.sha256, call.upload_id, call.size, call.offset, std::move(call.bytes)},
+      [respond](const result<blobs::upload_progress>& progress) {
+        if (progress)
+          respond({.next_offset = progress->next_offset, .is_complete = progress->is_complete});
+        else
+          respond({.code = progress.error().code, .message = progress.error().message});
       });
   }
 
   node& node_;
+  relayed_api api_;
   std::function<void(std::function<void()>)> in_background_;
   std::map<std::uint64_t, std::shared_ptr<executor_session>> sessions_;
+  std::map<std::uint64_t, relayed_calls> api_calls_;
   std::shared_ptr<std::atomic<std::size_t>> open_calls_
     = std::make_shared<std::atomic<std::size_t>>(0);
 };
@@ -108,6 +195,7 @@ private:
 
 result<std::unique_ptr<service_port>>
 start_executor_port(node& member, const std::string& address, std::size_t links_max,
+                    relayed_api api,
                     const std::function<void(std::function<void()>)>& in_background) {
   return service_port::start(
     {.listen = address,
@@ -117,7 +205,7 @@ start_executor_port(node& member, const std::string& address, std::size_t links_
      .serve = {},
      .in_background = in_background,
      .now = wall_ms,
-     .executors = std::make_shared<executor_gateway>(member, in_background)});
+     .executors = std::make_shared<executor_gateway>(member, std::move(api), in_background)});
 }
 
 } // namespace tutti::actors

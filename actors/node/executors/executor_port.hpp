@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/services/service_port.hpp"
+#include "actors/node/executors/relayed_calls.hpp"
 
 namespace tutti::actors {
 
@@ -10,6 +11,7 @@ class node;
 /// that may wait. The node must outlive the port and those calls.
 result<std::unique_ptr<service_port>>
 start_executor_port(node& member, const std::string& address, std::size_t links_max,
+                    relayed_api api,
                     const std::function<void(std::function<void()>)>& in_background);
 
 } // namespace tutti::actors

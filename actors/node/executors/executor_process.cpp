@@ -1,26 +1,23 @@
 #include "actors/node/executors/executor_process.hpp"
 
 #include "actors/executors/agent/delivered_credentials.hpp"
-#include "actors/executors/blobs/file_io.hpp"
-#include "actors/executors/pool/log_archive.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
 #include "actors/executors/scheduler/credential_runner.hpp"
 #include "actors/executors/scheduler/job_words.hpp"
+#include "actors/node/executors/executor_health.hpp"
 #include "actors/node/file_part.hpp"
 #include "actors/node/runner_setup.hpp"
 #include "actors/node/version.hpp"
 #include "actors/transport/sockets/readiness.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
+#include "runtime/model/stored.hpp"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <iostream>
-#include <thread>
 
 namespace tutti::actors {
 
@@ -30,6 +27,13 @@ constexpr std::int64_t executor_stop_grace_ms = 10'000;
 /// A member that acknowledges no heartbeat for this long is left for another.
 constexpr std::int64_t first_ack_timeout_ms = 10'000;
 constexpr std::int64_t left_run_retention_ms = 86'400'000;
+/// After the drain: the grace of the stopped steps, and the time to report them.
+constexpr std::chrono::milliseconds eviction_timeout{executor_stop_grace_ms + 5000};
+/// Kubernetes kills a pod at the end of its own grace period.
+constexpr std::chrono::minutes pod_eviction_timeout{10};
+constexpr std::chrono::milliseconds health_check_interval{500};
+/// If all members are unhealthy, it tries the next one this often.
+constexpr std::int64_t member_move_interval_ms = 10'000;
 
 engine::time_ms executor_wall_ms() {
   return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
@@ -45,12 +49,14 @@ std::string executor_name_of(const config::node_options& options) {
 } // namespace
 
 result<std::unique_ptr<executor_process>>
-executor_process::open(const config::node_options& options, std::function<void()> on_outcome) {
+executor_process::open(const config::node_options& options, std::optional<pod_context> pod,
+                       std::function<void()> on_outcome) {
   auto directory = executor_directory::open(options.data);
   if (!directory)
     return directory.error();
   auto process = std::make_unique<executor_process>(options, std::move(*directory),
                                                     std::move(on_outcome));
+  process->pod_ = std::move(pod);
   if (const auto opened = process->open_runners(); !opened)
     return opened.error();
   return process;
@@ -64,12 +70,16 @@ executor_process::executor_process(const config::node_options& options,
     link_(split_list(options.join),
           {.on_connected = [this] { on_connected(); },
            .on_frame = [this](std::string_view payload) { on_frame(payload); },
+           .on_disconnected = [this] { relay_.on_disconnected(); },
+           .on_api_reply = [this](std::string_view payload) { on_api_reply(payload); },
            .on_rejected = [this](error why) { finish(std::move(why)); }}),
     store_(std::make_shared<remote_store>(std::bind_front(&member_link::call, &link_), session_)),
     credentials_(std::make_shared<delivered_credentials>(options.step_server)) {}
 
 status executor_process::open_runners() {
   auto runs = runner_options_of(options_, directory_.path / "runs");
+  if (pod_)
+    runs.base_env.insert(runs.base_env.end(), pod_->variables.begin(), pod_->variables.end());
   auto isolation = node_isolation::open(options_, runs.step_binary);
   if (!isolation)
     return isolation.error();
@@ -97,12 +107,53 @@ status executor_process::open_runners() {
       credentials_->remove(uuid);
       post_update(to_update(uuid, event, executor_wall_ms()));
     });
+  open_log_uploads();
+  open_relay();
   agent_.emplace(describe(), static_cast<agent_host&>(*this), *launcher_);
+  link_.hub().post([this] { watch_health(); });
   return unit{};
 }
 
+void executor_process::open_log_uploads() {
+  log_uploads_.emplace(log_uploads::dependencies{
+    .runs_directory = directory_.path / "runs",
+    .blobs = store_,
+    .parked = &files_->parked(),
+    .storage_timeout_ms = options_.result_storage_timeout_ms,
+    .logs_of =
+      [this](const std::string& job) {
+        return log_reader{std::bind_front(&executor_process::read_log, this, job)};
+      },
+    .call_aside = std::bind_front(&file_part::call_aside, files_.get()),
+    .on_delayed =
+      [this](const std::string& job, const std::string& obstacle) {
+        log::warning("step-results-waiting", {{"job", job}, {"why", obstacle}});
+        link_.hub().post([this, job, obstacle] { agent_->on_logs_delayed(job, obstacle); });
+      },
+    .on_stored =
+      [this](const std::string& job, const model::log_archive& logs) {
+        link_.hub().post([this, job, logs] { agent_->on_logs_stored(job, logs); });
+      }});
+}
+
+/// Without the relay, steps call their member directly.
+void executor_process::open_relay() {
+  constexpr std::int64_t connections_per_slot = 4;
+  constexpr std::int64_t connections_min = 256;
+  constexpr std::int64_t connections_max = 4000;
+  if (!options_.step_server.empty())
+    return;
+  const auto connections = std::clamp(connections_per_slot * options_.process_slots,
+                                      connections_min, connections_max);
+  if (auto url = relay_.open(directory_.path / "step-api", static_cast<std::size_t>(connections)))
+    credentials_->set_relay_url(std::move(*url));
+  else
+    log::warning("step-api-not-started", {{"why", url.error().message}});
+}
+
 executor_process::~executor_process() {
-  stopping_ = true;
+  if (log_uploads_)
+    log_uploads_->stop();
   if (files_)
     files_->runner()->stop();
   link_.stop();
@@ -115,6 +166,10 @@ executor_process::~executor_process() {
 }
 
 jobs::pool::executor_info executor_process::describe() const {
+  if (pod_)
+    return {.ref = {engine::pod_executor_id(pod_->grant.job_uuid), session_, pod_->grant.pod_name},
+            .slots = 1,
+            .pod_grant = pod_->token.grant};
   auto room = room_of(options_, *isolation_);
   return {.ref = {directory_.id, session_, executor_name_of(options_)},
           .version = std::string{program_version},
@@ -128,6 +183,9 @@ jobs::pool::executor_info executor_process::describe() const {
 // -- the connection -------------------------------------------------------------------------------
 
 status executor_process::connect(const link::node_identity& identity) {
+  acknowledged_ms_ = steady_ms();
+  if (pod_)
+    link_.hub().post([this] { watch_pod_contact(); });
   return link_.open(identity);
 }
 
@@ -135,6 +193,21 @@ void executor_process::on_connected() {
   log::info("member-connected", {{"member", link_.address()}});
   connected_ms_ = steady_ms();
   agent_->on_connected();
+  relay_.on_connected();
+}
+
+void executor_process::on_api_reply(std::string_view payload) {
+  if (auto reply = model::decode<api_reply>(payload))
+    relay_.on_reply(std::move(*reply));
+  else
+    link_.reconnect("it sent a frame that cannot be read");
+}
+
+void executor_process::leave_unhealthy_member() {
+  if (!link_.has_other_addresses() || steady_ms() < next_move_ms_)
+    return;
+  next_move_ms_ = steady_ms() + member_move_interval_ms;
+  link_.reconnect("it is not ready");
 }
 
 void executor_process::on_frame(std::string_view payload) {
@@ -142,13 +215,18 @@ void executor_process::on_frame(std::string_view payload) {
   if (!frame)
     return log::warning("member-frame-not-readable", {{"why", frame.error().message}});
   const auto had_lease = agent_->has_lease();
-  const auto is_ack = std::holds_alternative<jobs::pool::heartbeat_ack>(frame->body);
+  const auto* ack = std::get_if<jobs::pool::heartbeat_ack>(&frame->body);
+  const auto is_ack = ack != nullptr;
+  if (is_ack && ack->is_member_unhealthy)
+    link_.hub().post([this] { leave_unhealthy_member(); });
+  const auto ends_pod = pod_ && std::holds_alternative<jobs::pool::forget_request>(frame->body);
   agent_->on_frame(std::move(*frame));
-  if (agent_->may_exit())
+  if (ends_pod || agent_->may_exit())
     finish(unit{});
   if (!is_ack || !agent_->has_lease())
     return;
   link_.reset_backoff();
+  acknowledged_ms_ = steady_ms();
   // The interval depends on the lease, which only the member knows.
   if (!had_lease)
     tick(++tick_series_);
@@ -176,12 +254,41 @@ void executor_process::drain() {
     draining_ = true;
     agent_->begin_shutdown();
     tick(++tick_series_);
-    link_.hub().after(std::chrono::milliseconds{options_.drain_timeout_ms}, [this] {
-      if (agent_->job_count() > 0)
-        log::warning("drain-timed-out", {{"steps", std::to_string(agent_->job_count())}});
-      finish(unit{});
-    });
+    link_.hub().after(std::chrono::milliseconds{options_.drain_timeout_ms},
+                      [this] { evict_jobs(); });
   });
+}
+
+/// A step that kept running unseen would do its work, and be retried after the lease all the same.
+void executor_process::evict_jobs() {
+  if (agent_->job_count() == 0)
+    return finish(unit{});
+  log::warning("drain-timed-out", {{"steps", std::to_string(agent_->job_count())}});
+  agent_->evict_all();
+  link_.hub().after(pod_ ? pod_eviction_timeout : eviction_timeout, [this] { finish(unit{}); });
+}
+
+void executor_process::watch_pod_contact() {
+  if (std::chrono::milliseconds{steady_ms() - acknowledged_ms_} > pod_context::contact_timeout)
+    return finish(error{ec::unavailable, "the pod has not reached a member for an hour"});
+  link_.hub().after(std::chrono::minutes{1}, [this] { watch_pod_contact(); });
+}
+
+void executor_process::watch_health() {
+  check_health(!problem_.empty());
+  link_.hub().after(health_check_interval, [this] { watch_health(); });
+}
+
+void executor_process::check_health(bool tests_writing) {
+  auto problem = find_disk_problem(directory_.path, options_.reserve_disk_bytes);
+  if (problem.empty() && tests_writing)
+    problem = find_write_problem(directory_.path);
+  if (problem.empty() && !problem_.empty())
+    log::info("executor-healthy");
+  else if (!problem.empty() && problem_.empty())
+    log::error("executor-unhealthy", {{"why", problem}});
+  problem_ = problem;
+  agent_->set_problem(std::move(problem));
 }
 
 void executor_process::finish(status outcome) {
@@ -208,12 +315,16 @@ engine::time_ms executor_process::wall_time() const {
 }
 
 void executor_process::send(const jobs::pool::frame& frame) {
-  link_.send(jobs::pool::encode_frame(frame));
+  link_.send(link::service_word::executor_frame, jobs::pool::encode_frame(frame));
 }
 
 void executor_process::post_update(engine::job_update update) {
-  link_.hub().post(
-    [this, update = std::move(update)]() mutable { agent_->on_update(std::move(update)); });
+  link_.hub().post([this, update = std::move(update)]() mutable {
+    // Before the report frees the slot for the next step.
+    if (update.phase == engine::job_update::phase_type::failed_to_start)
+      check_health(true);
+    agent_->on_update(std::move(update));
+  });
 }
 
 status executor_process::launch(const jobs::pool::run_request& request, std::int64_t lease_ms,
@@ -230,6 +341,9 @@ status executor_process::launch(const jobs::pool::run_request& request, std::int
   auto spec = staged_spec_of(request.order, limits, executor_stop_grace_ms);
   // The agent has looked among the finished attempts already.
   spec.repeated = false;
+  // A Python environment extends the job's own search path.
+  if (pod_)
+    spec.env.emplace(spec.env.begin(), "PATH", pod_->search_path());
   credentials_->add(job.step_uuid, request.credentials, link_.address());
   return launcher_->launch_for(request.order.step, job.credentials, job.isolation, std::move(spec));
 }
@@ -244,40 +358,13 @@ result<jobs::pool::log_piece> executor_process::read_log(const std::string& step
                                std::move(chunk->time_marks)};
 }
 
-void executor_process::store_logs(const std::string& step_uuid, const model::blob_scope& scope) {
-  files_->call_aside([this, step_uuid, scope] {
-    auto archive = upload_logs(step_uuid, scope);
-    if (!archive) {
-      log::warning("step-log-truncated", {{"job", step_uuid}, {"why", archive.error().message}});
-      archive = archive_log_tail(std::bind_front(&executor_process::read_log, this, step_uuid));
-    }
-    link_.hub().post([this, step_uuid, stored = std::move(*archive)] {
-      agent_->on_logs_stored(step_uuid, stored);
-    });
-  });
+void executor_process::store_logs(const std::string& step_uuid, const model::blob_scope& scope,
+                                  bool has_succeeded) {
+  log_uploads_->store(step_uuid, scope, has_succeeded);
 }
 
-result<model::log_archive> executor_process::upload_logs(const std::string& step_uuid,
-                                                         const model::blob_scope& scope) {
-  // In the run directory, so that it is removed with it.
-  const auto path = (directory_.path / "runs" / step_uuid / "log-archive").string();
-  const worker::unique_fd file{
-    ::open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600)};
-  if (!file)
-    return blobs::file_error("create", path, errno);
-  const auto index_position = write_log_archive(
-    std::bind_front(&executor_process::read_log, this, step_uuid),
-    [&](std::string_view bytes) { return blobs::write_fully(file.get(), path, bytes); });
-  if (!index_position)
-    return index_position.error();
-  const files::file_transfer transfer{*store_, [this](std::chrono::milliseconds backoff) {
-                                        std::this_thread::sleep_for(backoff);
-                                        return !stopping_;
-                                      }};
-  auto blob = transfer.upload(scope, file.get());
-  if (!blob)
-    return blob.error();
-  return model::log_archive{.blob = std::move(*blob), .index_position = *index_position};
+void executor_process::abandon_logs(const std::string& step_uuid) {
+  log_uploads_->abandon(step_uuid);
 }
 
 void executor_process::erase(const std::string& step_uuid) {

@@ -4,7 +4,10 @@
 #include "actors/executors/agent/member_link.hpp"
 #include "actors/executors/agent/remote_store.hpp"
 #include "actors/executors/process/run_cleaner.hpp"
+#include "actors/node/executors/api_relay.hpp"
 #include "actors/node/executors/executor_directory.hpp"
+#include "actors/node/executors/log_uploads.hpp"
+#include "actors/node/executors/pod_context.hpp"
 #include "config/options/node_options.hpp"
 
 #include <atomic>
@@ -25,6 +28,7 @@ class executor_process final : agent_host {
 public:
   /// `on_outcome` is called once, on another thread, when `outcome` is set.
   static result<std::unique_ptr<executor_process>> open(const config::node_options& options,
+                                                        std::optional<pod_context> pod,
                                                         std::function<void()> on_outcome);
 
   executor_process(const config::node_options& options, executor_directory directory,
@@ -37,7 +41,8 @@ public:
 
   status connect(const link::node_identity& identity);
 
-  /// Takes no more jobs. `outcome` is set when the others have finished, or after `drain-timeout`.
+  /// Takes no more jobs. `outcome` is set when the others have finished. After `drain-timeout`,
+  /// they are stopped and reported as lost.
   void drain();
 
   /// Set once the process should exit.
@@ -51,8 +56,14 @@ private:
   void post_update(engine::job_update update);
   void tick(std::uint64_t series);
   void finish(status outcome);
-  result<model::log_archive> upload_logs(const std::string& step_uuid,
-                                         const model::blob_scope& scope);
+  void open_log_uploads();
+  void open_relay();
+  void on_api_reply(std::string_view payload);
+  void leave_unhealthy_member();
+  void watch_pod_contact();
+  void watch_health();
+  void check_health(bool tests_writing);
+  void evict_jobs();
 
   std::int64_t steady_ms() const override;
   engine::time_ms wall_time() const override;
@@ -61,28 +72,35 @@ private:
                 bool login_required) override;
   result<jobs::pool::log_piece> read_log(const std::string& step_uuid, bool of_stderr,
                                          std::int64_t offset, std::int64_t limit) override;
-  void store_logs(const std::string& step_uuid, const model::blob_scope& scope) override;
+  void store_logs(const std::string& step_uuid, const model::blob_scope& scope,
+                  bool has_succeeded) override;
+  void abandon_logs(const std::string& step_uuid) override;
   void erase(const std::string& step_uuid) override;
   void save_draining(bool draining) override;
 
   config::node_options options_;
   executor_directory directory_;
+  std::optional<pod_context> pod_; ///< if it runs the one job of a pod
   std::function<void()> on_outcome_;
   std::uint64_t session_ = random_executor_number();
   member_link link_;
+  api_relay relay_{link_};
   std::shared_ptr<remote_store> store_;
   std::shared_ptr<const node_isolation> isolation_;
   std::shared_ptr<worker::process_runner> runner_;
   std::unique_ptr<worker::run_cleaner> cleaner_;
   std::unique_ptr<file_part> files_;
+  std::optional<log_uploads> log_uploads_;
   std::shared_ptr<delivered_credentials> credentials_;
   std::shared_ptr<credential_runner> launcher_;
   std::optional<job_agent> agent_;
   std::atomic<bool> login_required_{false};
   bool sandbox_warned_ = false;
-  std::atomic<bool> stopping_{false};
+  std::string problem_; ///< why it takes no jobs
+  std::int64_t next_move_ms_ = 0;
   std::uint64_t tick_series_ = 0; ///< timers of earlier series are ignored
   std::int64_t connected_ms_ = 0;
+  std::int64_t acknowledged_ms_ = 0;
   bool draining_ = false;
   bool announced_ready_ = false;
   mutable std::mutex outcome_mutex_;

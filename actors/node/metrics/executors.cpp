@@ -11,16 +11,21 @@ void add_executors(exposition& out, pool_handle& pool, engine::time_ms now) {
   if (!cluster)
     return;
   std::uint64_t draining = 0;
+  std::uint64_t unhealthy = 0;
   std::uint64_t slots = 0;
   std::uint64_t used = 0;
   for (const auto& executor : cluster->executors) {
-    draining += executor.draining ? 1 : 0;
+    unhealthy += executor.problem.empty() ? 0 : 1;
+    draining += executor.draining && executor.problem.empty() ? 1 : 0;
     slots += executor.draining ? 0 : executor.slots;
     used += executor.running;
   }
   const auto count = out.gauge("tutti_executors", "Connected executors of the cluster.");
-  count.add(cluster->executors.size() - draining, {{"state", "active"}});
+  count.add(cluster->executors.size() - draining - unhealthy, {{"state", "active"}});
   count.add(draining, {{"state", "draining"}});
+  count.add(unhealthy, {{"state", "unhealthy"}});
+  out.gauge("tutti_executors_lost", "Executors that were lost without a drain in the last hour.")
+    .add(cluster->lost.size());
   out.gauge("tutti_executor_slots", "Process slots of all active executors.").add(slots);
   out.gauge("tutti_executor_slots_used", "Steps on all executors.").add(used);
   const auto depth = out.gauge("tutti_executor_queue_depth",

@@ -72,6 +72,8 @@ void add_replication(exposition& out, const node& of, const log_report& log) {
   const auto links = out.gauge("tutti_peers", "Other nodes, by the state of the link to them.");
   links.add(up, {{"state", "up"}});
   links.add(std::ssize(peers) - up, {{"state", "down"}});
+  out.gauge("tutti_peers_relayed", "Other nodes that are reached only through a third one.")
+    .add(std::ranges::count_if(peers, [](const auto& peer) { return peer.via != 0; }));
 }
 
 void add_http(exposition& out, const sources& from) {
@@ -111,6 +113,8 @@ void add_blobs(exposition& out, const blob_part& part) {
   bytes.add(totals.row_bytes, {{"location", "database"}});
   out.gauge("tutti_blob_pending_deletions", "Removed instances whose blobs are not deleted yet.")
     .add(totals.pending_deletions);
+  out.gauge("tutti_blob_store_rejected", "1 if blob-store is not the store of this cluster.")
+    .add(part.rejection().has_value());
   out.gauge("tutti_blob_uploads", "Unfinished uploads on this node.")
     .add(part.service()->staging().upload_count());
   const auto& counters = part.service()->counters();
@@ -135,6 +139,8 @@ void add_backup_health(exposition& out, const sources& from) {
     .gauge("tutti_backup_lost_blobs",
            "Blobs that the newest backup lacks and that have not expired.")
     .add(from.backup_lost_blobs);
+  out.gauge("tutti_backup_pending_blobs", "Blobs that the next backup still has to copy.")
+    .add(from.backup_pending_blobs);
 }
 
 void add_resources(exposition& out, const sources& from) {
@@ -170,6 +176,7 @@ std::string scrape(const sources& from) {
   exposition out;
   out.gauge("tutti_build_info", "Always 1.").add(1, {{"version", std::string{program_version}}});
   out.gauge("tutti_ready", "1 if the node takes work.").add(from.ready);
+  out.gauge("tutti_paused", "1 from a restore until the cluster is resumed.").add(from.is_paused);
   const auto counted = add_work(out, from.of, keepers);
   const auto sources_counted = add_source_metrics(out, from.of, keepers);
   const auto sinks_counted = add_sink_metrics(out, from.of);

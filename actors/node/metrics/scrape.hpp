@@ -17,6 +17,8 @@ struct sources {
   std::optional<engine::time_ms> backup_age_ms{};
   std::int64_t backup_failures = 0;
   std::int64_t backup_lost_blobs = 0;
+  std::int64_t backup_pending_blobs = 0;
+  bool is_paused = false;
 };
 
 /// The text for `GET /metrics`. It asks no other node, and counts work only in the shards that this

@@ -16,7 +16,11 @@ bool add_source_metrics(exposition& out, const node& of,
   const auto failures = out.gauge("tutti_source_failures", "Failed checks in a row.");
   const auto lag = out.gauge("tutti_source_lag", "Facts that are known to be waiting.");
   const auto unreadable = out.counter("tutti_source_unreadable_messages_total",
-                                      "Messages that were skipped.");
+                                      "Messages that could not be decoded.");
+  const auto kept = out.gauge("tutti_source_kept_messages",
+                              "Unreadable messages that wait to be decoded or discarded.");
+  const auto rejected = out.counter("tutti_source_rejected_requests_total",
+                                    "Webhook requests that were not authentic or too large.");
   std::map<std::string_view, std::int64_t> counts{
     {"new", 0}, {"ok", 0}, {"failing", 0}, {"behind", 0}, {"overdue", 0}};
   std::size_t named = 0;
@@ -29,6 +33,8 @@ bool add_source_metrics(exposition& out, const node& of,
     failures.add(source.status.failure_count, with);
     lag.add(source.status.lag, with);
     unreadable.add(source.status.unreadable_count, with);
+    kept.add(source.status.kept.count, with);
+    rejected.add(source.status.rejection_count, with);
     return true;
   };
   auto is_complete = true;

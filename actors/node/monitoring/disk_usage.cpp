@@ -64,7 +64,7 @@ void add_blob_directories(std::vector<workflow_size>& workflows, const std::file
                           usage_clock::time_point deadline) {
   for (const auto& directory : sample_folder(root).first) {
     auto id = directory.filename().string();
-    if (id == blobs::uploads_directory)
+    if (id == blobs::uploads_directory || id == blobs::owner_marker)
       continue;
     const auto bytes = estimate_size(directory, deadline).bytes;
     const auto known = std::find_if(workflows.begin(), workflows.end(),

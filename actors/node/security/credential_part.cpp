@@ -4,6 +4,7 @@
 #include "actors/api/security/audit_hook.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/node_reads.hpp"
 #include "actors/security/audit/audit_log.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/connections/connection_store.hpp"
@@ -15,6 +16,8 @@
 #include "runtime/base/log.hpp"
 #include "runtime/engine/audit/state.hpp"
 #include "runtime/engine/blob/client.hpp"
+#include "runtime/engine/job/events_file.hpp"
+#include "runtime/engine/views/sources/run_events.hpp"
 
 #include <cstdlib>
 #include <deque>
@@ -242,6 +245,13 @@ result<engine::credentials> credential_part::look_up(const engine::credential_re
         return added.error();
       continue;
     }
+    if (wanted.secret == engine::events_file_reference) {
+      auto events = events_file_for(request);
+      if (!events)
+        return launch_refusal(events.error(), "The step cannot have $" + name + ": ");
+      out.files.emplace_back(name, std::move(*events));
+      continue;
+    }
     auto value = secret_for(request, wanted);
     if (!value)
       return launch_refusal(value.error(),
@@ -297,6 +307,17 @@ status credential_part::add_connection(const engine::credential_request& request
   to.masked_names.insert(to.masked_names.end(), resolved->masked_names.begin(),
                          resolved->masked_names.end());
   return unit{};
+}
+
+result<std::string>
+credential_part::events_file_for(const engine::credential_request& request) const {
+  const auto scope = engine::blob_scope_of(request.order, request.step);
+  const auto may_view = [&](const std::string& signal) {
+    return require_of_owner(request, {access::role::view, access::resource::signal, signal});
+  };
+  return read_shards(node_, [&](const engine::shard_reader& rows) {
+    return engine::views::run_events_file(rows, {scope.workflow_id, scope.instance_id}, may_view);
+  });
 }
 
 result<std::string> credential_part::secret_for(const engine::credential_request& request,

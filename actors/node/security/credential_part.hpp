@@ -66,6 +66,7 @@ private:
                           const access::right& right) const;
   status add_connection(const engine::credential_request& request, const std::string& variable,
                         const std::string& name, engine::credentials& to) const;
+  result<std::string> events_file_for(const engine::credential_request& request) const;
   result<std::string> secret_for(const engine::credential_request& request,
                                  const model::secret_reference& wanted) const;
   engine::default_environment server_variables(bool is_local) const;

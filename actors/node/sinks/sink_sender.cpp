@@ -18,6 +18,9 @@ constexpr std::chrono::milliseconds sink_idle_interval{1000};
 constexpr std::chrono::milliseconds sink_backoff_min{1000};
 constexpr std::chrono::milliseconds sink_backoff_max{60'000};
 constexpr long sink_status_bad_request = 400;
+constexpr long sink_status_server_error = 500;
+/// A receiver that fails at random also returns 500, so one confirmation proves little.
+constexpr int sink_server_error_confirmations = 3;
 
 /// Other statuses, even 400, also result from a wrong secret or URL, which an operator can fix.
 bool rejects_event_permanently(long status_code) {
@@ -128,7 +131,8 @@ void sink_sender::start_batch(const lane_id& id) {
     return;
   const engine::batch_context context{.origin = {client_.cluster_name(), list->salt},
                                       .shard = id.first,
-                                      .now = wall_ms()};
+                                      .now = wall_ms(),
+                                      .singly_through = lanes_.at(id).singly_through};
   auto batch = cursor ? engine::read_sink_batch(rows, *sink, (*cursor)->seq, context)
                       : cursor.error();
   if (!batch) {
@@ -159,25 +163,44 @@ void sink_sender::send_next(const lane_id& id) {
 }
 
 void sink_sender::on_response(const lane_id& id, const sink_response& response) {
-  const auto finish = [this, id](const sink_response& last, bool is_event_invalid) {
-    auto& state = lanes_.at(id);
-    const auto is_skipped = is_event_invalid || rejects_event_permanently(last.status);
-    if (is_skipped)
-      log::warning("sink-event-rejected", {{"sink", state.endpoint.request.owner},
-                                           {"event", state.batch.requests.front().id},
-                                           {"why", last.error}});
-    if (last.error.empty() || is_skipped)
-      state.batch.complete_request(!is_skipped);
-    else
-      state.batch.report.error = last.error;
-    send_next(id);
-  };
+  auto& state = lanes_.at(id);
+  const auto& request = state.batch.requests.front();
+  const auto may_be_event = response.status == sink_status_bad_request
+                            || response.status == sink_status_server_error;
+  if (may_be_event && request.event_count > 1)
+    state.singly_through = request.through;
+  else if (may_be_event && !state.stored_error.empty())
+    return probe(id, response);
+  finish_request(id, response, false);
+}
+
+void sink_sender::finish_request(const lane_id& id, const sink_response& last, bool is_confirmed) {
+  auto& state = lanes_.at(id);
+  state.confirmation_count = is_confirmed ? state.confirmation_count + 1 : 0;
+  const auto required = last.status == sink_status_server_error ? sink_server_error_confirmations
+                                                                : 1;
+  const auto is_skipped = state.confirmation_count >= required
+                          || rejects_event_permanently(last.status);
+  if (is_skipped) {
+    state.confirmation_count = 0;
+    state.backoff = {};
+    log::warning("sink-event-rejected", {{"sink", state.endpoint.request.owner},
+                                         {"event", state.batch.requests.front().id},
+                                         {"why", last.error}});
+  }
+  if (last.error.empty() || is_skipped)
+    state.batch.complete_request(!is_skipped);
+  else
+    state.batch.report.error = last.error;
+  send_next(id);
+}
+
+// The event is at fault only if the receiver accepts a test event and then rejects this one again.
+void sink_sender::probe(const lane_id& id, const sink_response& rejection) {
   const auto list = node_.sinks_of(id.first).get();
   const auto* sink = sink_with_id(list.get(), id.second);
-  if (response.status != sink_status_bad_request || lanes_.at(id).stored_error.empty() || !sink)
-    return finish(response, false);
-  // A retry got 400. The event is at fault only if the receiver accepts a test event and then
-  // rejects this one again.
+  if (!sink)
+    return finish_request(id, rejection, false);
   const auto send = [this, id](const engine::sink_request& request,
                                const sink_client::response_handler& next) {
     client_.send(lanes_.at(id).endpoint, request, wall_ms(),
@@ -189,12 +212,13 @@ void sink_sender::on_response(const lane_id& id, const sink_response& response) 
                                       .shard = id.first,
                                       .now = wall_ms()};
   send(engine::sink_test_request(*sink, context),
-       [this, id, response, finish, send](const sink_response& tested) {
+       [this, id, rejection, send](const sink_response& tested) {
          if (!tested.error.empty())
-           return finish(response, false);
-         send(lanes_.at(id).batch.requests.front(), [finish](const sink_response& repeated) {
-           finish(repeated, repeated.status == sink_status_bad_request);
-         });
+           return finish_request(id, rejection, false);
+         send(lanes_.at(id).batch.requests.front(),
+              [this, id, expected = rejection.status](const sink_response& repeated) {
+                finish_request(id, repeated, repeated.status == expected);
+              });
        });
 }
 

@@ -41,6 +41,8 @@ private:
     engine::sink_batch batch{};
     sink_endpoint endpoint{};
     std::string stored_error{};
+    std::int64_t singly_through = 0; ///< see `batch_context`
+    int confirmation_count = 0;      ///< retries in a row in which only the event was rejected
     std::chrono::milliseconds backoff{0};
     clock::time_point retry_at{};
   };
@@ -60,6 +62,9 @@ private:
   void start_batch(const lane_id& id);
   void send_next(const lane_id& id);
   void on_response(const lane_id& id, const sink_response& response);
+  /// Finds out whether the event or the receiver is the cause of `rejection`.
+  void probe(const lane_id& id, const sink_response& rejection);
+  void finish_request(const lane_id& id, const sink_response& last, bool is_confirmed);
   void commit(const lane_id& id);
   void release(const lane_id& id, bool succeeded);
   bool is_current(const lane_id& id) const;

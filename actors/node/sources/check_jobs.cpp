@@ -12,7 +12,7 @@ void check_jobs::open(std::shared_ptr<worker::job_runner> runner, sandbox_planne
   // Nobody reads the result of a check after a restart.
   limits_.orphan_grace_ms = 0;
   limits_.lease_ms = 0;
-  limits_.output_max_chars = std::int64_t{8} << 20U;
+  limits_.output_max_chars = std::int64_t{16} << 20U;
 }
 
 void check_jobs::set_handler(update_handler handler) {

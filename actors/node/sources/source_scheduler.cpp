@@ -7,6 +7,7 @@
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/connections/connection_store.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/source/check.hpp"
 #include "runtime/engine/source/decode.hpp"
 #include "runtime/engine/views/views.hpp"
@@ -28,6 +29,7 @@ namespace {
 constexpr std::chrono::milliseconds source_scan_interval{500};
 constexpr std::size_t checks_per_job_max = 100;
 constexpr std::size_t check_job_bytes_max = std::size_t{512} << 10U;
+constexpr std::size_t check_job_page_bytes_max = std::size_t{4} << 20U;
 constexpr std::size_t waiting_source_tests_max = 100;
 constexpr std::size_t checks_at_workers_max = 10'000;
 /// A source whose last check took longer, or failed, shares no process with the others.
@@ -97,8 +99,8 @@ std::function<void()> source_scheduler::waker() const {
   return [shared = shared_] { shared->wake(); };
 }
 
-void source_scheduler::test(model::source definition, result_handler done) {
-  pending_check pending{.check = {.source = {.definition = std::move(definition)}},
+void source_scheduler::test(engine::source_check check, result_handler done) {
+  pending_check pending{.check = std::move(check),
                         .on_tested = std::move(done),
                         .deadline = wall_ms() + test_pickup_ms};
   std::unique_lock guard{shared_->mutex};
@@ -303,6 +305,30 @@ void source_scheduler::start_due_checks() {
   }
 }
 
+/// Pages may have megabytes, so they are read last. The checks that no longer fit stay due.
+status source_scheduler::add_pages(batch& next) const {
+  if (node_.cluster() && node_.cluster()->protocol() < engine::protocol_5)
+    return unit{};
+  std::size_t bytes = 0;
+  std::size_t count = 0;
+  for (; count < next.checks.size() && bytes < check_job_page_bytes_max; ++count) {
+    auto& pending = next.checks[count];
+    const auto& signal = pending.check.source.definition.signal;
+    const shard_rows reader{node_.rows(),
+                            engine::shard_of(engine::signal_entity(signal), node_.shards())};
+    auto pages = pending.on_tested ? std::vector<engine::cursor_page>{}
+                                   : engine::read_cursor_pages(reader, signal);
+    if (!pages)
+      return pages.error();
+    for (const auto& page : *pages)
+      bytes += page.text->size();
+    pending.check.pages = std::move(*pages);
+  }
+  for (; next.checks.size() > count; next.checks.pop_back())
+    shared_->release(next.checks.back().check.source.definition.signal);
+  return unit{};
+}
+
 void source_scheduler::launch(batch next) {
   const auto uuid = std::string{check_jobs::uuid_prefix} + auth::random_hex(16);
   if (const auto started = start_job(uuid, next); !started) {
@@ -315,6 +341,8 @@ void source_scheduler::launch(batch next) {
 }
 
 status source_scheduler::start_job(const std::string& uuid, batch& next) const {
+  if (auto added = add_pages(next); !added)
+    return added;
   const auto& definition = next.checks.front().check.source.definition;
   worker::job_spec spec;
   if (const auto& name = definition.connection; !name.empty()) {

@@ -33,7 +33,7 @@ public:
   void stop();
 
   std::function<void()> waker() const override;
-  void test(model::source definition, result_handler done) override;
+  void test(engine::source_check check, result_handler done) override;
   result<boost::json::array> take(const engine::shard_reader& rows, const std::string& type,
                                   std::size_t count) override;
   void report(const std::string& type, const boost::json::value& outcome,
@@ -79,6 +79,7 @@ private:
   std::vector<pending_check> take_tests(const std::string& worker_type, std::size_t count);
   void start_due_checks();
   std::vector<batch> due_batches() const;
+  status add_pages(batch& next) const;
   void launch(batch next);
   status start_job(const std::string& uuid, batch& next) const;
   void finish(const pending_check& pending, engine::commit_source found,

@@ -26,12 +26,13 @@ bool brings_new_work(const engine::message& x) {
     return change->action != engine::backfill_action::stop;
   return is_any_of<engine::push_definition, engine::start_run, engine::restart_instance,
                    engine::restart_iteration, engine::announce_signal, engine::put_job_template,
-                   engine::start_backfill, engine::put_blob_rows>(x);
+                   engine::start_backfill, engine::put_blob_rows, engine::rerun_keys>(x);
 }
 
 bool cleans_up(const engine::message& x) {
   if (const auto* bulk = std::get_if<engine::create_bulk_action>(&x))
-    return bulk->spec.kind != engine::bulk_kind::restart;
+    return bulk->spec.kind != engine::bulk_kind::restart
+           && bulk->spec.kind != engine::bulk_kind::rerun;
   return is_any_of<engine::delete_workflow, engine::change_properties, engine::change_activation,
                    engine::pause_workflow, engine::stop_workflow, engine::stop_instance,
                    engine::act_on_step>(x)

@@ -59,7 +59,8 @@ void shard_keeper::recover() {
   }
   const auto& protocol = deps_.entity.protocol;
   if ((!protocol || protocol() >= engine::retention_protocol)
-      && engine::census_is_outdated(disk, deps_.entity.options->retention))
+      && engine::census_is_outdated(disk, deps_.entity.options->retention,
+                                    !protocol || protocol() >= engine::protocol_5))
     deliver({engine::census_entity(deps_.shard), engine::make_message(engine::resume_entity{})},
             origin::request, 0, {});
   admit_due();

@@ -78,6 +78,7 @@ struct peer_state {
   std::string last_error;        ///< why it is not up; empty if it was not tried yet
   std::uint64_t frames_sent = 0;
   std::uint64_t frames_refused = 0; ///< queue full or not connected
+  node_no via = 0;                  ///< relays the frames while the direct link is down; 0: none
 };
 
 /// Frames to the other members. `hub` carries them over sockets; a simulation has its own.

@@ -21,6 +21,8 @@ enum class service_word : frame_kind {
   executor_frame = 74,
   store_call = 75,
   store_reply = 76,
+  api_call = 77,
+  api_reply = 78,
 };
 
 /// A request to the route table. Answers come in any order.

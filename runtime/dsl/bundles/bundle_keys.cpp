@@ -2,6 +2,8 @@
 
 #include "runtime/base/relative_path.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/dsl/job_type.hpp"
+#include "runtime/dsl/pod_keys.hpp"
 #include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/model/blob.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
@@ -40,6 +42,18 @@ bool is_process_job(const node& job) {
   return std::any_of(types::all().begin(), types::all().end(), [&](const auto& type) {
     return !type.map.empty() && types::runs_process(type.id) && job.find(type.map);
   });
+}
+
+/// A plain pod cannot have a bundle, and a shell job with a param named `kubernetes` never got one.
+bool excludes_shared_bundle(const node& job) {
+  const auto* pod = job.find("kubernetes");
+  if (pod == nullptr)
+    return false;
+  const auto* type = declared_type(job);
+  if (type != nullptr && type->pod == model::step_types::pod_support::executor)
+    return type->id == model::step_type::shell && !names_pod_image(*pod);
+  const auto* executor = pod->value.find("executor");
+  return executor == nullptr || lower(executor->value.text) != "true";
 }
 
 void collect_jobs(node& tree, std::string_view key, std::vector<node*>& jobs) {
@@ -109,7 +123,7 @@ bool replace_bundle_keys(node& document, const bundle_packer& pack, report& out)
   collect_jobs(workflow->value, {}, jobs);
   const auto has_working_dir = [](const node* job) { return job->find("working_dir") != nullptr; };
   const auto inherits = [](const node* job) {
-    return is_process_job(*job) && !job->find("kubernetes") && !job->find(model::bundle_param);
+    return is_process_job(*job) && !excludes_shared_bundle(*job) && !job->find(model::bundle_param);
   };
   bundle_replacer replacer{pack, strict, out};
   auto shared = std::any_of(jobs.begin(), jobs.end(), inherits)

@@ -22,6 +22,8 @@ enum class source_value : std::uint8_t {
   secret,
   choice,
   pattern,
+  /// One pattern, or a list of them.
+  patterns,
   pointer,
   pointers,
   duration,
@@ -40,9 +42,9 @@ struct source_setting {
   std::int64_t most = 0;
 };
 
-constexpr std::array<source_setting, 24> source_settings{{
+constexpr std::array<source_setting, 28> source_settings{{
   {"webhook", "secret", source_value::secret, true},
-  {"webhook", "verify", source_value::choice, false, "standard,hmac,bearer"},
+  {"webhook", "verify", source_value::choice, false, "standard,hmac,bearer,github,stripe,slack"},
   {"webhook", "signature_header"},
   {"webhook", "id_header"},
   {"webhook", "max_bytes", source_value::integer, false, "", 1 << 20},
@@ -50,6 +52,8 @@ constexpr std::array<source_setting, 24> source_settings{{
   {"webhook,kafka,sqs", "format", source_value::choice, false, "json,cloudevents,s3"},
   {"webhook,kafka,sqs", "params", source_value::pointers},
   {"webhook,kafka,sqs", "id", source_value::pointer},
+  {"webhook,kafka,sqs", "unreadable", source_value::choice, false, "keep,skip"},
+  {"files", "exclude", source_value::patterns},
   {"webhook,kafka,sqs,files", "pattern", source_value::pattern},
   {"sql,iceberg,kafka,sqs", "connection", source_value::connection, true},
   {"files,delta", "connection", source_value::connection},
@@ -60,9 +64,11 @@ constexpr std::array<source_setting, 24> source_settings{{
   {"sql", "cursor"},
   {"sql", "start", source_value::scalar},
   {"sql", "lookback", source_value::distance},
+  {"sql", "returning_rows", source_value::choice, false, "send,skip"},
   {"sql", "dataset"},
   {"iceberg", "table", source_value::string, true},
   {"iceberg,delta", "per", source_value::choice, false, "partition,commit"},
+  {"iceberg,delta", "max_reset", source_value::integer, false, "", 1'000'000'000},
   {"kafka", "topic", source_value::string, true},
   {"sqs", "queue", source_value::string, true},
 }};
@@ -79,7 +85,8 @@ std::string source_string_violation(const source_setting& setting, const std::st
       const auto valid = model::check_connection_name(text);
       return valid ? "" : valid.error().message;
     }
-    case source_value::pattern: {
+    case source_value::pattern:
+    case source_value::patterns: {
       const auto pattern = model::key_pattern::parse(text);
       return pattern ? "" : pattern.error().message;
     }
@@ -130,6 +137,8 @@ private:
     const auto is_distance = setting.value == source_value::distance;
     if (setting.value == source_value::pointers) {
       read_pointers(setting, item, here);
+    } else if (setting.value == source_value::patterns) {
+      read_patterns(setting, item, here);
     } else if (setting.value == source_value::duration || (is_distance && !is_integer)) {
       settings_[key + "_ms"] = read_source_duration(item, 0, here, out_).value_or(0);
     } else if (setting.value == source_value::integer || is_distance) {
@@ -160,6 +169,14 @@ private:
       pointers[param.key.text] = read_string(setting, param, path{here, param.key.text});
   }
 
+  void read_patterns(const source_setting& setting, const entry& item, const path& here) {
+    auto& patterns = settings_[item.key.text].emplace_array();
+    if (item.value.kind != node_kind::list)
+      patterns.emplace_back(read_string(setting, item, here));
+    for (const auto& pattern : item.value.items)
+      patterns.emplace_back(read_string(setting, entry{item.key, pattern}, here));
+  }
+
   bool has(std::string_view key) const { return map_.value.find(key) != nullptr; }
 
   bool is_set_to(std::string_view key, std::string_view text) const {
@@ -182,6 +199,7 @@ private:
       return check_location();
     if (type == "sql" && has("cursor")) {
       require("start", " with cursor: the value of :cursor in the first check");
+      forbid("returning_rows", "with cursor");
     } else if (type == "sql") {
       forbid("start", "without cursor");
       forbid("lookback", "without cursor");

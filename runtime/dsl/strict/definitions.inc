@@ -98,6 +98,7 @@ signal_triggers:
           properties:
             match_params: {type: object, additionalProperties: {properties: {value: {}, operator: *text}}}
             join_keys: *texts
+            within: {type: object, additionalProperties: *text}
       params: {$ref: longParams}
       condition: *text
       dedup_expr: *text
@@ -107,6 +108,7 @@ signal_dependencies:
   items:
     properties:
       name: *text
+      any_date_format: {type: boolean}
       match_params: {type: object, additionalProperties: {properties: {param: {$ref: longParam}, operator: *text}}}
 signal_outputs: {type: array, items: {properties: {name: *text, params: {$ref: longParams}, payload: {$ref: longParams}}}}
 retry:

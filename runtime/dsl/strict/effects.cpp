@@ -4,6 +4,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/keys.hpp"
 #include "runtime/dsl/pipelines/start_conditions.hpp"
+#include "runtime/dsl/pod_keys.hpp"
 #include "runtime/dsl/scalar.hpp"
 #include "runtime/dsl/short_forms.hpp"
 #include "runtime/dsl/strict/variables.hpp"
@@ -164,6 +165,10 @@ private:
         account && type && !model::step_types::runs_process(type->id)
         && !model::step_types::accepts_pod(*type) && type->id != model::step_type::worker)
       reject(*account, "this applies only to jobs that run a process or a pod");
+    if (const auto* pod = map_.find("kubernetes");
+        pod && type && type->id == model::step_type::shell && !map_.find("sub_type")
+        && has_built_in_type() && !names_pod_image(*pod))
+      reject(*pod, "a pod needs an image; write kubernetes: {image: NAME}");
     if (const auto* interpreter = find_by_name(map_, "interpreter");
         interpreter && interpreter->key.text != "interpreter" && map_.find("command"))
       reject(*interpreter, "this applies only to a script, and has no effect on a command");

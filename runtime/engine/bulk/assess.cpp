@@ -6,6 +6,7 @@
 #include "runtime/engine/bulk/reasons.hpp"
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/survey/same_work.hpp"
 
 #include <fmt/core.h>
 
@@ -46,7 +47,7 @@ public:
                                                                   : "The workflow is not paused");
   }
 
-  result<bulk_item_status> of_run(same_work_finder& same_work) const {
+  result<bulk_item_status> of_run() const {
     const views::run_name name{item_.workflow_id, item_.instance_id, item_.run_id};
     const auto run = views::read_summary(rows_, name);
     const auto next
@@ -60,7 +61,7 @@ public:
                       fmt::format("Run {} of {} does not exist or has expired", name.run_id,
                                   bulk_instance_label(name))));
     if (kind_ == bulk_kind::restart)
-      return *next ? of_restarted(**next) : of_restart({.name = name, .summary = **run}, same_work);
+      return *next ? of_restarted(**next) : of_restart({.name = name, .summary = **run});
     if (kind_ == bulk_kind::acknowledge)
       return of_acknowledgement(**run, next->has_value());
     return of_stop(**run);
@@ -113,7 +114,7 @@ private:
                                                  : already_restarted();
   }
 
-  result<bulk_item_status> of_subworkflow(const same_work_finder::known_run& run) const {
+  result<bulk_item_status> of_subworkflow(const views::survey::known_run& run) const {
     const auto view = views::read_run(rows_, run.name);
     if (!view)
       return view.error();
@@ -129,14 +130,13 @@ private:
                                    bulk_instance_label(run.name), parent));
   }
 
-  result<bulk_item_status> of_restart(const same_work_finder::known_run& run,
-                                      same_work_finder& same_work) const {
+  result<bulk_item_status> of_restart(const views::survey::known_run& run) const {
     const auto& summary = run.summary;
     if (!is_terminal(summary.status) || summary.status == model::run_status::succeeded)
       return not_applicable(summary);
     if (!summary.parent_workflow_id.empty())
       return of_subworkflow(run);
-    const auto repeat = same_work.find_repeat(run);
+    const auto repeat = views::survey::find_repeat(rows_, run);
     if (!repeat)
       return repeat.error();
     if (const auto& other = *repeat; other && is_terminal(other->summary.status))
@@ -165,7 +165,7 @@ private:
 } // namespace
 
 result<bulk_item_status> assess_bulk_item(const shard_reader& rows, bulk_kind kind,
-                                          const bulk_item& item, same_work_finder& same_work) {
+                                          const bulk_item& item) {
   const auto workflow = views::read_workflow(rows, item.workflow_id);
   if (!workflow)
     return workflow.error();
@@ -175,7 +175,7 @@ result<bulk_item_status> assess_bulk_item(const shard_reader& rows, bulk_kind ki
   const bulk_assessment assessment{rows, kind, item, **workflow};
   if (acts_on_workflows(kind))
     return assessment.of_workflow();
-  return assessment.of_run(same_work);
+  return assessment.of_run();
 }
 
 bool restarts_take_turns(const workflow_state& workflow) {
@@ -207,6 +207,8 @@ bulk_item_status applied_bulk_status(bulk_kind kind, const bulk_item& item) {
       return done("Acknowledged");
     case bulk_kind::pause:
       return done("Paused");
+    case bulk_kind::rerun:
+      return done("Rerun");
     case bulk_kind::resume:
       break;
   }

@@ -1,16 +1,15 @@
 #pragma once
 
-#include "runtime/engine/bulk/same_work.hpp"
 #include "runtime/engine/bulk/state.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
 
 /// The one rule that says what becomes of an item, in its plan and when its turn comes.
 namespace tutti::engine {
 
 /// What the rows say about an item now. `pending` means that its command should be sent. An item
 /// that is `in_progress` is `done` if the rows show its effect. Errors are those of reads.
-/// @param same_work is for the item's workflow
 result<bulk_item_status> assess_bulk_item(const shard_reader& rows, bulk_kind kind,
-                                          const bulk_item& item, same_work_finder& same_work);
+                                          const bulk_item& item);
 
 /// Whether the run strategy stops one run for another, so that restarts must take turns.
 bool restarts_take_turns(const workflow_state& workflow);

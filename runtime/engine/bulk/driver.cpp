@@ -2,6 +2,7 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/engine/bulk/assess.hpp"
+#include "runtime/engine/bulk/rerun_progress.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -56,7 +57,7 @@ public:
     // The second test is for a clock that was set back.
     if (now < wake_time_ && wake_time_ - now <= retry_ms)
       return false;
-    if (!start_next())
+    if (!start_next(now))
       wake_time_ = now + retry_ms;
     return is_busy();
   }
@@ -67,18 +68,19 @@ private:
     claiming,
     applying,
     reporting,
+    rerunning, ///< with any request of a rerun that the next step follows at once
   };
 
-  // The next four return false if the lane has to pause.
+  // The next five return false if the lane has to pause.
 
-  bool start_next() {
+  bool start_next(time_ms now) {
     for (; next_ < end_; ++next_) {
       auto item = read_bulk_item(ports_.rows.of(bulk_entity()), id_, next_);
       if (!item)
         return false;
       item_ = std::move(*item);
       if (!is_finished(item_.status.state))
-        return start_item();
+        return item_.scope ? continue_rerun(now) : start_item();
     }
     return true;
   }
@@ -98,8 +100,36 @@ private:
     return true;
   }
 
+  bool continue_rerun(time_ms now) {
+    const auto action = read_bulk_action(ports_.rows.of(bulk_entity()), id_);
+    const auto allowed = action && ports_.authorize ? ports_.authorize(spec_, item_.workflow_id)
+                                                    : status{unit{}};
+    if (!allowed)
+      return allowed.error().code == ec::forbidden && report(failed_bulk_status(allowed.error()));
+    if (!rerun_)
+      rerun_.emplace(item_);
+    auto step = action ? rerun_->next(ports_.rows, *action, item_, now) : action.error();
+    if (!step || (!step->command && step->status == item_.status))
+      return false;
+    if (step->command) {
+      send(phase::rerunning, workflow_entity(item_.workflow_id),
+           make_message(std::move(*step->command)));
+      return true;
+    }
+    if (step->status.state != bulk_item_state::in_progress)
+      return report(std::move(step->status));
+    item_.status = std::move(step->status);
+    send_status(phase::rerunning);
+    return true;
+  }
+
   bool on_response(const result<answer>& response) {
     const auto completed = std::exchange(phase_, phase::idle);
+    // Only the rows know whether a request without a response has arrived.
+    if (completed == phase::rerunning && !response)
+      rerun_.reset();
+    if (completed == phase::rerunning)
+      return response.has_value();
     if (completed == phase::applying)
       return response ? report(applied_bulk_status(spec_.kind, item_))
                       : on_rejection(response.error());
@@ -133,10 +163,7 @@ private:
                               why.message));
   }
 
-  result<bulk_item_status> assess() {
-    same_work_.refresh();
-    return assess_bulk_item(ports_.rows, spec_.kind, item_, same_work_);
-  }
+  result<bulk_item_status> assess() { return assess_bulk_item(ports_.rows, spec_.kind, item_); }
 
   bool report(bulk_item_status next) {
     item_.status = std::move(next);
@@ -163,7 +190,7 @@ private:
   phase phase_ = phase::idle;
   time_ms wake_time_ = 0;
   bulk_item item_; ///< at `next_`, with the status that was sent last
-  same_work_finder same_work_{ports_.rows};
+  std::optional<rerun_progress> rerun_;
   std::shared_ptr<std::optional<result<answer>>> response_
     = std::make_shared<std::optional<result<answer>>>();
 };

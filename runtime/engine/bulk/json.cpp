@@ -1,6 +1,8 @@
 #include "runtime/engine/bulk/json.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/bulk/rerun_planner.hpp"
+#include "runtime/engine/views/partitions/key_range.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <boost/json.hpp>
@@ -133,6 +135,70 @@ status read_bulk_request_id(const boost::json::value* value, bulk_spec& spec) {
   return unit{};
 }
 
+status read_rerun_flag(const boost::json::value& body, std::string_view name, bool& flag) {
+  const auto* value = bulk_field(body, name);
+  if (value && !value->is_bool())
+    return bad_request(fmt::format("[{}] must be true or false", name));
+  flag = value ? value->get_bool() : flag;
+  return unit{};
+}
+
+status read_rerun_bound(const boost::json::value& body, std::string_view name, std::string& bound) {
+  constexpr std::size_t bytes_max = 200;
+  const auto* value = bulk_field(body, name);
+  if (!value)
+    return unit{};
+  const auto written = value->is_int64()    ? std::to_string(value->get_int64())
+                       : value->is_string() ? std::string{value->get_string()}
+                                            : std::string{};
+  auto read = written.empty() || written.size() > bytes_max
+                ? bad_request("a date, or another value of at most 200 bytes")
+                : views::survey::read_key_bound(written);
+  if (!read)
+    return bad_request(fmt::format("[{}] must be {}", name, read.error().message));
+  bound = std::move(*read);
+  return unit{};
+}
+
+status read_rerun_states(const boost::json::value* list, rerun_scope& scope) {
+  scope.missing = scope.failed = scope.stale = list == nullptr;
+  const auto invalid = bad_request("[states] must be a list of missing, failed and stale");
+  if (!list)
+    return unit{};
+  if (!list->is_array() || list->get_array().empty())
+    return invalid;
+  for (const auto& state : list->get_array()) {
+    if (state != "missing" && state != "failed" && state != "stale")
+      return invalid;
+    (state == "missing" ? scope.missing : state == "failed" ? scope.failed : scope.stale) = true;
+  }
+  return unit{};
+}
+
+status read_rerun_request(const boost::json::value& body, bulk_request& request) {
+  constexpr std::size_t focus_bytes_max = 500;
+  const auto* focus = bulk_field(body, "focus");
+  auto& name = request.spec.focus;
+  if (focus && focus->is_string())
+    name = focus->get_string().subview();
+  if ((!name.starts_with("signal:") && !name.starts_with("workflow:"))
+      || name.size() > focus_bytes_max || name.find('\0') != std::string::npos)
+    return bad_request("[focus] must be signal:NAME or workflow:ID");
+  auto& scope = request.scope;
+  for (const auto& read :
+       {read_rerun_bound(body, "from", scope.from), read_rerun_bound(body, "to", scope.to),
+        read_rerun_states(bulk_field(body, "states"), scope),
+        read_rerun_flag(body, "history", scope.has_history),
+        read_rerun_flag(body, "downstream", request.is_downstream)})
+    if (!read)
+      return read;
+  if (!scope.from.empty() && !views::survey::key_range{scope.from, scope.to}.contains(scope.from))
+    return bad_request("[to] must not be before [from]");
+  if (scope.has_history && !scope.missing)
+    return bad_request("[history] applies only to the state missing");
+  return unit{};
+}
+
 // -- responses ------------------------------------------------------------------------------------
 
 boost::json::object bulk_counts_json(const bulk_action& action) {
@@ -159,6 +225,12 @@ boost::json::object bulk_item_json(bulk_kind kind, const bulk_item& item) {
     out["workflow_version_id"] = item.version;
   if (kind == bulk_kind::restart && item.status.state == bulk_item_state::done)
     out["new_run_id"] = item.run_id + 1;
+  if (item.scope) {
+    const auto& instances = item.status.instances;
+    out["started_count"] = item.status.started_count;
+    out["remaining_count"] = item.status.remaining_count;
+    out["instance_ids"] = boost::json::array(instances.begin(), instances.end());
+  }
   if (item.update_time != 0)
     out["update_time"] = item.update_time;
   return out;
@@ -180,6 +252,8 @@ std::string_view bulk_verb(bulk_kind kind) {
       return "Acknowledges";
     case bulk_kind::pause:
       return "Pauses";
+    case bulk_kind::rerun:
+      return "Reruns";
     case bulk_kind::resume:
       break;
   }
@@ -195,6 +269,54 @@ std::string planned_item_text(bulk_kind kind, const planned_bulk_item& planned) 
                         : planned.is_queued              ? "queued run"
                                                          : "run in progress";
   return fmt::format("{} the {}", bulk_verb(kind), subject);
+}
+
+boost::json::object planned_rerun_json(const bulk_plan& plan, const planned_bulk_item& planned) {
+  const auto& keys = planned.keys;
+  auto out = bulk_item_json(bulk_kind::rerun, planned.item);
+  if (planned.item.status.state == bulk_item_state::pending)
+    out["message"] = keys.count() == 0 && !keys.is_incomplete
+                       ? "Runs the keys that become stale"
+                       : fmt::format("Runs {}{} {} with version {}",
+                                     keys.is_incomplete ? "at least " : "", key_counts_text(keys),
+                                     keys.count() == 1 ? "key" : "keys", planned.active_version);
+  boost::json::array after;
+  const auto scope = planned.item.scope.value_or(rerun_scope{});
+  for (const auto index : scope.after)
+    after.emplace_back(plan.items.at(static_cast<std::size_t>(index)).item.workflow_id);
+  out["workflow_version_id"] = planned.active_version;
+  out["after"] = std::move(after);
+  out["key_count"] = keys.count();
+  out["keys"] = keys.listed;
+  out["warnings"] = boost::json::array(planned.warnings.begin(), planned.warnings.end());
+  return out;
+}
+
+/// Replaces the summary and the warnings, which count keys for a rerun.
+void put_rerun_totals(boost::json::object& out, const bulk_plan& plan) {
+  planned_keys total{.is_incomplete = plan.is_incomplete};
+  std::int64_t workflow_count = 0;
+  for (const auto& planned : plan.items) {
+    const auto& keys = planned.keys;
+    total.other_failed_count += keys.other_failed_count;
+    if (is_finished(planned.item.status.state))
+      continue;
+    workflow_count += keys.count() > 0 ? 1 : 0;
+    total.missing_count += keys.missing_count;
+    total.failed_count += keys.failed_count;
+    total.stale_count += keys.stale_count;
+    total.is_incomplete = total.is_incomplete || keys.is_incomplete;
+  }
+  out["key_count"] = total.count();
+  out["omitted_failed_count"] = total.other_failed_count;
+  out["incomplete"] = total.is_incomplete;
+  out["summary"] = total.count() == 0 ? "No key needs a run."
+                                      : fmt::format("Runs {} {} of {}.", key_counts_text(total),
+                                                    total.count() == 1 ? "key" : "keys",
+                                                    bulk_counted(workflow_count, "workflow"));
+  auto& warnings = out["warnings"].emplace_array();
+  if (total.is_incomplete)
+    warnings.emplace_back("Not all keys were checked for this plan, so the action may run more");
 }
 
 boost::json::object planned_item_json(bulk_kind kind, const planned_bulk_item& planned) {
@@ -246,20 +368,28 @@ boost::json::array bulk_plan_warnings(const bulk_plan& plan) {
 } // namespace
 
 result<bulk_request> read_bulk_request(const boost::json::value& body) {
-  if (auto checked = check_bulk_fields(body, "the body",
-                                       {"action", "runs", "workflows", "version", "request_id"});
-      !checked)
-    return checked.error();
+  if (!body.is_object())
+    return bad_request("the body must be a JSON object");
   const auto* action = bulk_field(body, "action");
   const auto kind = action && action->is_string()
                       ? parse_bulk_kind(lower(action->get_string().subview()))
                       : std::nullopt;
+  const auto is_rerun = kind == bulk_kind::rerun;
+  if (auto checked
+      = is_rerun ? check_bulk_fields(body, "the body",
+                                     {"action", "focus", "from", "to", "states", "history",
+                                      "downstream", "request_id"})
+                 : check_bulk_fields(body, "the body",
+                                     {"action", "runs", "workflows", "version", "request_id"});
+      !checked)
+    return checked.error();
   if (!kind)
-    return bad_request("[action] must be restart, stop, kill, acknowledge, pause or resume");
+    return bad_request("[action] must be restart, stop, kill, acknowledge, pause, resume or rerun");
   bulk_request request{.spec = {.kind = *kind}};
-  for (const auto& read : {read_bulk_targets(body, request),
-                           read_bulk_version(bulk_field(body, "version"), request.spec),
-                           read_bulk_request_id(bulk_field(body, "request_id"), request.spec)})
+  for (const auto& read :
+       {is_rerun ? read_rerun_request(body, request) : read_bulk_targets(body, request),
+        read_bulk_version(bulk_field(body, "version"), request.spec),
+        read_bulk_request_id(bulk_field(body, "request_id"), request.spec)})
     if (!read)
       return read.error();
   normalize(request);
@@ -271,15 +401,19 @@ boost::json::value bulk_plan_json(const bulk_plan& plan) {
   boost::json::array items;
   for (const auto& planned : plan.items) {
     totals.add(planned.item.status.state, 1);
-    items.emplace_back(planned_item_json(plan.spec.kind, planned));
+    items.emplace_back(planned.item.scope ? planned_rerun_json(plan, planned)
+                                          : planned_item_json(plan.spec.kind, planned));
   }
-  return boost::json::object{{"plan_id", plan.id},
-                             {"action", upper(to_string(plan.spec.kind))},
-                             {"summary", bulk_plan_summary(totals)},
-                             {"warnings", bulk_plan_warnings(plan)},
-                             {"item_count", plan.items.size()},
-                             {"counts", bulk_counts_json(totals)},
-                             {"items", std::move(items)}};
+  boost::json::object out{{"plan_id", plan.id},
+                          {"action", upper(to_string(plan.spec.kind))},
+                          {"summary", bulk_plan_summary(totals)},
+                          {"warnings", bulk_plan_warnings(plan)},
+                          {"item_count", plan.items.size()},
+                          {"counts", bulk_counts_json(totals)},
+                          {"items", std::move(items)}};
+  if (plan.spec.kind == bulk_kind::rerun)
+    put_rerun_totals(out, plan);
+  return out;
 }
 
 boost::json::object bulk_action_json(const bulk_action& action) {
@@ -296,6 +430,8 @@ boost::json::object bulk_action_json(const bulk_action& action) {
                           {"counts", bulk_counts_json(action)}};
   if (!action.spec.version.empty())
     out["version"] = action.spec.version;
+  if (!action.spec.focus.empty())
+    out["focus"] = action.spec.focus;
   if (action.end_time != 0)
     out["end_time"] = action.end_time;
   if (action.cancel_time != 0) {

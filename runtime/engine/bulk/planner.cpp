@@ -3,10 +3,12 @@
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/bulk/assess.hpp"
 #include "runtime/engine/bulk/reasons.hpp"
+#include "runtime/engine/bulk/rerun_planner.hpp"
 #include "runtime/engine/plan/expectations.hpp"
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/views/approvals/subworkflow_checks.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/survey/same_work.hpp"
 
 #include <fmt/core.h>
 
@@ -93,7 +95,7 @@ public:
 private:
   status plan_item(planned_bulk_item& planned) {
     auto& item = planned.item;
-    auto assessed = assess_bulk_item(rows_, spec_.kind, item, same_work_);
+    auto assessed = assess_bulk_item(rows_, spec_.kind, item);
     if (!assessed)
       return assessed.error();
     item.status = std::move(*assessed);
@@ -129,10 +131,10 @@ private:
     return unit{};
   }
 
-  status plan_restart(planned_bulk_item& planned, same_work_finder::known_run run) {
+  status plan_restart(planned_bulk_item& planned, views::survey::known_run run) {
     auto& item = planned.item;
     for (const auto& newer : restarted_) {
-      const auto is_same = same_work_.are_same(run, newer);
+      const auto is_same = views::survey::is_same_work(rows_, run, newer);
       if (!is_same)
         return is_same.error();
       if (!*is_same)
@@ -237,8 +239,7 @@ private:
   const bulk_permissions& permissions_;
   std::span<planned_bulk_item> items_;
   workflow_state workflow_;
-  same_work_finder same_work_{rows_};
-  std::vector<same_work_finder::known_run> restarted_;
+  std::vector<views::survey::known_run> restarted_;
 };
 
 std::string bulk_plan_id(const bulk_plan& plan) {
@@ -267,6 +268,11 @@ void normalize(bulk_request& request) {
   targets.erase(std::ranges::unique(targets, {}, key).begin(), targets.end());
   auto& spec = request.spec;
   spec.request_digest = stable_hash(fmt::format("{} {}", to_string(spec.kind), spec.version));
+  if (const auto& scope = request.scope; spec.kind == bulk_kind::rerun)
+    spec.request_digest = stable_hash(
+      fmt::format("{}\n{}\n{}\n{} {} {} {} {}", spec.focus, scope.from, scope.to, scope.missing,
+                  scope.failed, scope.stale, scope.has_history, request.is_downstream),
+      spec.request_digest);
   for (const auto& run : targets)
     spec.request_digest = stable_hash(
       fmt::format(" {}/{}/{}", run.workflow_id, run.instance_id, run.run_id), spec.request_digest);
@@ -274,6 +280,8 @@ void normalize(bulk_request& request) {
 
 result<bulk_plan> plan_bulk_action(const planning_context& context, const bulk_request& request,
                                    const bulk_permissions& permissions) {
+  if (request.spec.kind == bulk_kind::rerun)
+    return plan_rerun(context, request, permissions);
   bulk_plan plan{.spec = request.spec};
   for (const auto& run : request.targets)
     plan.items.push_back(

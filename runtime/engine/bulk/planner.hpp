@@ -3,6 +3,8 @@
 #include "runtime/engine/bulk/state.hpp"
 #include "runtime/engine/plan/plan.hpp"
 
+#include <boost/json/array.hpp>
+
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -16,10 +18,26 @@ struct bulk_request {
   bulk_spec spec{};
   /// Instance and run are 0 for workflows. Sorted and unique after `normalize`.
   std::vector<views::run_name> targets{};
+  /// The rest is set for a rerun, which has `bulk_spec::focus` in place of targets.
+  rerun_scope scope{};
+  bool is_downstream = true;
 };
 
 /// Sorts the targets, removes repetitions, and sets the digest of the request.
 void normalize(bulk_request& request);
+
+/// The keys of one workflow that a rerun is for.
+struct planned_keys {
+  std::int64_t missing_count = 0;
+  std::int64_t failed_count = 0;
+  std::int64_t stale_count = 0;
+  std::int64_t other_failed_count = 0; ///< that the scope leaves out
+  bool is_incomplete = false;          ///< there may be more
+  std::uint64_t digest = 0;
+  boost::json::array listed{}; ///< the first few
+
+  std::int64_t count() const { return missing_count + failed_count + stale_count; }
+};
 
 struct planned_bulk_item {
   bulk_item item{};
@@ -32,6 +50,7 @@ struct planned_bulk_item {
   std::int64_t kept_step_count = 0;
   std::vector<std::string> run_steps{}; ///< the first few
   std::vector<std::string> warnings{};  ///< the first few
+  planned_keys keys{};
 };
 
 struct bulk_plan {
@@ -39,6 +58,7 @@ struct bulk_plan {
   std::string id{};
   bulk_spec spec{};
   std::vector<planned_bulk_item> items{}; ///< in the order of `create_bulk_action`
+  bool is_incomplete = false; ///< a limit has left keys or workflows of a rerun unchecked
 };
 
 /// The permissions of the caller. `ec::forbidden` fails the item. A null function allows all.

@@ -13,5 +13,8 @@ inline constexpr std::string_view date_completed = "date_completed";
 inline constexpr std::string_view duplicate_date = "duplicate_date";
 inline constexpr std::string_view date_in_progress = "date_in_progress";
 inline constexpr std::string_view item_expired = "item_expired";
+inline constexpr std::string_view up_to_date = "up_to_date";
+inline constexpr std::string_view upstream_in_progress = "upstream_in_progress";
+inline constexpr std::string_view keys_remaining = "keys_remaining";
 
 } // namespace tutti::bulk_reason

@@ -11,8 +11,9 @@ namespace tutti::engine {
 
 namespace {
 
-constexpr std::array<std::string_view, 6> bulk_kind_names{"restart",     "stop",  "kill",
-                                                          "acknowledge", "pause", "resume"};
+constexpr std::array<std::string_view, 7> bulk_kind_names{"restart",     "stop",  "kill",
+                                                          "acknowledge", "pause", "resume",
+                                                          "rerun"};
 constexpr std::array<std::string_view, bulk_item_state_count> bulk_item_state_names{
   "pending", "waiting", "in_progress", "done", "skipped", "failed", "cancelled"};
 
@@ -71,7 +72,7 @@ bool is_finished(bulk_item_state state) {
 }
 
 bool acts_on_workflows(bulk_kind kind) {
-  return kind == bulk_kind::pause || kind == bulk_kind::resume;
+  return kind == bulk_kind::pause || kind == bulk_kind::resume || kind == bulk_kind::rerun;
 }
 
 std::string_view to_string(bulk_kind kind) {

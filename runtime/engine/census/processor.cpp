@@ -1,8 +1,8 @@
 #include "runtime/engine/census/processor.hpp"
 
-#include "runtime/engine/census/pause.hpp"
 #include "runtime/engine/index/change_log.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/sink/rules.hpp"
@@ -38,12 +38,6 @@ status census_processor::on(const open_change_log&) {
   return walk_if_outdated();
 }
 
-status census_processor::on(const resume_shard&) {
-  erase_row(std::string{pause_key});
-  out_.answer = workflow_acted{};
-  return walk_if_outdated();
-}
-
 status census_processor::on(const put_sinks& request) {
   const auto decided = decide_sinks(request, ctx_, out_);
   return decided ? walk_if_outdated() : decided;
@@ -56,8 +50,10 @@ status census_processor::on(const advance_sink& report) {
 
 status census_processor::walk_if_outdated() {
   auto& state = mem_.state;
-  if (state.policy == ctx_.options->retention)
+  const auto needs_records = all_speak(protocol_5, ctx_);
+  if (state.policy == ctx_.options->retention && (state.has_records || !needs_records))
     return unit{};
+  state.has_records = needs_records;
   state.policy = ctx_.options->retention;
   state.next_key = rows::table('W').first;
   return state.due == 0 ? walk() : status{unit{}};
@@ -70,7 +66,9 @@ status census_processor::walk() {
   auto ok = ctx_.rows->scan(from, rows::table('W').second, [&](auto key, auto value) {
     // One damaged row must not hide the other workflows.
     const auto one = model::decode<workflow_state>(value);
-    if (one && one->latest_version != 0 && !retention_is_current(*one, ctx_.options->retention))
+    if (one && one->latest_version != 0
+        && (!retention_is_current(*one, ctx_.options->retention)
+            || (state.has_records && one->keys.since == 0)))
       send(workflow_entity(one->workflow_id), resume_entity{});
     state.next_key = std::string{key} + '\0';
     return budget.spend(value.size());

@@ -23,6 +23,9 @@ public:
 private:
   status walk_if_outdated();
   status walk();
+  /// Returns where to continue; empty after the last row.
+  result<std::string> extend_some_timeouts(const extend_timeouts& downtime,
+                                           const std::string& cursor);
 
   census_memory& mem_;
 };

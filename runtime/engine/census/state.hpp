@@ -23,6 +23,7 @@ struct census_state {
   std::string next_key;         ///< where the walk goes on
   time_ms due = 0;              ///< when it goes on; 0 = it is over
   time_ms removed_end_time = 0; ///< no run that its workflows have removed ended later
+  bool has_records = false;     ///< a walk has started since protocol 5
 
   bool operator==(const census_state&) const = default;
 
@@ -33,7 +34,8 @@ struct census_state {
                       field(2, "count_is_complete", &Self::count_is_complete),
                       field(3, "policy", &Self::policy), field(4, "next_key", &Self::next_key),
                       field(5, "due", &Self::due),
-                      field(135, "removed_end_time", &Self::removed_end_time));
+                      field(135, "removed_end_time", &Self::removed_end_time),
+                      field(650, "has_records", &Self::has_records));
   }
 };
 
@@ -44,6 +46,7 @@ struct census_memory {
 result<census_memory> load_census(const entity_id& id, const row_reader& reader);
 
 /// Whether a new leader has to resume the census. True also if the rows cannot be read.
-bool census_is_outdated(const row_reader& reader, const retention_policy& policy);
+bool census_is_outdated(const row_reader& reader, const retention_policy& policy,
+                        bool needs_records = false);
 
 } // namespace tutti::engine

@@ -20,6 +20,12 @@ struct run_day {
   std::int64_t last_instance = 0;
   bool last_succeeded = false;
   std::int64_t failed_instance = 0; ///< the last one to fail; 0 after its restart
+  /// The records of this day that have had a run, those whose last run has failed or was stopped,
+  /// and those that the schedule has.
+  std::int64_t keys = 0;
+  std::int64_t failed_keys = 0;
+  std::int64_t stopped_keys = 0;
+  std::int64_t scheduled_keys = 0;
 
   std::int64_t total() const { return queued + running + succeeded + failed + stopped; }
 
@@ -34,7 +40,11 @@ struct run_day {
                       field(5, "stopped", &Self::stopped),
                       field(6, "last_instance", &Self::last_instance),
                       field(7, "last_succeeded", &Self::last_succeeded),
-                      field(8, "failed_instance", &Self::failed_instance));
+                      field(8, "failed_instance", &Self::failed_instance),
+                      field(650, "keys", &Self::keys),
+                      field(651, "failed_keys", &Self::failed_keys),
+                      field(652, "stopped_keys", &Self::stopped_keys),
+                      field(653, "scheduled_keys", &Self::scheduled_keys));
   }
 };
 

@@ -23,10 +23,12 @@ enum class facet : char {
   signal = 'g',          ///< announces the signal, waits for it or is triggered by it
   dropped_signals = 'd', ///< has `signal_drops`
   retention_grace = 'r', ///< has a shortened retention that is not in force yet
+  key_problems = 'k',    ///< has missed keys, or gaps between data intervals
   /// By the result that the hook runs on. The row's value is a `rows::run_reference`.
   failed_hook = 'h',
   dataset = 'T',       ///< reads or writes a dataset of this name
   dataset_links = 'L', ///< the row's value lists them
+  subworkflow = 'C',   ///< calls the workflow
 };
 
 /// Stored: append only.
@@ -60,6 +62,7 @@ struct catalog_entry {
   bool paused = false;
   bool expected = false;
   bool trial = false;
+  std::vector<std::string> subworkflows{}; ///< the workflows that it calls by a literal ID
 
   bool operator==(const catalog_entry&) const = default;
 
@@ -69,7 +72,8 @@ struct catalog_entry {
     return field_list(field(1, "name", &self::name), field(2, "owner", &self::owner),
                       field(3, "tags", &self::tags), field(4, "links", &self::links),
                       field(5, "paused", &self::paused), field(6, "expected", &self::expected),
-                      field(530, "trial", &self::trial));
+                      field(530, "trial", &self::trial),
+                      field(670, "subworkflows", &self::subworkflows));
   }
 };
 

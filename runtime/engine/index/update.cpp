@@ -2,6 +2,8 @@
 
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/index/datasets.hpp"
+#include "runtime/engine/index/subworkflows.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 
@@ -20,6 +22,8 @@ std::set<std::string> facet_keys(const std::string& id, const std::optional<cata
     keys.insert(rows::facet_of(facet::tag, tag, id));
   for (const auto& link : entry->links)
     keys.insert(rows::facet_of(facet::signal, link.signal, id));
+  for (const auto& callee : entry->subworkflows)
+    keys.insert(rows::facet_of(facet::subworkflow, callee, id));
   if (entry->paused)
     keys.insert(rows::facet_of(facet::paused, {}, id));
   if (entry->expected)
@@ -38,7 +42,8 @@ std::string failed_hook_key(const std::string& id, bool on_success) {
 } // namespace
 
 status index_workflow(const workflow_state& state, const model::workflow* definition,
-                      const row_reader& reader, std::vector<row_change>& out) {
+                      const surroundings& ctx, std::vector<row_change>& out) {
+  const auto& reader = *ctx.rows;
   const auto& id = state.workflow_id;
   const auto before = read_row<catalog_entry>(reader, rows::catalog(id));
   if (!before)
@@ -46,10 +51,14 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
   std::optional<catalog_entry> after;
   if (definition) {
     after = catalog_entry_of(state, *definition);
+    // An older leader would not remove the facets.
+    if (!after->trial && all_speak(protocol_5, ctx))
+      for (auto& call : subworkflow_calls(*definition))
+        after->subworkflows.push_back(std::move(call.workflow_id));
   } else {
     for (const auto last : end_statuses)
       out.push_back({last_status_key(id, last), std::nullopt});
-    for (const auto kind : {facet::dropped_signals, facet::retention_grace})
+    for (const auto kind : {facet::dropped_signals, facet::retention_grace, facet::key_problems})
       out.push_back({rows::facet_of(kind, {}, id), std::nullopt});
     forget_failed_hooks(id, out);
   }

@@ -11,7 +11,7 @@ namespace tutti::engine {
 /// After a change of version, properties or pause. `definition` is the default version, or null
 /// when the workflow is deleted.
 status index_workflow(const workflow_state& state, const model::workflow* definition,
-                      const row_reader& reader, std::vector<row_change>& out);
+                      const surroundings& ctx, std::vector<row_change>& out);
 
 /// Does nothing unless the run has ended. The caller writes `state`, and erases
 /// `rows::ended_run` together with the summary.

@@ -2,6 +2,7 @@
 
 #include "runtime/base/relative_path.hpp"
 #include "runtime/engine/job/file_params.hpp"
+#include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/run/dag.hpp"
 #include "runtime/model/blob.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
@@ -24,17 +25,12 @@ const model::step* step_named(const std::vector<model::step>& steps, std::string
   return found == steps.end() ? nullptr : &*found;
 }
 
-bool names_pod_image(const model::step& step) {
-  const auto* param = step.params ? step.params->find("kubernetes") : nullptr;
-  const auto* entries = param && param->literal ? param->literal->as<model::param_map>() : nullptr;
-  return step.type == model::step_type::kubernetes
-         || (step.type != model::step_type::shell && entries && entries->contains("image"));
-}
-
 /// Why the step cannot have files; empty if it can.
 std::string_view file_obstacle(const model::step& step) {
-  if (names_pod_image(step))
-    return "a step that runs in a pod";
+  if (pod_kind_of(step) == pod_kind::plain)
+    return model::step_types::runs_process(step.type)
+             ? "a step that runs in a pod without kubernetes.executor: true"
+             : "a step that runs in a pod";
   return model::step_types::runs_process(step.type) ? "" : "a step that runs no process";
 }
 

@@ -181,6 +181,11 @@ result<std::string> isolate(launch_job& job, const step_memory& memory,
                             const run_as_policy* policy) {
   auto& asked = job.isolation;
   asked.owner = memory.run->properties().owner;
+  // The pod is its sandbox, and has its account.
+  if (memory.state.executor_pod)
+    return std::string{!policy && !run_as_of(memory).empty()
+                         ? "run_as has no effect on a pod without the server option run-as"
+                         : ""};
   asked.run_as = run_as_of(memory);
   if (auto read = memory.params ? read_isolation(*memory.params, asked) : unit{}; !read)
     return read.error();

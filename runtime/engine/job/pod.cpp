@@ -1,5 +1,6 @@
 #include "runtime/engine/job/pod.hpp"
 
+#include "runtime/engine/job/executor_pod.hpp"
 #include "runtime/engine/job/pod_patch.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 #include "runtime/engine/job/variables.hpp"
@@ -40,6 +41,8 @@ result<model::kubernetes_command> command_of(const step_state& attempt,
       *patch = std::move(*pod);
     entries.get_object().erase("pod");
   }
+  if (entries.is_object())
+    entries.get_object().erase("executor");
   auto out = model::from_json<model::kubernetes_command>(entries, rules);
   if (!out)
     return out;
@@ -135,20 +138,21 @@ json::object container(const model::kubernetes_command& x) {
   return out;
 }
 
-json::object metadata(const step_memory& mem, const model::kubernetes_command& x) {
+json::object metadata(const step_memory& mem, const model::kubernetes_command& x,
+                      const std::string& job_uuid) {
   auto& run = mem.id;
   auto& attempt = mem.state;
   json::object notes{
     {"orchestrator", "maestro"},
     {"workflow_identity", text(model::run_identity(run.workflow_id, run.instance_id, run.run_id))},
     {"step_identity", text(model::step_identity(run.step_id, attempt.attempt, attempt.step_uuid))},
-    {pod_owner, text(attempt.step_uuid)},
+    {pod_owner, text(job_uuid)},
     {"app_name", text(*x.app_name)}};
   if (x.owner_email)
     notes["owner_email"] = text(*x.owner_email);
   return {{"name", text(*x.job_deduplication_key)},
-          {"labels", json::object{{"dedupKey", text(*x.job_deduplication_key)},
-                                  {pod_label, text(attempt.step_uuid)}}},
+          {"labels",
+           json::object{{"dedupKey", text(*x.job_deduplication_key)}, {pod_label, text(job_uuid)}}},
           {"annotations", std::move(notes)}};
 }
 
@@ -291,7 +295,7 @@ result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& u
     set_pod_user(spec, *user);
   json::object all{{"apiVersion", "v1"},
                    {"kind", "Pod"},
-                   {"metadata", metadata(mem, *command)},
+                   {"metadata", metadata(mem, *command, mem.state.step_uuid)},
                    {"spec", std::move(spec)}};
   // A pod that exists is only looked up, even if the operator's rules have changed since.
   if (ok = customize_pod(all, std::move(patch), rules); !ok && !mem.state.pod->created)
@@ -302,6 +306,40 @@ result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& u
   out.manifest_json = model::to_text(json::value(std::move(all)));
   out.created = mem.state.pod->created;
   return out;
+}
+
+result<std::string> executor_pod_manifest(const step_memory& memory, const executor_pod_state& pod,
+                                          const std::optional<account>& user,
+                                          const pod_rules& rules) {
+  json::value patch;
+  auto settings = command_of(memory.state, *memory.params, &patch);
+  if (!settings)
+    return settings.error();
+  settings->job_deduplication_key = pod.name;
+  if (auto checked = check(*settings); !checked)
+    return checked.error();
+  settings->command = executor_pod_command(rules);
+  for (auto& variable : *settings->env)
+    variable.second = escape_for_kubelet(variable.second);
+  // No deadline: the executor exits by itself when its attempt is over, or the members are gone.
+  json::object spec{{"restartPolicy", "Never"}};
+  spec["containers"].emplace_array().emplace_back(container(*settings));
+  if (user)
+    set_pod_user(spec, *user);
+  json::object manifest{{"apiVersion", "v1"},
+                        {"kind", "Pod"},
+                        {"metadata", metadata(memory, *settings, pod.job_uuid)},
+                        {"spec", std::move(spec)}};
+  add_executor_to_pod(manifest, rules);
+  if (auto customized = customize_pod(manifest, std::move(patch), &rules); !customized)
+    return customized.error();
+  complete_executor_pod(manifest);
+  return model::to_text(json::value(std::move(manifest)));
+}
+
+model::string_map pod_variables(const step_memory& memory) {
+  const auto settings = command_of(memory.state, *memory.params);
+  return settings ? *settings->env : model::string_map{};
 }
 
 model::kubernetes_artifact pod_artifact(const step_state& attempt, const model::param_map& params) {

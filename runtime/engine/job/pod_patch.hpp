@@ -4,6 +4,7 @@
 
 #include <boost/json/object.hpp>
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,11 @@ struct pod_rules {
   /// Dotted paths that a step may set, such as `spec.nodeSelector`. A path includes everything
   /// below it, and list positions do not count.
   std::vector<std::string> allowed_fields;
+  /// The image of the init container of executor pods. Empty: there are no such pods.
+  std::string executor_image{};
+  std::vector<std::string> executor_arguments{}; ///< options of `tuttid` in such a pod
+  /// From the scheduling of such a pod until its executor has connected.
+  std::int64_t start_timeout_ms = 0;
 };
 
 /// Parses a comma-separated list of paths. The word `default` stands for the fields that place and

@@ -3,6 +3,7 @@
 #include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/job/notebook.hpp"
+#include "runtime/engine/job/pod.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -143,6 +144,12 @@ struct builder {
     return unit{};
   }
 
+  /// The container has these variables too, but there they would not override params.
+  void pod_environment() {
+    for (const auto& [name, value] : pod_variables(mem))
+      job.env.set(name, value);
+  }
+
   status labels() {
     auto* v = mem.params ? result_of(*mem.params, "node_labels") : nullptr;
     if (!v)
@@ -193,7 +200,7 @@ struct builder {
   }
 
   /// Runs the command that the descriptor of the type makes of the step's settings.
-  status translate(const model::step_types::descriptor& type, bool in_pod) {
+  status translate(const model::step_types::descriptor& type) {
     static const model::param_map none;
     const auto& own = mem.params ? *mem.params : none;
     const auto settings = model::step_types::resolve_settings(type, own);
@@ -206,8 +213,7 @@ struct builder {
                                       .workflow_id = mem.id.workflow_id,
                                       .instance_id = mem.id.instance_id,
                                       .run_id = mem.id.run_id,
-                                      .attempt = mem.state.attempt,
-                                      .in_pod = in_pod});
+                                      .attempt = mem.state.attempt});
     if (!command)
       return bad(command.error().message);
     job.argv = std::move(command->argv);
@@ -285,7 +291,7 @@ struct builder {
     if (mem.params)
       hand_on(*mem.params);
     if (const auto* type = model::step_types::find(mem.definition().type);
-        type && type->make_command)
+        type && (type->make_command || (mem.state.executor_pod && type->map.empty())))
       for (const auto name : {type->map, std::string_view{"kubernetes"}}) {
         job.env.erase(name);
         std::erase(too_long, name);
@@ -379,12 +385,14 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
   auto is_notebook = mem.definition().type == model::step_type::notebook;
   for (auto ok :
        {is_translated ? status{unit{}}
-        : is_notebook ? b.notebook(options.papermill)
+        : is_notebook ? b.notebook(mem.state.executor_pod ? "papermill" : options.papermill)
                       : b.program(),
         b.text("working_dir", b.job.working_dir), b.environment(), b.labels(), b.memory()})
     if (!ok)
       return ok.error();
-  if (auto ok = is_translated ? b.translate(*type, false) : unit{}; !ok)
+  if (mem.state.executor_pod)
+    b.pod_environment();
+  if (auto ok = is_translated ? b.translate(*type) : unit{}; !ok)
     return ok.error();
   b.external_id();
   if (model::is_mail_hook(mem.definition()))
@@ -408,7 +416,7 @@ result<launch_job> make_pod_job(const step_memory& mem, const model::step_types:
                    + " does not apply to a pod; remove it, or remove kubernetes");
   b.hand_on_params();
   for (const auto& ok :
-       {b.text("working_dir", b.job.working_dir), b.environment(), b.translate(type, true)})
+       {b.text("working_dir", b.job.working_dir), b.environment(), b.translate(type)})
     if (!ok)
       return ok.error();
   if (auto fits = check_job_size(b.job); !fits)

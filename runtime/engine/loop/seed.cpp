@@ -104,6 +104,7 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.shown_owner = run.shown_owner();
   spec.first_timezone = run.first_timezone();
   spec.schedule = schedule_to_store(run.schedule());
+  spec.interval = run.interval();
   spec.signals = run.signals();
   spec.versions = run.versions();
   return spec;

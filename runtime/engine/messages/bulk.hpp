@@ -20,6 +20,7 @@ enum class bulk_kind : std::uint8_t {
   acknowledge = 3,
   pause = 4,
   resume = 5,
+  rerun = 6, ///< of keys that are missing, failed or stale
 };
 
 enum class bulk_item_state : std::uint8_t {
@@ -36,6 +37,11 @@ struct bulk_item_status {
   bulk_item_state state = bulk_item_state::pending;
   std::string reason{};
   std::string message{};
+  /// Of a finished rerun: the keys that it has started, the first of their instances, and the keys
+  /// that still need a run.
+  std::int64_t started_count = 0;
+  std::vector<std::int64_t> instances{};
+  std::int64_t remaining_count = 0;
 
   bool operator==(const bulk_item_status&) const = default;
 
@@ -43,7 +49,33 @@ struct bulk_item_status {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "state", &Self::state), field(2, "reason", &Self::reason),
-                      field(3, "message", &Self::message));
+                      field(3, "message", &Self::message),
+                      field(4, "started_count", &Self::started_count),
+                      field(5, "instances", &Self::instances),
+                      field(6, "remaining_count", &Self::remaining_count));
+  }
+};
+
+/// Which keys of a workflow a rerun is for.
+struct rerun_scope {
+  std::string from{}; ///< as in `views::survey::key_range`
+  std::string to{};
+  bool stale = false;
+  bool failed = false;
+  bool missing = false;
+  /// Also the scheduled times without a run, and the keys from before the first `start_on`.
+  bool has_history = false;
+  std::vector<std::int64_t> after{}; ///< the items that finish first
+
+  bool operator==(const rerun_scope&) const = default;
+
+  template <class Self = rerun_scope>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "from", &Self::from), field(2, "to", &Self::to),
+                      field(3, "stale", &Self::stale), field(4, "failed", &Self::failed),
+                      field(5, "missing", &Self::missing),
+                      field(6, "has_history", &Self::has_history), field(7, "after", &Self::after));
   }
 };
 
@@ -58,6 +90,7 @@ struct bulk_item {
   /// finished.
   std::string command{};
   time_ms update_time = 0;
+  std::optional<rerun_scope> scope{}; ///< of a rerun, which has no `command`
 
   template <class Self = bulk_item>
   static constexpr auto fields() {
@@ -66,7 +99,7 @@ struct bulk_item {
                       field(2, "instance_id", &Self::instance_id),
                       field(3, "run_id", &Self::run_id), field(4, "version", &Self::version),
                       field(5, "status", &Self::status), field(6, "command", &Self::command),
-                      field(7, "update_time", &Self::update_time));
+                      field(7, "update_time", &Self::update_time), field(8, "scope", &Self::scope));
   }
 };
 
@@ -79,6 +112,7 @@ struct bulk_spec {
   std::optional<access::identity> caller{};
   std::string request_id{}; ///< unique among the actions of `author`
   std::uint64_t request_digest = 0;
+  std::string focus{}; ///< of a rerun
 
   template <class Self = bulk_spec>
   static constexpr auto fields() {
@@ -86,7 +120,8 @@ struct bulk_spec {
     return field_list(field(1, "kind", &Self::kind), field(2, "version", &Self::version),
                       field(3, "author", &Self::author), field(4, "caller", &Self::caller),
                       field(5, "request_id", &Self::request_id),
-                      field(6, "request_digest", &Self::request_digest));
+                      field(6, "request_digest", &Self::request_digest),
+                      field(7, "focus", &Self::focus));
   }
 };
 

@@ -59,6 +59,10 @@ struct job_update {
   std::int64_t dispatch_count = 0;
   /// With the end of a job on an executor.
   std::optional<model::log_archive> logs{};
+  /// With `started`: the process has finished, and the blob store does not take its results yet.
+  /// `message` says why.
+  bool is_storing = false;
+  bool was_terminated = false; ///< with an end: its node had asked the process to stop
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -74,7 +78,8 @@ struct job_update {
       field(21, "process", &self::process), field(210, "files", &self::files),
       field(120, "masked_outputs", &self::masked_outputs), field(250, "executor", &self::executor),
       field(251, "dispatch_count", &self::dispatch_count), field(252, "logs", &self::logs),
-      field(180, "reason", &self::reason));
+      field(180, "reason", &self::reason), field(590, "is_storing", &self::is_storing),
+      field(591, "was_terminated", &self::was_terminated));
   }
 };
 

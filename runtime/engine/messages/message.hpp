@@ -12,6 +12,8 @@
 #include "runtime/engine/messages/dropped_signal.hpp"
 #include "runtime/engine/messages/event_hooks.hpp"
 #include "runtime/engine/messages/job_update.hpp"
+#include "runtime/engine/messages/keys/declarations.hpp"
+#include "runtime/engine/messages/keys/records.hpp"
 #include "runtime/engine/messages/loop.hpp"
 #include "runtime/engine/messages/metrics.hpp"
 #include "runtime/engine/messages/past_step.hpp"
@@ -64,12 +66,12 @@ using message = std::variant<
   save_samples, open_change_log, append_audit, worker_report, change_records, signal_duplicated,
   signals_dropped, start_backfill, change_backfill, put_blob_rows, record_blob_object,
   release_blobs, blob_objects_deleted, annotate_run, check_past_step, past_step_checked,
-  continue_join, datasets_used, put_source, delete_source, commit_source, resume_shard,
-  put_sinks, advance_sink,
-  start_event_hooks, answer_approval,
-  deadlines_checked,
-  create_bulk_action, update_bulk_item, cancel_bulk_action, expire_bulk_action,
-  start_trial>;
+  continue_join, datasets_used, put_source, delete_source, commit_source, resume_shard, put_sinks,
+  advance_sink, start_event_hooks, answer_approval, deadlines_checked, create_bulk_action,
+  update_bulk_item, cancel_bulk_action, expire_bulk_action, start_trial, extend_timeouts,
+  seek_source, review_source_messages, count_source_rejections, offer_key, advance_key, follow_key,
+  producer_changed, report_step, rerun_keys, describe_run, run_described, declare_signal,
+  replay_signal, signal_replayed, probe_key>;
 
 using message_ptr = std::shared_ptr<const message>;
 

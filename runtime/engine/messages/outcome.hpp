@@ -102,6 +102,8 @@ struct launch_job {
 
 struct terminate_job {
   std::string step_uuid;
+  /// The pod of its executor has exited, so the job is reported as lost without a wait.
+  bool executor_exited = false;
 };
 
 /// The external id that a process reported with this number is committed.
@@ -148,6 +150,8 @@ struct run_pod {
   std::string manifest_json;
   bool created = false; ///< it was there: where it is not found it is gone, and never made again
   credential_order credentials{};
+  /// For an executor pod: the encoded `pod_grant`, for which the pod gets a token.
+  std::string grant{};
 };
 
 /// Nobody waits any more for the call or the pod of an attempt.
@@ -157,6 +161,8 @@ struct end_remote {
   bool remove = false; ///< the pod is deleted, and `pod_update` says when
   /// With `remove`: the step was killed, so it waits no longer than the grace period of the pod.
   bool kill = false;
+  /// With `remove`: an executor pod, for whose deletion the step does not wait.
+  bool discard = false;
 };
 
 /// Leaves the shard, so it waits for the commit.
@@ -393,7 +399,7 @@ using answer
                  template_stored, templates_removed, cluster_changed, step_acted, breakpoint_added,
                  breakpoint_removed, announced, triggers_ready, signals_bypassed,
                  tag_permit_changed, output_data_stored, worker_receipt, backfill_changed,
-                 bulk_action_changed>;
+                 bulk_action_changed, resume_continues>;
 
 /// A change of a row, by full key (see rows.hpp).
 struct row_change {

@@ -17,7 +17,9 @@ struct check_past_step {
 
   entity_id step{};
   std::string step_uuid{};
-  std::int64_t instance_id = 0;
+  std::int64_t instance_id = 0; ///< where the records of keys do not decide
+
+  bool operator==(const check_past_step&) const = default;
 
   template <class Self = check_past_step>
   static constexpr auto fields() {
@@ -34,12 +36,16 @@ struct past_step_checked {
   std::string step_uuid{};
   bool complete = false;
   std::string failure{}; ///< continues the sentence "instance N ..."
+  std::int64_t instance_id = 0; ///< that N; 0 = `failure` names a key, if the run has one
+  bool is_watched = false;      ///< the workflow responds again when that instance changes
 
   template <class Self = past_step_checked>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "step_uuid", &Self::step_uuid),
-                      field(2, "complete", &Self::complete), field(3, "failure", &Self::failure));
+                      field(2, "complete", &Self::complete), field(3, "failure", &Self::failure),
+                      field(650, "instance_id", &Self::instance_id),
+                      field(651, "is_watched", &Self::is_watched));
   }
 };
 

@@ -85,6 +85,10 @@ struct pod_update {
   params::masked_outputs masked_outputs{};
   /// A `failure_reason`, where the phase does not imply one. Empty from nodes of older versions.
   std::string reason{};
+  // Of executor pods only.
+  bool is_scheduled = false;
+  bool has_exited = false; ///< its kubelet has confirmed that the step's container has terminated
+  bool out_of_memory = false;
 
   template <class self = pod_update>
   static constexpr auto fields() {
@@ -95,7 +99,10 @@ struct pod_update {
                       field(6, "outputs_json", &self::outputs_json),
                       field(7, "has_ended", &self::has_ended), field(8, "warning", &self::warning),
                       field(145, "no_retry", &self::no_retry), field(180, "reason", &self::reason),
-                      field(120, "masked_outputs", &self::masked_outputs));
+                      field(120, "masked_outputs", &self::masked_outputs),
+                      field(680, "is_scheduled", &self::is_scheduled),
+                      field(681, "has_exited", &self::has_exited),
+                      field(682, "out_of_memory", &self::out_of_memory));
   }
 };
 

@@ -60,10 +60,15 @@ struct launch_run {
   static constexpr message_traits traits{.name = "launch_run", .protocol = 1};
 
   std::int64_t dequeued_at = 0;
+  /// Of `start_on`, if newer events were merged into the run while it was queued.
+  std::optional<run_signals> signals{};
+  std::optional<ordered_map<std::int64_t>> signal_ids{};
 
   template <class self = launch_run>
   static constexpr auto fields() {
-    return field_list(model::field(1, "dequeued_at", &self::dequeued_at));
+    return field_list(model::field(1, "dequeued_at", &self::dequeued_at),
+                      model::field(650, "signals", &self::signals),
+                      model::field(651, "signal_ids", &self::signal_ids));
   }
 };
 

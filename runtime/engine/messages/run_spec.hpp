@@ -9,6 +9,7 @@
 #include "runtime/model/definition.hpp"
 #include "runtime/model/instance.hpp"
 #include "runtime/model/restart.hpp"
+#include "runtime/model/signals/run_interval.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -116,6 +117,7 @@ struct loop_spec {
   /// What the body reads of steps before the loop, by `step__param`.
   model::param_map outer_params{};
   std::optional<model::time_trigger> schedule{}; ///< defines the data interval
+  std::optional<model::run_interval> interval{};
   std::string upstream_digest{};                 ///< as in `run_spec`
   /// The body has an approval, and steps outside the loop follow it.
   bool guards_later_steps = false;
@@ -135,9 +137,9 @@ struct loop_spec {
       field(16, "run_ts", &Self::run_ts), field(17, "shown_workflow_id", &Self::shown_workflow_id),
       field(18, "shown_owner", &Self::shown_owner), field(19, "restart", &Self::restart),
       field(20, "first_timezone", &Self::first_timezone), field(370, "schedule", &Self::schedule),
-      field(110, "value_origins", &Self::value_origins), field(30, "counted_in", &Self::counted_in),
-      field(31, "signals", &Self::signals), field(70, "versions", &Self::versions),
-      field(520, "upstream_digest", &Self::upstream_digest),
+      field(650, "interval", &Self::interval), field(110, "value_origins", &Self::value_origins),
+      field(30, "counted_in", &Self::counted_in), field(31, "signals", &Self::signals),
+      field(70, "versions", &Self::versions), field(520, "upstream_digest", &Self::upstream_digest),
       field(521, "guards_later_steps", &Self::guards_later_steps),
       field(100, "outer_params", &Self::outer_params));
   }
@@ -238,7 +240,9 @@ struct run_spec {
   std::int64_t backfill_id = 0; ///< the backfill that created the instance; 0 = none
   /// Defines the data interval, if the first trigger of the definition does not.
   std::optional<model::time_trigger> schedule{};
-  std::int64_t past_instance_id = 0; ///< that `depends_on_past` refers to; 0 = none
+  std::optional<model::run_interval> interval{}; ///< absent before protocol 5
+  bool has_past_key = false;         ///< the records of its workflow decide `depends_on_past`
+  std::int64_t past_instance_id = 0; ///< what `depends_on_past` refers to without them
   /// Restart: approvals, and loops with approvals, whose earlier answers do not apply to this run.
   std::vector<std::string> asked_again{};
   /// Child of a step: changes when a step upstream of that step runs again.
@@ -272,6 +276,7 @@ struct run_spec {
       field(101, "shown_properties", &Self::shown_properties),
       field(125, "backfill_id", &Self::backfill_id), field(370, "schedule", &Self::schedule),
       field(371, "past_instance_id", &Self::past_instance_id),
+      field(650, "interval", &Self::interval), field(651, "has_past_key", &Self::has_past_key),
       field(530, "single_step", &Self::single_step), field(520, "asked_again", &Self::asked_again),
       field(521, "upstream_digest", &Self::upstream_digest),
       field(70, "versions", &Self::versions));

@@ -5,6 +5,7 @@
 #include "runtime/model/fields.hpp"
 
 #include <cstdint>
+#include <string>
 #include <variant>
 
 /// Messages that control a shard or the membership of the cluster. Part of `message` (message.hpp),
@@ -49,15 +50,30 @@ struct open_change_log {
   }
 };
 
-/// Tells the census of a restored shard to end its pause.
+/// Tells the census of a restored shard to extend its timeouts by the downtime, and to end its
+/// pause. While the response is a `resume_continues`, the request is repeated with that cursor.
 struct resume_shard {
   static constexpr message_traits traits{.name = "resume_shard", .protocol = 4, .idempotent = true};
 
   std::uint64_t unused = 0;
+  std::int64_t time = 0; ///< the end of the downtime, the same for all slices; 0 = now
+  std::string cursor{};
 
   template <class Self = resume_shard>
   static constexpr auto fields() {
-    return field_list(model::field(1, "unused", &Self::unused));
+    using model::field;
+    return field_list(field(1, "unused", &Self::unused), field(590, "time", &Self::time),
+                      field(591, "cursor", &Self::cursor));
+  }
+};
+
+/// The shard has more timeouts to extend, and is still paused. Protocol 5.
+struct resume_continues {
+  std::string cursor{};
+
+  template <class Self = resume_continues>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "cursor", &Self::cursor));
   }
 };
 

@@ -3,6 +3,7 @@
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/signal.hpp"
+#include "runtime/model/signals/declaration.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -49,8 +50,9 @@ struct signal_search {
 
 /// A client or step announces an instance. Its number and time are made by the signal.
 struct announce_signal {
-  static constexpr message_traits traits{
-    .name = "announce_signal", .protocol = 2, .idempotent = true};
+  static constexpr message_traits traits{.name = "announce_signal",
+                                         .protocol = 2,
+                                         .idempotent = true};
 
   model::signal_instance what;
   /// Names the request: if it comes twice, the second finds the instance of the first.
@@ -77,12 +79,14 @@ struct watch_signal {
   signal_listener by;
   signal_conditions conditions;
   bool wants_repeats = false; ///< a trigger of `start_on`
+  bool any_date_format = false; ///< as in `model::signal_dependency_definition`
 
   template <class self = watch_signal>
   static constexpr auto fields() {
     return field_list(model::field(1, "by", &self::by),
                       model::field(2, "conditions", &self::conditions),
-                      model::field(330, "wants_repeats", &self::wants_repeats));
+                      model::field(330, "wants_repeats", &self::wants_repeats),
+                      model::field(650, "any_date_format", &self::any_date_format));
   }
 };
 
@@ -137,14 +141,18 @@ struct signal_came {
   std::string name;
   std::int64_t seq_id = 0;
   model::signal_values params;
-  std::vector<std::string> chain{}; ///< `stored_signal::chain`
+  std::vector<std::string> chain{};    ///< `stored_signal::chain`
+  std::optional<entity_id> producer{}; ///< `stored_signal::producer`
+  time_ms replayed_time = 0;           ///< in response to `replay_signal`: when it was announced
 
   template <class self = signal_came>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "token", &self::token), field(2, "position", &self::position),
                       field(3, "name", &self::name), field(4, "seq_id", &self::seq_id),
-                      field(5, "params", &self::params), field(330, "chain", &self::chain));
+                      field(5, "params", &self::params), field(330, "chain", &self::chain),
+                      field(670, "producer", &self::producer),
+                      field(650, "replayed_time", &self::replayed_time));
   }
 };
 
@@ -155,12 +163,14 @@ struct signal_watched {
   std::string token;
   std::string name;
   std::int64_t newest = 0;
+  model::partition_scheme partitions{}; ///< for a trigger of `start_on`
 
   template <class self = signal_watched>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "token", &self::token), field(2, "name", &self::name),
-                      field(3, "newest", &self::newest));
+                      field(3, "newest", &self::newest),
+                      field(650, "partitions", &self::partitions));
   }
 };
 
@@ -197,8 +207,9 @@ struct set_signal_triggers {
 
 /// A client's question to the triggers of a workflow: answered when they hear of all their signals.
 struct await_triggers {
-  static constexpr message_traits traits{
-    .name = "await_triggers", .protocol = 2, .idempotent = true};
+  static constexpr message_traits traits{.name = "await_triggers",
+                                         .protocol = 2,
+                                         .idempotent = true};
 
   std::uint64_t unused = 0;
 

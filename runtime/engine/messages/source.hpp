@@ -42,18 +42,46 @@ struct delete_source {
   }
 };
 
+/// All that is needed to decode a message again. Stored.
+struct original_message {
+  std::string id{};
+  std::string body{};
+  ordered_map<std::string> headers{}; ///< only those that decoding reads
+  bool is_event = false;              ///< `body` is an event of a check, and not in a `format`
+
+  template <class Self = original_message>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "id", &Self::id), field(2, "body", &Self::body),
+                      field(3, "headers", &Self::headers), field(4, "is_event", &Self::is_event));
+  }
+};
+
 /// Something that a source received and could not turn into an event. Stored.
 struct unreadable_message {
   std::string id{};
   std::string error{};
-  std::string body{};
+  std::string body{}; ///< an excerpt
   std::int64_t time = 0;
+  std::optional<original_message> original{}; ///< absent if the check could not report it whole
 
   template <class Self = unreadable_message>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "id", &Self::id), field(2, "error", &Self::error),
-                      field(3, "body", &Self::body), field(4, "time", &Self::time));
+                      field(3, "body", &Self::body), field(4, "time", &Self::time),
+                      field(670, "original", &Self::original));
+  }
+};
+
+/// A named part of a cursor that is too large to be written with each commit. Stored.
+struct cursor_page {
+  std::string name{};
+  std::optional<std::string> text{}; ///< absent: the page is erased
+
+  template <class Self = cursor_page>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "name", &Self::name), model::field(2, "text", &Self::text));
   }
 };
 
@@ -75,6 +103,11 @@ struct commit_source {
   std::int64_t duration_ms = 0;
   std::string dataset_namespace{};
   std::string dataset_name{};
+  std::vector<cursor_page> pages{}; ///< those that have changed
+  /// The events are new occurrences, even if earlier events have their IDs.
+  bool is_recurrence = false;
+  /// The IDs of the messages that were decoded completely, also of those without an event.
+  std::vector<std::string> decoded_ids{};
 
   template <class Self = commit_source>
   static constexpr auto fields() {
@@ -84,7 +117,68 @@ struct commit_source {
                       field(5, "error", &Self::error), field(6, "more", &Self::more),
                       field(7, "lag", &Self::lag), field(8, "duration_ms", &Self::duration_ms),
                       field(9, "dataset_namespace", &Self::dataset_namespace),
-                      field(10, "dataset_name", &Self::dataset_name));
+                      field(10, "dataset_name", &Self::dataset_name),
+                      field(670, "pages", &Self::pages),
+                      field(671, "is_recurrence", &Self::is_recurrence),
+                      field(672, "decoded_ids", &Self::decoded_ids));
+  }
+};
+
+/// Where a source starts to read when it has no cursor. Stored.
+struct source_start {
+  std::string to{};      ///< `beginning`, `now`, or a position in the form of the source's type
+  std::int64_t time = 0; ///< what `now` means
+
+  template <class Self = source_start>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "to", &Self::to), model::field(2, "time", &Self::time));
+  }
+};
+
+/// Replaces the cursor of the source.
+struct seek_source {
+  static constexpr message_traits traits{.name = "seek_source", .protocol = 5};
+
+  std::string to{};
+  bool replay = false; ///< also send the facts that were sent before
+  std::optional<std::int64_t> expected_version{};
+
+  template <class Self = seek_source>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "to", &Self::to), field(2, "replay", &Self::replay),
+                      field(3, "expected_version", &Self::expected_version));
+  }
+};
+
+/// Decodes the kept messages of the source again, or discards them. The signal sends it to itself
+/// for each further slice.
+struct review_source_messages {
+  static constexpr message_traits traits{.name = "review_source_messages", .protocol = 5};
+
+  bool discards = false;
+  std::int64_t after = 0;   ///< the number of the last message that was handled
+  std::int64_t through = 0; ///< 0 in a client's request, which covers all messages
+
+  template <class Self = review_source_messages>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "discards", &Self::discards), field(2, "after", &Self::after),
+                      field(3, "through", &Self::through));
+  }
+};
+
+/// A webhook has rejected requests.
+struct count_source_rejections {
+  static constexpr message_traits traits{.name = "count_source_rejections", .protocol = 5};
+
+  std::int64_t count = 0;
+  std::string cause{}; ///< of the last one
+
+  template <class Self = count_source_rejections>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "count", &Self::count),
+                      model::field(2, "cause", &Self::cause));
   }
 };
 

@@ -4,6 +4,7 @@
 #include "runtime/engine/messages/termination.hpp"
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/definition.hpp"
+#include "runtime/model/signals/run_interval.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -31,6 +32,7 @@ struct child_order {
   /// Whose rights the step has; set only behind a login.
   std::optional<std::string> parent_owner{};
   std::optional<model::time_trigger> schedule{}; ///< defines the parent's data interval
+  std::optional<model::run_interval> interval{};
   bool trial = false;                            ///< as in `run_properties`
   std::int64_t priority = 0;
   std::string upstream_digest{}; ///< as in `run_spec`
@@ -46,7 +48,8 @@ struct child_order {
                       field(7, "shown_owner", &self::shown_owner),
                       field(8, "first_timezone", &self::first_timezone),
                       field(370, "schedule", &self::schedule), field(371, "trial", &self::trial),
-                      field(10, "signals", &self::signals), field(400, "priority", &self::priority),
+                      field(650, "interval", &self::interval), field(10, "signals", &self::signals),
+                      field(400, "priority", &self::priority),
                       field(520, "upstream_digest", &self::upstream_digest),
                       field(70, "parent_owner", &self::parent_owner));
   }

@@ -3,6 +3,7 @@
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/fields.hpp"
 
+#include <algorithm>
 #include <cstdint>
 
 /// The timers of entities. Part of `message` (message.hpp), whose rules apply here.
@@ -33,6 +34,8 @@ enum class timer_kind : std::uint8_t {
   deadline = 240,
   /// Permits that were held or reserved for a step become available to others.
   permit_hold = 250,
+  /// A workflow has a key that may start, expire or be migrated.
+  keys = 165,
 };
 
 /// Timers fire late, twice, or for attempts long gone. None of it is an error.
@@ -48,6 +51,25 @@ struct timer_fired {
     using model::field;
     return field_list(field(1, "kind", &self::kind), field(2, "generation", &self::generation),
                       field(3, "due", &self::due));
+  }
+};
+
+/// Tells a run or a step that the cluster was down between two times, which must not count toward
+/// its timeouts. It may come again, also with a later `until`.
+struct extend_timeouts {
+  static constexpr message_traits traits{.name = "extend_timeouts", .protocol = 5};
+
+  std::int64_t from = 0;
+  std::int64_t until = 0;
+
+  /// What to add to the timeouts of an entity that has had the downtime up to `extended_until`.
+  std::int64_t remainder_ms(std::int64_t extended_until) const {
+    return std::max<std::int64_t>(0, until - std::max(from, extended_until));
+  }
+
+  template <class Self = extend_timeouts>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "from", &Self::from), model::field(2, "until", &Self::until));
   }
 };
 

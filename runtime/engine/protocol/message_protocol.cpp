@@ -2,6 +2,7 @@
 
 #include "runtime/engine/job/file_checks.hpp"
 #include "runtime/engine/job/isolation.hpp"
+#include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
@@ -48,6 +49,7 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
   std::uint64_t protocol = 1;
   for (const auto& step : steps)
     protocol = std::max({protocol, protocol_of_type(step.type, step.params), protocol_of_code(step),
+                         uses_executor_pod_settings(step) ? protocol_5 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }
@@ -183,6 +185,18 @@ bool has_start_on(const message& request) {
                                 [](const auto& trigger) { return trigger.key_params.has_value(); });
 }
 
+/// An older leader would start a run for each period of the window.
+bool has_rollup(const message& request) {
+  const auto* push = std::get_if<push_definition>(&request);
+  const auto has_window = [](const model::signal_trigger& trigger) {
+    return trigger.definitions && std::ranges::any_of(*trigger.definitions, [](const auto& entry) {
+             return entry.second.within.has_value();
+           });
+  };
+  return push && push->request.workflow.signal_triggers
+         && std::ranges::any_of(*push->request.workflow.signal_triggers, has_window);
+}
+
 bool needs_protocol_4(const model::workflow& definition) {
   return has_loop_rows(definition.steps) || needs_pipeline_settings(definition)
          || has_newer_secrets(definition.steps) || check_file_params(definition).receives_files
@@ -191,6 +205,8 @@ bool needs_protocol_4(const model::workflow& definition) {
 
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
+  if (has_rollup(x))
+    return protocol_5;
   // An older leader would start a production run.
   if (const auto* start = std::get_if<start_run>(&x); start && !start->trial_user.empty())
     return protocol_5;

@@ -385,6 +385,16 @@ inline constexpr std::array all_tables{
              .owner = "bulk",
              .key = "kind (1), action, item",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#kr"},
+             .name = "key_records",
+             .owner = "workflow",
+             .key = "workflow, kind (1), key, time or instance",
+             .purge = purge_scope::workflow},
+  table_info{.id = table_id{"#sd"},
+             .name = "signal_declarations",
+             .owner = "signal",
+             .key = "signal",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

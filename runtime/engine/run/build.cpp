@@ -13,6 +13,7 @@
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/restart_warnings.hpp"
 #include "runtime/engine/run/scheduled_dates.hpp"
+#include "runtime/engine/run/signal_events.hpp"
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/run/version_change.hpp"
 #include "runtime/engine/step/child_run.hpp"
@@ -52,6 +53,7 @@ params::instance_facts facts_of(const run_spec& spec, const model::workflow& def
                                    ? first_timezone_of(definition)
                                    : spec.first_timezone;
   facts.schedule = schedule_of(spec, definition);
+  facts.interval = spec.interval ? &*spec.interval : nullptr;
   facts.policy = spec.policy;
   if (spec.properties.param_access)
     facts.param_access = &*spec.properties.param_access;
@@ -117,6 +119,7 @@ void take_order(run_spec& spec, const child_order& order) {
   spec.shown_owner = order.shown_owner;
   spec.first_timezone = order.first_timezone;
   spec.schedule = order.schedule;
+  spec.interval = order.interval;
   spec.upstream_digest = order.upstream_digest;
   spec.properties.trial = spec.properties.trial || order.trial;
   if (order.signals)
@@ -267,6 +270,12 @@ void evaluate_for_hooks(model::param_map& merged, const params::workflow_inputs&
 
 } // namespace
 
+void add_trigger_params(run_spec& spec, const model::workflow& definition,
+                        std::int64_t time_trigger, time_ms now) {
+  take_time_trigger(spec, definition, time_trigger);
+  align_run_date(spec, definition, now);
+}
+
 result<run_spec> outline_run(const start_inputs& in, const surroundings& around) {
   auto& request = in.request->request;
   run_spec spec;
@@ -281,6 +290,8 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   spec.runtime_tags = request.runtime_tags;
   spec.artifacts = request.artifacts;
   spec.signals = in.request->signals;
+  if (spec.signals && all_speak(protocol_5, around))
+    spec.signals->events = signal_events_of(spec.signals, spec.initiator);
   if (in.request->child)
     take_order(spec, *in.request->child);
   auto& props = in.snapshot->properties;
@@ -299,8 +310,7 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   if (auto ok = check_params(spec, *in.definition, nullptr, around); !ok)
     return ok.error();
   restrict_unlisted_run_params(spec);
-  take_time_trigger(spec, *in.definition, in.request->time_trigger);
-  align_run_date(spec, *in.definition, around.now);
+  add_trigger_params(spec, *in.definition, in.request->time_trigger, around.now);
   restrict_announced_params(spec, *in.definition);
   return spec;
 }

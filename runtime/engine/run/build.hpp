@@ -46,4 +46,8 @@ model::timeline_event failure_event(const error& why, std::string headline, time
 /// The first entry of a run's timeline: who or what started it.
 model::timeline_event initiator_event(const model::initiator& who, time_ms now);
 
+/// The part of `outline_run` that adds the params of a time trigger, and the date of `start_on`.
+void add_trigger_params(run_spec& spec, const model::workflow& definition,
+                        std::int64_t time_trigger, time_ms now);
+
 } // namespace tutti::engine

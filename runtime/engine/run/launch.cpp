@@ -73,7 +73,7 @@ status run_processor::on(const create_run& x) {
   return unit{};
 }
 
-status run_processor::on(const launch_run&) {
+status run_processor::on(const launch_run& request) {
   if (!mem_.run)
     return not_here_yet();
   if (mem_.state.launched || over())
@@ -82,6 +82,15 @@ status run_processor::on(const launch_run&) {
     const auto stored = load_run_spec(mem_.id, *ctx_.rows);
     if (!stored || !*stored)
       return stored ? postpone() : stored.error();
+  }
+  // No step has read the spec yet, and the params of a workflow cannot read events.
+  if (request.signals) {
+    auto spec = mem_.run->spec;
+    spec.signals = request.signals;
+    if (spec.initiator.signal_id_map)
+      spec.initiator.signal_id_map = request.signal_ids;
+    write_row(rows::run_spec(spec.workflow_id, spec.instance_id, spec.run_id), spec);
+    mem_.run = std::make_shared<const run_context>(std::move(spec), mem_.run->workflow, nullptr);
   }
   begin();
   return unit{};

@@ -29,6 +29,7 @@ params::instance_facts facts_of(const run_context& run) {
     facts.initiator_timezone = *run.initiator().timezone;
   facts.first_trigger_timezone = run.first_timezone();
   facts.schedule = run.schedule();
+  facts.interval = run.interval() ? &*run.interval() : nullptr;
   facts.policy = run.policy();
   if (const auto& lists = run.properties().param_access)
     facts.param_access = &*lists;

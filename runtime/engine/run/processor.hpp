@@ -21,6 +21,7 @@ public:
   status on(const launch_run& x);
   status on(const terminate_run& x);
   status on(const timer_fired& x);
+  status on(const extend_timeouts& downtime);
   status on(const act_on_step& x);
   status on(const restart_instance& x);
   status on(const await_end& x);
@@ -28,6 +29,7 @@ public:
   status on(const start_event_hooks& request);
   status on(const ask_values& x);
   status on(const check_past_step& request);
+  status on(const describe_run& request);
   status finish();
 
 private:

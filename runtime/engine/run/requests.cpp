@@ -54,7 +54,7 @@ result<bool> run_processor::end_is_applied() const {
 }
 
 status run_processor::on(const check_past_step& request) {
-  past_step_checked response{.step_uuid = request.step_uuid};
+  past_step_checked response{.step_uuid = request.step_uuid, .instance_id = mem_.id.instance_id};
   // Without a run, `create_run` is still on its way, and the step will ask again.
   if (mem_.run) {
     const auto at = mem_.run->workflow->position(request.step.step_id);

@@ -100,6 +100,11 @@ public:
   const std::string& first_timezone() const;
   /// The trigger that defines the data interval; null if there is none.
   const model::time_trigger* schedule() const;
+
+  /// The data interval that the run, or the run above it, got when it was created.
+  const std::optional<model::run_interval>& interval() const {
+    return loop ? loop->spec.interval : spec.interval;
+  }
   /// The workflow that has the definition: its own id, or of an iteration that around all loops.
   const std::string& defining_workflow() const;
 

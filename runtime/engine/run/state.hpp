@@ -57,6 +57,7 @@ struct run_state {
   std::optional<model::run_status> verdict;
   /// That have started hooks; until the run ends.
   std::vector<start_event_hooks> events{};
+  std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
 
   bool operator==(const run_state&) const;
 
@@ -71,6 +72,7 @@ struct run_state {
                       field(8, "steps", &self::steps), field(9, "leaves", &self::leaves),
                       field(10, "own_status", &self::own_status),
                       field(11, "ended_by", &self::ended_by), field(12, "again", &self::again),
+                      field(591, "timeouts_extended_until", &self::timeouts_extended_until),
                       field(400, "events", &self::events), field(70, "verdict", &self::verdict));
   }
 };

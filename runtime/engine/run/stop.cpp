@@ -94,6 +94,19 @@ status run_processor::on(const timer_fired& x) {
   return unit{};
 }
 
+status run_processor::on(const extend_timeouts& downtime) {
+  auto& state = mem_.state;
+  const auto extension_ms = downtime.remainder_ms(state.timeouts_extended_until);
+  if (state.timeout_due == 0 || extension_ms == 0)
+    return unit{};
+  disarm(timer_kind::run_timeout, state.timeout_due);
+  state.timeout_due += extension_ms;
+  arm(timer_kind::run_timeout, state.timeout_due);
+  state.timeouts_extended_until = downtime.until;
+  changed_ = true;
+  return unit{};
+}
+
 void run_processor::fail_immediately(const std::string& step_id) {
   if (!mem_.state.ending && !mem_.state.verdict)
     stop_steps({.caller = "MAESTRO_TASK",

@@ -2,6 +2,7 @@
 
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
@@ -69,10 +70,24 @@ bool holds(const model::signal_match_param& wanted, const signal_value& found) {
   return false;
 }
 
-bool all_hold(const signal_conditions& wanted, const model::signal_values& found) {
+date_match date_match_of(const watch_signal& listener) {
+  return listener.wants_repeats || listener.any_date_format ? date_match::any_spelling
+                                                            : date_match::exact;
+}
+
+std::vector<signal_value> date_spellings(const signal_value& value) {
+  return model::day_of_key(model::key_text(value)) ? model::spellings_of_key(value)
+                                                   : std::vector{value};
+}
+
+bool all_hold(const signal_conditions& wanted, const model::signal_values& found,
+              date_match dates) {
   return std::all_of(wanted.begin(), wanted.end(), [&](auto& x) {
     auto* value = found.find(x.first);
-    return value && holds(x.second, *value);
+    if (!value || dates == date_match::exact || x.second.op != signal_operator::equal)
+      return value && holds(x.second, *value);
+    return std::ranges::any_of(date_spellings(*value),
+                               [&](const auto& spelling) { return holds(x.second, spelling); });
   });
 }
 

@@ -16,8 +16,20 @@ std::string index_text(const model::signal_value& x);
 /// without value or operator never holds.
 bool holds(const model::signal_match_param& wanted, const model::signal_value& found);
 
+enum class date_match : std::uint8_t {
+  exact,        ///< as in Maestro
+  any_spelling, ///< `=` takes `20260105`, `"20260105"` and `"2026-01-05"` for one another
+};
+
+/// Only `wait_for` and `start_on` take any spelling.
+date_match date_match_of(const watch_signal& listener);
+
+/// The values for which `=` with this one holds under `any_spelling`.
+std::vector<model::signal_value> date_spellings(const model::signal_value& value);
+
 /// Whether all conditions hold for an instance.
-bool all_hold(const signal_conditions& wanted, const model::signal_values& found);
+bool all_hold(const signal_conditions& wanted, const model::signal_values& found,
+              date_match dates = date_match::exact);
 
 /// Keys of the form `index_text(value) + '\0' + more` whose values fulfil a condition: [first,
 /// second). @pre the condition is complete

@@ -3,8 +3,10 @@
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/entity.hpp"
 #include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/signal/payload.hpp"
 #include "runtime/engine/signal/retention.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/search.hpp"
@@ -71,7 +73,12 @@ public:
   status on(const watch_signal& x) {
     if (is_step(x.by))
       return search(x, signal_search{mem_.state.latest, {}, 0}, false);
-    send(x.by.who, signal_watched{x.by.token, mem_.name(), mem_.state.latest});
+    auto partitions = x.wants_repeats ? read_partition_scheme(*ctx_.rows, mem_.name())
+                                      : model::partition_scheme{};
+    if (!partitions)
+      return partitions.error();
+    send(x.by.who,
+         signal_watched{x.by.token, mem_.name(), mem_.state.latest, std::move(*partitions)});
     return add(x);
   }
 
@@ -100,6 +107,21 @@ public:
     return tell();
   }
 
+  status on(const declare_signal& request) {
+    return change_declaration(mem_.name(), mem_.state, request, ctx_, out_);
+  }
+
+  status on(const replay_signal& request) {
+    return replay_events(mem_.name(), request, ctx_, out_);
+  }
+
+  void on(const probe_key& probe) {
+    auto next = probe;
+    next.is_early = probe.is_early || mem_.state.told < mem_.state.latest;
+    if (!probe.path.empty())
+      send(triggers_entity(probe.path.back().consumer.workflow_id), std::move(next));
+  }
+
   status on(const timer_fired& x) { return forget_instances(mem_, x, ctx_, out_); }
 
   status on(const put_source& request) { return change_source(mem_.name(), request, ctx_, out_); }
@@ -110,6 +132,26 @@ public:
 
   status on(const commit_source& request) {
     return change_source(mem_.name(), request, ctx_, out_);
+  }
+
+  status on(const seek_source& request) {
+    return change_source(mem_.name(), request, mem_.state.latest, ctx_, out_);
+  }
+
+  status on(const review_source_messages& request) {
+    return change_source(mem_.name(), request, ctx_, out_);
+  }
+
+  status on(const count_source_rejections& request) {
+    return change_source(mem_.name(), request, ctx_, out_);
+  }
+
+  status on(const ask_values& request) {
+    auto response = payload_value(mem_.name(), request, ctx_);
+    if (!response)
+      return response.error();
+    send(request.asker, std::move(*response));
+    return unit{};
   }
 
   status finish() {
@@ -258,7 +300,7 @@ private:
                      .trigger_uuid = to.token, .name = mem_.name(), .params = std::move(params)});
     else
       send(to.who, signal_came{to.token, to.position, mem_.name(), event.what.seq_id,
-                               std::move(params), event.chain});
+                               std::move(params), event.chain, event.producer});
   }
 
   // -- telling ------------------------------------------------------------------------------------
@@ -327,7 +369,8 @@ private:
       if (!listener)
         return listener.error();
       behind = key;
-      if (!all_hold(listener->conditions, x.what.params.value_or(model::signal_values{})))
+      if (!all_hold(listener->conditions, x.what.params.value_or(model::signal_values{}),
+                    date_match_of(*listener)))
         continue;
       deliver(*listener, x);
       if (is_step(listener->by))

@@ -101,6 +101,12 @@ std::vector<key_range> signal_listeners(std::string_view name, const model::sign
   for (auto& [param, value] : params)
     for (auto op : operators)
       out.push_back(behind(listener_prefix(name, param, op), index_range({value, mirrored(op)})));
+  // Last, because `signal_state::told_ranges` counts the ranges.
+  for (auto& [param, value] : params)
+    for (const auto& spelling : date_spellings(value))
+      if (spelling != value)
+        out.push_back(behind(listener_prefix(name, param, signal_operator::equal),
+                             index_range({spelling, signal_operator::equal})));
   return out;
 }
 

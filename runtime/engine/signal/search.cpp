@@ -17,16 +17,23 @@ constexpr int turns_max = 16;
 
 /// Each match is in every list.
 struct list {
-  rows::key_range keys;
+  std::vector<rows::key_range> keys; ///< the highest first; several for the spellings of a date
   /// Its entries come from the newest to the oldest, so that the first match is the newest.
   bool by_number = true;
 };
 
 std::vector<list> lists_of(const watch_signal& what, std::int64_t newest, const std::string& name) {
-  std::vector<list> out{{rows::signal_instances(name, newest), true}};
-  for (auto& [param, wanted] : what.conditions)
-    out.push_back(
-      {rows::signal_values(name, param, wanted), wanted.op == model::signal_operator::equal});
+  std::vector<list> out{{{rows::signal_instances(name, newest)}, true}};
+  for (auto& [param, wanted] : what.conditions) {
+    const auto is_equality = wanted.op == model::signal_operator::equal;
+    const auto has_spellings = is_equality && date_match_of(what) == date_match::any_spelling;
+    auto& next = out.emplace_back();
+    for (const auto& value :
+         has_spellings ? date_spellings(*wanted.value) : std::vector{*wanted.value})
+      next.keys.push_back(rows::signal_values(name, param, {value, wanted.op}));
+    std::sort(next.keys.rbegin(), next.keys.rend());
+    next.by_number = is_equality && next.keys.size() == 1;
+  }
   return out;
 }
 
@@ -57,13 +64,17 @@ private:
   /// Reads the next entries; whether the answer is known then.
   result<bool> walk(const list& x, std::string& behind) {
     std::vector<std::string> keys;
-    auto ok = rows_.scan_back(x.keys.first, behind.empty() ? x.keys.second : behind,
-                              [&](std::string_view key, std::string_view) {
-                                keys.emplace_back(key);
-                                return keys.size() < stride;
-                              });
-    if (!ok)
-      return ok.error();
+    for (const auto& [first, last] : x.keys) {
+      const auto& end = behind.empty() ? last : std::min(last, behind);
+      if (keys.size() == stride || end <= first)
+        continue;
+      auto ok = rows_.scan_back(first, end, [&](std::string_view key, std::string_view) {
+        keys.emplace_back(key);
+        return keys.size() < stride;
+      });
+      if (!ok)
+        return ok.error();
+    }
     for (auto& key : keys) {
       auto good = judge(rows::last_number(key));
       if (!good)
@@ -82,7 +93,8 @@ private:
     auto found = read_signal(name_, number, rows_);
     if (!found)
       return found.error();
-    if (!all_hold(what_.conditions, found->what.params.value_or(model::signal_values{})))
+    if (!all_hold(what_.conditions, found->what.params.value_or(model::signal_values{}),
+                  date_match_of(what_)))
       return false;
     search_.best = number;
     return true;

@@ -98,7 +98,8 @@ result<sink_batch> read_sink_batch(const row_reader& reader, const model::sink& 
   const auto add = [&](std::int64_t seq, const logged_event& event, std::size_t size) {
     builder.add(seq, event);
     bytes += size;
-    is_full = seq - start >= sink_batch_entries_max || bytes >= sink_batch_bytes_max;
+    is_full = seq - start >= sink_batch_entries_max || bytes >= sink_batch_bytes_max
+              || (seq <= context.singly_through && selects_event(sink, event));
     return !is_full;
   };
   if (const auto scanned = scan_events(reader, start, add); !scanned)

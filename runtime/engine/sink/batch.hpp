@@ -31,6 +31,8 @@ struct batch_context {
   event_origin origin{};
   shard_no shard = 0;
   time_ms now = 0;
+  /// Up to this entry, a batch has only one event, so that a rejected request loses no other.
+  std::int64_t singly_through = 0;
 };
 
 /// Reads a bounded number of the entries after `cursor`.

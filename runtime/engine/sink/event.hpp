@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/run_signals.hpp"
 #include "runtime/model/datasets/dataset.hpp"
 #include "runtime/model/sinks/sink.hpp"
 
@@ -71,6 +72,9 @@ struct logged_event {
   std::int64_t step_instance_id = 0;
   std::vector<model::dataset> inputs{};
   std::vector<model::dataset> outputs{};
+  std::int64_t nominal_time = 0;            ///< `RUN_TS`
+  ordered_map<std::string> keys{};          ///< the values of the keys of `start_on`
+  std::vector<signal_event_ref> triggers{}; ///< of a top-level run: the events that started it
 
   // Of changes to a workflow.
   std::string author{};
@@ -94,7 +98,9 @@ struct logged_event {
       field(18, "outputs", &Self::outputs), field(19, "author", &Self::author),
       field(20, "active_version", &Self::active_version),
       field(21, "previous_active_version", &Self::previous_active_version),
-      field(22, "snapshot_id", &Self::snapshot_id), field(23, "internal_id", &Self::internal_id));
+      field(22, "snapshot_id", &Self::snapshot_id), field(23, "internal_id", &Self::internal_id),
+      field(670, "nominal_time", &Self::nominal_time), field(672, "keys", &Self::keys),
+      field(673, "triggers", &Self::triggers));
   }
 };
 

@@ -10,6 +10,9 @@ namespace tutti::engine {
 boost::json::object maestro_event(const logged_event& event, const event_origin& origin,
                                   std::int64_t send_time);
 
+/// ISO 8601 in UTC, with milliseconds.
+std::string lineage_time(std::int64_t ms);
+
 /// START, the final event, or both.
 boost::json::array openlineage_events(const logged_event& event, const event_origin& origin,
                                       bool iterations);

@@ -27,11 +27,6 @@ std::string scope_id(const event_origin& origin, const std::string& position) {
   return fmt::format("{:016x}{:016x}", (high & ~0xf000ULL) | 0x8000ULL, (low >> 2U) | 1ULL << 63U);
 }
 
-boost::json::object lineage_reference(const scope_identity& scope, const event_origin& origin) {
-  return {{"run", boost::json::object{{"runId", scope.uuid()}}},
-          {"job", boost::json::object{{"namespace", origin.cluster_name}, {"name", scope.name}}}};
-}
-
 /// Nothing if no sink of the format selects the workflow; else whether one exports iterations.
 std::optional<bool> exports_iterations(const model::sink_list& list, model::sink_format format,
                                        const event_path& path) {
@@ -65,6 +60,18 @@ std::vector<scope_identity> identities_of(const event_path& path, const event_or
          scope_id(origin, fmt::format("{}/{}/{}", run, scope.step_id, scope.attempt))});
   }
   return chain;
+}
+
+scope_identity identity_of_run(const entity_id& run, const event_origin& origin) {
+  const event_scope scope{.workflow_id = run.workflow_id,
+                          .instance_id = run.instance_id,
+                          .run_id = run.run_id};
+  return identities_of({scope}, origin, false).front();
+}
+
+boost::json::object lineage_reference(const scope_identity& scope, const event_origin& origin) {
+  return {{"run", boost::json::object{{"runId", scope.uuid()}}},
+          {"job", boost::json::object{{"namespace", origin.cluster_name}, {"name", scope.name}}}};
 }
 
 boost::json::object lineage_parent(const scope_identity& parent, const scope_identity& root,

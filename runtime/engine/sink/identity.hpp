@@ -30,6 +30,12 @@ struct scope_identity {
 std::vector<scope_identity> identities_of(const event_path& path, const event_origin& origin,
                                           bool iterations);
 
+/// A top-level run.
+scope_identity identity_of_run(const entity_id& run, const event_origin& origin);
+
+/// The fields `run` and `job` of a reference in OpenLineage.
+boost::json::object lineage_reference(const scope_identity& scope, const event_origin& origin);
+
 /// The fields `run`, `job` and `root` of OpenLineage's parent facet.
 boost::json::object lineage_parent(const scope_identity& parent, const scope_identity& root,
                                    const event_origin& origin);

@@ -15,17 +15,6 @@ constexpr auto lineage_producer = "urn:tutti";
 /// In the order of `event_result`.
 constexpr std::array<const char*, 4> lineage_event_types{"START", "COMPLETE", "FAIL", "ABORT"};
 
-std::string lineage_time(std::int64_t ms) {
-  const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds{ms}};
-  const auto midnight = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day date{midnight};
-  const std::chrono::hh_mm_ss clock{time - midnight};
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                     clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
-                     clock.subseconds().count());
-}
-
 boost::json::object lineage_facet(std::string_view version, std::string_view type,
                                   boost::json::object fields) {
   fields["_producer"] = lineage_producer;
@@ -48,7 +37,20 @@ boost::json::object tutti_run_facet(const logged_event& event) {
     facet["stepId"] = scope.step_id;
     facet["attempt"] = scope.attempt;
   }
+  if (!event.keys.empty()) {
+    auto& keys = facet["keys"].emplace_object();
+    for (const auto& [name, value] : event.keys)
+      keys[name] = value;
+  }
   return facet;
+}
+
+boost::json::object lineage_dependencies(const logged_event& event, const event_origin& origin) {
+  boost::json::object fields;
+  auto& upstream = fields["upstream"].emplace_array();
+  for (const auto& trigger : event.triggers)
+    upstream.push_back(lineage_reference(identity_of_run(*trigger.producer, origin), origin));
+  return lineage_facet("1-0-1", "JobDependenciesRunFacet", std::move(fields));
 }
 
 boost::json::object lineage_job_facets(const logged_event& event) {
@@ -78,6 +80,12 @@ boost::json::object lineage_event(const logged_event& event, event_result result
   const auto is_start = result == event_result::none;
   boost::json::object facets;
   facets["tutti_run"] = tutti_run_facet(event);
+  if (event.nominal_time != 0)
+    facets["nominalTime"]
+      = lineage_facet("1-0-1", "NominalTimeRunFacet",
+                      boost::json::object{{"nominalStartTime", lineage_time(event.nominal_time)}});
+  if (!event.triggers.empty())
+    facets["jobDependencies"] = lineage_dependencies(event, origin);
   if (chain.size() > 1)
     facets["parent"] = lineage_facet(
       "1-1-0", "ParentRunFacet", lineage_parent(chain[chain.size() - 2], chain.front(), origin));
@@ -99,6 +107,17 @@ boost::json::object lineage_event(const logged_event& event, event_result result
 }
 
 } // namespace
+
+std::string lineage_time(std::int64_t ms) {
+  const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds{ms}};
+  const auto midnight = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date{midnight};
+  const std::chrono::hh_mm_ss clock{time - midnight};
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", static_cast<int>(date.year()),
+                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
+                     clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
+                     clock.subseconds().count());
+}
 
 boost::json::array openlineage_events(const logged_event& event, const event_origin& origin,
                                       bool iterations) {

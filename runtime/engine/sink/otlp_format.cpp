@@ -38,7 +38,22 @@ boost::json::array otlp_attributes(const logged_event& event) {
     add_otlp_attribute(attributes, "tutti.step.id", scope.step_id);
     add_otlp_attribute(attributes, "tutti.step.attempt", scope.attempt);
   }
+  if (event.nominal_time != 0)
+    add_otlp_attribute(attributes, "tutti.run.nominal_time", lineage_time(event.nominal_time));
+  for (const auto& [name, value] : event.keys)
+    add_otlp_attribute(attributes, ("tutti.key." + name).c_str(), value);
   return attributes;
+}
+
+boost::json::array otlp_links(const logged_event& event, const event_origin& origin) {
+  boost::json::array links;
+  for (const auto& trigger : event.triggers) {
+    const auto producer = identity_of_run(*trigger.producer, origin);
+    boost::json::object link{{"traceId", producer.id}, {"spanId", producer.span_id()}};
+    add_otlp_attribute(link["attributes"].emplace_array(), "tutti.signal", trigger.name);
+    links.push_back(std::move(link));
+  }
+  return links;
 }
 
 } // namespace
@@ -56,6 +71,8 @@ boost::json::object otlp_span(const logged_event& event, const event_origin& ori
                            {"attributes", otlp_attributes(event)}};
   if (chain.size() > 1)
     span["parentSpanId"] = chain[chain.size() - 2].span_id();
+  if (!event.triggers.empty())
+    span["links"] = otlp_links(event, origin);
   if (event.result == event_result::succeeded)
     span["status"].emplace_object()["code"] = otlp_status_ok;
   if (event.result == event_result::failed)

@@ -1,6 +1,8 @@
 #include "runtime/engine/sink/record.hpp"
 
+#include "runtime/engine/run/signal_events.hpp"
 #include "runtime/model/stored.hpp"
+#include "runtime/params/coerce.hpp"
 
 #include <algorithm>
 
@@ -10,6 +12,7 @@ namespace {
 
 constexpr std::size_t event_failure_bytes_max = 2048;
 constexpr std::size_t event_list_bytes_max = std::size_t{16} << 10U;
+constexpr std::size_t event_triggers_max = 64;
 
 void shorten_event_failure(std::string& text) {
   auto size = std::min(text.size(), event_failure_bytes_max);
@@ -26,6 +29,30 @@ void shorten_event_datasets(std::vector<model::dataset>& datasets) {
     return bytes > event_list_bytes_max;
   };
   datasets.erase(std::find_if(datasets.begin(), datasets.end(), is_beyond_limit), datasets.end());
+}
+
+/// Adds what the run processes, which tells the runs of a backfill apart.
+void add_event_partition(logged_event& event, const run_context& run) {
+  const auto value_of = [&](const std::string& name) {
+    const auto* param = run.params().find(name);
+    return param && param->evaluated_result ? params::to_text(*param->evaluated_result) : "";
+  };
+  event.nominal_time = params::parse_long(value_of("RUN_TS")).value_or(run.run_ts());
+  if (const auto& triggers = run.workflow->workflow.signal_triggers)
+    for (const auto& trigger : *triggers)
+      for (const auto& name : trigger.key_params.value_or(std::vector<std::string>{}))
+        if (auto value = value_of(name); !value.empty() && value.size() <= event_failure_bytes_max)
+          event.keys.set(name, std::move(value));
+}
+
+/// One event of each run that has announced some.
+std::vector<signal_event_ref> producing_events(const run_context& run) {
+  std::vector<signal_event_ref> events;
+  for (auto& event : signal_events_of(run.signals(), run.initiator()))
+    if (event.producer && events.size() < event_triggers_max
+        && std::ranges::count(events, event.producer, &signal_event_ref::producer) == 0)
+      events.push_back(std::move(event));
+  return events;
 }
 
 } // namespace
@@ -57,12 +84,16 @@ std::optional<logged_event> event_of_run(const run_context& run, event_path path
   if (std::ranges::none_of(ctx.sinks->sinks,
                            [&](const auto& sink) { return selects_scope(sink, path); }))
     return std::nullopt;
-  return logged_event{.path = std::move(path),
-                      .time = ctx.now,
-                      .version_id = run.version_id(),
-                      .workflow_uuid = run.spec.uuid,
-                      .correlation_id = run.correlation_id(),
-                      .owner = run.properties().owner};
+  logged_event event{.path = std::move(path),
+                     .time = ctx.now,
+                     .version_id = run.version_id(),
+                     .workflow_uuid = run.spec.uuid,
+                     .correlation_id = run.correlation_id(),
+                     .owner = run.properties().owner};
+  add_event_partition(event, run);
+  if (event.path.size() == 1 && event.path.front().step_id.empty())
+    event.triggers = producing_events(run);
+  return event;
 }
 
 void record_event(logged_event event, const surroundings& ctx, outcome& out) {

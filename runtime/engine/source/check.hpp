@@ -10,7 +10,10 @@
 /// The JSON of checks, for the Python host and for workers.
 namespace tutti::engine {
 
-/// A test reads from the beginning and must change nothing.
+/// What the first check after a seek to `to` starts from.
+source_check check_after_seek(source_state source, const std::string& to, time_ms now);
+
+/// A test reads from the beginning, unless it tries a seek, and must change nothing.
 boost::json::object check_json(const source_check& check, bool is_test);
 
 /// A report that breaks the protocol is a failed check. `secrets` are masked in its error.

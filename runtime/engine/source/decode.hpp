@@ -5,6 +5,7 @@
 
 #include <boost/json/object.hpp>
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,13 +35,26 @@ public:
   /// Adds `{"id", "params", "payload"}`. Without an ID, equal params are the same event.
   void add_event(const boost::json::value& event);
 
-  void add_unreadable(std::string_view id, std::string_view cause, std::string_view body);
+  /// Decodes a message that was unreadable.
+  void add_original(const original_message& original);
+
+  /// Adds a message as unreadable without trying to decode it.
+  void reject_message(const source_message& delivered, std::string_view cause);
+
+  /// Adds something unreadable that is not available whole.
+  void add_excerpt(std::string_view id, std::string_view cause, std::string_view body);
 
 private:
+  void decode_message(const source_message& delivered);
+  /// Adds the innermost message that is being decoded as unreadable.
+  void reject(std::string_view cause);
+  /// Calls `decode`, and makes whatever it rejects a message of its own.
+  void decode_part(const std::string& id, const boost::json::value& body,
+                   const std::function<void()>& decode);
   void add_json(const std::string& id, const boost::json::value& body);
-  void add_cloud_event(const std::string& id, const boost::json::value& event);
+  void add_cloud_event(const boost::json::value& event);
   void add_s3_notification(const std::string& id, const boost::json::value& body);
-  void add_s3_record(const std::string& id, const boost::json::value& record);
+  void add_s3_record(const boost::json::value& record);
   /// Applies the settings `id` and `params`, which point into `body`.
   void add_selected(std::string id, boost::json::object params, const boost::json::value& body);
   status add(std::string id, const boost::json::object& params, const boost::json::value* payload);
@@ -50,7 +64,14 @@ private:
   commit_source& out_;
   boost::json::object settings_;
   std::optional<model::key_pattern> pattern_;
+  std::function<original_message()> current_; ///< gives the message that is being decoded
 };
+
+/// Whether the source drops unreadable messages instead of keeping them.
+bool skips_unreadable(const model::source& definition);
+
+/// Unlike `model::parse_text`, it rejects text after the value, which would be lost silently.
+result<boost::json::value> parse_message_body(std::string_view body);
 
 /// The settings of a source.
 boost::json::object settings_of(const model::source& definition);

@@ -3,8 +3,12 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/precondition.hpp"
-#include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/source/check.hpp"
+#include "runtime/engine/source/findings.hpp"
+#include "runtime/engine/source/kept_messages.hpp"
 #include "runtime/engine/source/state.hpp"
+#include "runtime/model/sources/types.hpp"
 
 #include <fmt/core.h>
 
@@ -51,12 +55,53 @@ void write_source(const source_state& source, outcome& out) {
   out.answer = workflow_acted{source.definition.signal, source.definition.version, {}};
 }
 
-void erase_source_progress(const source_state& source, outcome& out) {
-  const auto& signal = source.definition.signal;
+status erase_source_cursor(const std::string& signal, const row_reader& reader, outcome& out) {
   out.rows.push_back({rows::source_cursor(signal), std::nullopt});
-  for (std::int64_t i = 0; i < std::min(source.status.unreadable_count, unreadable_messages_kept);
+  const auto [from, to] = rows::range_of_prefix(rows::source_page(signal, ""));
+  return reader.scan(from, to, [&](std::string_view key, std::string_view) {
+    out.rows.push_back({std::string{key}, std::nullopt});
+    return true;
+  });
+}
+
+status erase_source_progress(source_state source, const row_reader& reader, outcome& out) {
+  const auto& signal = source.definition.signal;
+  for (std::int64_t i = 0; i < std::min(source.status.unreadable_count, unreadable_excerpts_max);
        ++i)
     out.rows.push_back({rows::source_unreadable(signal, i), std::nullopt});
+  if (auto removed = kept_messages{source, reader, out}.remove_all(); !removed)
+    return removed;
+  return erase_source_cursor(signal, reader, out);
+}
+
+/// Gives `source` the progress of the version that it replaces, as far as that still applies.
+status inherit_source_progress(source_state& source, const source_state& before,
+                               const surroundings& ctx, outcome& out) {
+  auto& definition = source.definition;
+  if (before.definition.type != definition.type)
+    return erase_source_progress(before, *ctx.rows, out);
+  source.status = before.status;
+  source.status.rejection_streak = {};
+  definition.create_time = before.definition.create_time;
+  if (!definition.from_beginning || before.definition.from_beginning)
+    return unit{};
+  source.status.start.reset();
+  source.status.replay_through = 0;
+  return erase_source_cursor(definition.signal, *ctx.rows, out);
+}
+
+/// Nothing, and a refusal, if the signal has no source.
+result<std::optional<source_state>> required_source(const std::string& signal,
+                                                    const surroundings& ctx, outcome& out) {
+  auto stored = read_source_state(*ctx.rows, signal);
+  if (stored && !*stored)
+    out.refusal = source_not_found(signal);
+  return stored;
+}
+
+void make_source_due(source_state& source, time_ms now, outcome& out) {
+  erase_source_due(source, out);
+  source.status.next_check = source.definition.every_ms == 0 ? 0 : now;
 }
 
 status check_source_version(const std::string& signal, std::optional<std::int64_t> expected,
@@ -67,8 +112,8 @@ status check_source_version(const std::string& signal, std::optional<std::int64_
                                      : versioned_record{});
 }
 
-void record_source_failure(source_status& progress, const commit_source& request, time_ms now) {
-  progress.error = request.error;
+void record_source_failure(source_status& progress, const std::string& cause, time_ms now) {
+  progress.error = cause;
   if (progress.failure_count++ == 0)
     progress.failing_since = now;
 }
@@ -76,6 +121,7 @@ void record_source_failure(source_status& progress, const commit_source& request
 void record_source_success(source_status& progress, const commit_source& request, time_ms now) {
   progress.error.clear();
   progress.failure_count = progress.failing_since = 0;
+  progress.rejection_streak = {};
   progress.last_success = now;
   progress.lag = request.lag;
   if (request.lag == 0)
@@ -88,30 +134,6 @@ void record_source_success(source_status& progress, const commit_source& request
   }
 }
 
-status store_source_findings(source_state& source, const commit_source& request,
-                             const surroundings& ctx, outcome& out) {
-  const auto& signal = source.definition.signal;
-  for (const auto& event : request.events) {
-    const auto known = ctx.rows->get(rows::signal_request(signal, event.instance_id));
-    if (!known)
-      return known.error();
-    if (*known)
-      continue;
-    source.status.last_event = ctx.now;
-    send(out, signal_entity(signal), announce_signal{event, "source", std::nullopt});
-  }
-  auto remaining = std::ssize(request.unreadable);
-  for (auto one : request.unreadable) {
-    const auto number = source.status.unreadable_count++;
-    one.time = source.status.last_unreadable = ctx.now;
-    if (remaining-- <= unreadable_messages_kept)
-      out.rows.push_back({rows::source_unreadable(signal, number), model::encode(one)});
-  }
-  if (request.cursor)
-    out.rows.push_back({rows::source_cursor(signal), request.cursor});
-  return unit{};
-}
-
 } // namespace
 
 error source_not_found(const std::string& signal) {
@@ -119,6 +141,14 @@ error source_not_found(const std::string& signal) {
     {ec::not_found,
      fmt::format("signal [{}] has no source; list the sources with 'tutti source list'", signal)},
     error_reason::source_not_found, {{"name", signal}});
+}
+
+status check_seekable(const model::source& definition) {
+  if (definition.type != model::webhook_source_type && definition.type != "sqs")
+    return unit{};
+  return bad_request(fmt::format("source [{}] cannot seek, because a source of type {} cannot read "
+                                 "a message again",
+                                 definition.signal, definition.type));
 }
 
 status change_source(const std::string& signal, const put_source& request, const surroundings& ctx,
@@ -147,12 +177,8 @@ status change_source(const std::string& signal, const put_source& request, const
   source.definition.create_time = source.definition.modify_time = ctx.now;
   if (before) {
     erase_source_due(*before, out);
-    if (before->definition.type == source.definition.type) {
-      source.status = before->status;
-      source.definition.create_time = before->definition.create_time;
-    } else {
-      erase_source_progress(*before, out);
-    }
+    if (auto inherited = inherit_source_progress(source, *before, ctx, out); !inherited)
+      return inherited;
   }
   // The time keeps a check of a deleted source from committing to a new one of the same name.
   constexpr std::int64_t fences_per_ms = 1000;
@@ -176,21 +202,16 @@ status change_source(const std::string& signal, const delete_source& request,
     return unit{};
   }
   erase_source_due(**stored, out);
-  erase_source_progress(**stored, out);
   out.rows.push_back({rows::source(signal), std::nullopt});
   out.answer = workflow_acted{signal, (*stored)->definition.version, {}};
-  return unit{};
+  return erase_source_progress(**stored, *ctx.rows, out);
 }
 
 status change_source(const std::string& signal, const commit_source& request,
                      const surroundings& ctx, outcome& out) {
-  auto stored = read_source_state(*ctx.rows, signal);
-  if (!stored)
-    return stored.error();
-  if (!*stored) {
-    out.refusal = source_not_found(signal);
-    return unit{};
-  }
+  auto stored = required_source(signal, ctx, out);
+  if (!stored || !*stored)
+    return stored ? status{unit{}} : stored.error();
   auto& source = **stored;
   auto& progress = source.status;
   const auto is_polled = source.definition.every_ms != 0;
@@ -199,20 +220,97 @@ status change_source(const std::string& signal, const commit_source& request,
                         fmt::format("source [{}] has changed since the check started", signal)};
     return unit{};
   }
+  const auto violation = capacity_violation(source, request);
+  if (violation && !is_polled) {
+    out.refusal = error{ec::overloaded, *violation};
+    return unit{};
+  }
   erase_source_due(source, out);
   ++progress.fence;
   progress.duration_ms = request.duration_ms;
-  if (request.error.empty()) {
+  const auto failure = violation.value_or(request.error);
+  if (failure.empty()) {
     record_source_success(progress, request, ctx.now);
-    if (auto written = store_source_findings(source, request, ctx, out); !written)
+    if (auto written = store_findings(source, request, ctx, out); !written)
       return written;
+    // A worker need not say whether it has more.
+    if (!request.more && request.lag == 0 && model::is_built_in_source(source.definition.type))
+      progress.replay_through = 0;
   } else {
-    record_source_failure(progress, request, ctx.now);
+    record_source_failure(progress, failure, ctx.now);
   }
   if (is_polled)
-    progress.next_check
-      = request.more && request.error.empty() ? ctx.now : next_source_check(source, ctx.now);
+    progress.next_check = request.more && failure.empty() ? ctx.now
+                                                          : next_source_check(source, ctx.now);
   write_source(source, out);
+  return unit{};
+}
+
+status change_source(const std::string& signal, const seek_source& request,
+                     std::int64_t newest_event, const surroundings& ctx, outcome& out) {
+  auto stored = required_source(signal, ctx, out);
+  if (!stored || !*stored)
+    return stored ? status{unit{}} : stored.error();
+  auto& source = **stored;
+  for (const auto& allowed : {check_source_version(signal, request.expected_version, *stored),
+                              check_seekable(source.definition)})
+    if (!allowed) {
+      out.refusal = allowed.error();
+      return unit{};
+    }
+  if (auto erased = erase_source_cursor(signal, *ctx.rows, out); !erased)
+    return erased;
+  auto check = check_after_seek(source, request.to, ctx.now);
+  if (!check.cursor.empty())
+    out.rows.push_back({rows::source_cursor(signal), std::move(check.cursor)});
+  source.status.start = check.source.status.start;
+  source.status.replay_through = request.replay ? newest_event : 0;
+  ++source.status.fence;
+  make_source_due(source, ctx.now, out);
+  write_source(source, out);
+  return unit{};
+}
+
+status change_source(const std::string& signal, const review_source_messages& request,
+                     const surroundings& ctx, outcome& out) {
+  auto stored = required_source(signal, ctx, out);
+  if (!stored || !*stored)
+    return stored ? status{unit{}} : stored.error();
+  auto& source = **stored;
+  const auto is_continuation = request.through != 0;
+  // The source was replaced since the last slice.
+  if (is_continuation && !source.status.kept.is_under_review)
+    return unit{};
+  if (!is_continuation && source.status.kept.is_under_review) {
+    out.refusal = error{ec::conflict,
+                        fmt::format("the kept messages of source [{}] are being decoded or "
+                                    "discarded; retry when that has finished",
+                                    signal)};
+    return unit{};
+  }
+  if (auto reviewed = review_kept_messages(source, request, ctx, out); !reviewed)
+    return reviewed;
+  // It may have failed for lack of capacity.
+  if (source.status.failure_count > 0)
+    make_source_due(source, ctx.now, out);
+  write_source(source, out);
+  return unit{};
+}
+
+status change_source(const std::string& signal, const count_source_rejections& request,
+                     const surroundings& ctx, outcome& out) {
+  auto stored = required_source(signal, ctx, out);
+  if (!stored || !*stored)
+    return stored ? status{unit{}} : stored.error();
+  auto& progress = (*stored)->status;
+  auto& streak = progress.rejection_streak;
+  if (streak.length == 0)
+    streak.since = ctx.now;
+  streak.length += request.count;
+  streak.cause = request.cause;
+  progress.rejection_count += request.count;
+  progress.last_rejection = ctx.now;
+  write_source(**stored, out);
   return unit{};
 }
 

@@ -13,9 +13,21 @@ status change_source(const std::string& signal, const put_source& request, const
 status change_source(const std::string& signal, const delete_source& request,
                      const surroundings& ctx, outcome& out);
 
-/// The events become messages to the signal itself, which are committed with the cursor.
 status change_source(const std::string& signal, const commit_source& request,
                      const surroundings& ctx, outcome& out);
+
+/// `newest_event` is the number of the signal's newest event.
+status change_source(const std::string& signal, const seek_source& request,
+                     std::int64_t newest_event, const surroundings& ctx, outcome& out);
+
+status change_source(const std::string& signal, const review_source_messages& request,
+                     const surroundings& ctx, outcome& out);
+
+status change_source(const std::string& signal, const count_source_rejections& request,
+                     const surroundings& ctx, outcome& out);
+
+/// Fails for a type that has no position to read from.
+status check_seekable(const model::source& definition);
 
 error source_not_found(const std::string& signal);
 

@@ -3,8 +3,11 @@
 #include "runtime/engine/census/pause.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/model/sources/types.hpp"
+
+#include <fmt/core.h>
 
 namespace tutti::engine {
 
@@ -18,9 +21,24 @@ rows::key_builder source_key(char kind) {
 
 } // namespace
 
+source_streak failure_of(const source_status& progress) {
+  if (progress.failure_count > 0)
+    return {progress.failure_count, progress.failing_since, progress.error};
+  if (const auto& streak = progress.rejection_streak; streak.length >= source_failing_streak)
+    return {streak.length, streak.since,
+            fmt::format("it has rejected the last {} requests: {}", streak.length, streak.cause)};
+  const auto& streak = progress.unreadable_streak;
+  if (streak.length < (progress.last_event == 0 ? 1 : source_failing_streak))
+    return {};
+  return {streak.length, streak.since,
+          streak.length == 1
+            ? "its only message is unreadable: " + streak.cause
+            : fmt::format("the last {} messages are unreadable: {}", streak.length, streak.cause)};
+}
+
 std::string_view health_of(const model::source& definition, const source_status& progress,
                            time_ms now) {
-  if (progress.failure_count > 0)
+  if (failure_of(progress).length > 0)
     return "failing";
   if (progress.next_check != 0 && now > progress.next_check + definition.timeout_ms)
     return "overdue";
@@ -39,7 +57,19 @@ std::string rows::source_cursor(std::string_view signal) {
 }
 
 std::string rows::source_unreadable(std::string_view signal, std::int64_t number) {
-  return source_key('u').text(signal).number(number % unreadable_messages_kept).key;
+  return source_key('u').text(signal).number(number % unreadable_excerpts_max).key;
+}
+
+std::string rows::source_page(std::string_view signal, std::string_view name) {
+  return source_key('p').text(signal).key.append(name);
+}
+
+std::string rows::source_kept(std::string_view signal, std::int64_t number) {
+  return source_key('m').text(signal).number(number).key;
+}
+
+std::string rows::source_kept_index(std::string_view signal, std::string_view digest) {
+  return source_key('i').text(signal).key.append(digest);
 }
 
 std::string rows::source_due(const source_state& source) {
@@ -94,6 +124,24 @@ result<std::optional<source_check>> read_due_check(const row_reader& reader,
   if (!cursor)
     return cursor.error();
   return std::optional{source_check{std::move(**source), std::move(*cursor).value_or("")}};
+}
+
+result<std::vector<cursor_page>> read_cursor_pages(const row_reader& reader,
+                                                   std::string_view signal) {
+  const auto name_at = rows::source_page(signal, "").size();
+  std::vector<cursor_page> pages;
+  for (const auto prefix : {backlog_page_prefix, std::string_view{}}) {
+    const auto [from, to] = rows::range_of_prefix(rows::source_page(signal, prefix));
+    const auto scanned = reader.scan(from, to, [&](std::string_view key, std::string_view text) {
+      pages.push_back({std::string{key.substr(name_at)}, std::string{text}});
+      return prefix.empty();
+    });
+    if (!scanned)
+      return scanned.error();
+    if (!pages.empty())
+      break;
+  }
+  return pages;
 }
 
 } // namespace tutti::engine

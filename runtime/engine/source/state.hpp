@@ -13,7 +13,42 @@
 /// The rows of sources. The entity of a signal owns those of its source.
 namespace tutti::engine {
 
-inline constexpr std::int64_t unreadable_messages_kept = 20;
+inline constexpr std::int64_t unreadable_excerpts_max = 20;
+/// A source is failing after this many unreadable messages, or rejected requests, in a row.
+inline constexpr std::int64_t source_failing_streak = 3;
+/// A check that has pages with this prefix gets only the first of them.
+inline constexpr std::string_view backlog_page_prefix = "backlog/";
+
+/// Counts the messages that a source could not decode, or the requests that it has rejected.
+/// Stored.
+struct source_streak {
+  std::int64_t length = 0; ///< since the last good one
+  time_ms since = 0;
+  std::string cause{}; ///< of the last one
+
+  template <class Self = source_streak>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "length", &Self::length), field(2, "since", &Self::since),
+                      field(3, "cause", &Self::cause));
+  }
+};
+
+/// The totals of the unreadable messages that a source keeps whole. Stored.
+struct kept_totals {
+  std::int64_t count = 0;
+  std::int64_t bytes = 0;
+  std::int64_t last_number = 0;
+  bool is_under_review = false; ///< see `review_source_messages`
+
+  template <class Self = kept_totals>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "count", &Self::count), field(2, "bytes", &Self::bytes),
+                      field(3, "last_number", &Self::last_number),
+                      field(4, "is_under_review", &Self::is_under_review));
+  }
+};
 
 /// Stored.
 struct source_status {
@@ -32,21 +67,33 @@ struct source_status {
   time_ms last_unreadable = 0;
   std::string dataset_namespace{};
   std::string dataset_name{};
+  std::optional<source_start> start{}; ///< of the last seek, in place of the definition's `from`
+  /// A fact is sent again if its event has a number up to this one.
+  std::int64_t replay_through = 0;
+  kept_totals kept{};
+  source_streak unreadable_streak{};
+  source_streak rejection_streak{};
+  std::int64_t rejection_count = 0;
+  time_ms last_rejection = 0;
 
   template <class Self = source_status>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "fence", &Self::fence), field(2, "next_check", &Self::next_check),
-                      field(3, "last_success", &Self::last_success),
-                      field(4, "last_event", &Self::last_event), field(5, "error", &Self::error),
-                      field(6, "failure_count", &Self::failure_count),
-                      field(7, "failing_since", &Self::failing_since), field(8, "lag", &Self::lag),
-                      field(9, "behind_since", &Self::behind_since),
-                      field(10, "duration_ms", &Self::duration_ms),
-                      field(11, "unreadable_count", &Self::unreadable_count),
-                      field(12, "last_unreadable", &Self::last_unreadable),
-                      field(13, "dataset_namespace", &Self::dataset_namespace),
-                      field(14, "dataset_name", &Self::dataset_name));
+    return field_list(
+      field(1, "fence", &Self::fence), field(2, "next_check", &Self::next_check),
+      field(3, "last_success", &Self::last_success), field(4, "last_event", &Self::last_event),
+      field(5, "error", &Self::error), field(6, "failure_count", &Self::failure_count),
+      field(7, "failing_since", &Self::failing_since), field(8, "lag", &Self::lag),
+      field(9, "behind_since", &Self::behind_since), field(10, "duration_ms", &Self::duration_ms),
+      field(11, "unreadable_count", &Self::unreadable_count),
+      field(12, "last_unreadable", &Self::last_unreadable),
+      field(13, "dataset_namespace", &Self::dataset_namespace),
+      field(14, "dataset_name", &Self::dataset_name), field(670, "start", &Self::start),
+      field(671, "replay_through", &Self::replay_through), field(672, "kept", &Self::kept),
+      field(673, "unreadable_streak", &Self::unreadable_streak),
+      field(674, "rejection_streak", &Self::rejection_streak),
+      field(675, "rejection_count", &Self::rejection_count),
+      field(676, "last_rejection", &Self::last_rejection));
   }
 };
 
@@ -66,7 +113,12 @@ struct source_state {
 struct source_check {
   source_state source{};
   std::string cursor{}; ///< JSON; empty before the first successful check
+  /// Absent for a worker, and while a member of the cluster would not store pages.
+  std::optional<std::vector<cursor_page>> pages{};
 };
+
+/// Why a source is `failing`. Its length is 0 if it is not.
+source_streak failure_of(const source_status& progress);
 
 /// `new`, `ok`, `failing`, `behind` or `overdue`.
 std::string_view health_of(const model::source& definition, const source_status& progress,
@@ -77,6 +129,12 @@ namespace rows {
 std::string source(std::string_view signal);                                 ///< source_state
 std::string source_cursor(std::string_view signal);                          ///< JSON
 std::string source_unreadable(std::string_view signal, std::int64_t number); ///< a ring
+/// The text of a `cursor_page`.
+std::string source_page(std::string_view signal, std::string_view name);
+/// An `unreadable_message` with its original, in the order of arrival.
+std::string source_kept(std::string_view signal, std::int64_t number);
+/// Finds a kept message by a digest of its ID.
+std::string source_kept_index(std::string_view signal, std::string_view digest);
 /// Empty. Orders the sources of a worker type, or all built-in ones, by their next check.
 std::string source_due(const source_state& source);
 
@@ -96,5 +154,9 @@ result<std::vector<std::string>> due_sources(const row_reader& reader, std::stri
 /// Nothing if the source is gone or no longer due.
 result<std::optional<source_check>> read_due_check(const row_reader& reader,
                                                    std::string_view signal, time_ms now);
+
+/// The pages that the next check gets. Read them after the fence.
+result<std::vector<cursor_page>> read_cursor_pages(const row_reader& reader,
+                                                   std::string_view signal);
 
 } // namespace tutti::engine

@@ -1,5 +1,6 @@
 #include "runtime/engine/approval/nested.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/step/key_reports.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/retry.hpp"
 
@@ -103,6 +104,7 @@ bool step_processor::pass_gates() {
   move(step_status::waiting_for_signals);
   if (!begin_waiting())
     return false;
+  report_inputs(mem_, ctx_, out_);
   move(step_status::evaluating_params);
   return evaluate_params();
 }

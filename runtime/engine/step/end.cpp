@@ -2,6 +2,7 @@
 #include "runtime/engine/approval/asked_again.hpp"
 #include "runtime/engine/step/action.hpp"
 #include "runtime/engine/step/failure.hpp"
+#include "runtime/engine/step/key_reports.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/engine/step/retry.hpp"
@@ -132,6 +133,7 @@ void step_processor::end(step_status as) {
   add_exit_code(as);
   if (model::is_complete(as))
     evaluate_conditions(as != step_status::unsatisfied);
+  report_past_state(mem_, is_passed_over_, ctx_, out_);
   tell_client();
   tell_instance();
   out_.at_rest = true;

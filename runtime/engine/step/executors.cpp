@@ -1,6 +1,7 @@
 #include "runtime/engine/step/executors.hpp"
 
 #include "runtime/base/invariant.hpp"
+#include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/step/executors/approval.hpp"
 #include "runtime/engine/step/executors/http.hpp"
 #include "runtime/engine/step/executors/pod.hpp"
@@ -21,12 +22,14 @@ namespace {
 process_fields process_fields_of(step_state& state) {
   return {.dispatched_at = state.dispatched_at,
           .executor = state.executor,
+          .pod = state.executor_pod,
           .dispatch_count = state.dispatch_count,
           .awaits_placement = state.awaits_placement,
           .awaits_environment = state.awaits_environment,
           .usage = state.process,
           .logs = state.logs,
           .files = state.files,
+          .storage_obstacle = state.storage_obstacle,
           .traceback = state.traceback};
 }
 
@@ -62,9 +65,9 @@ executor_kind declared_executor(const step_memory& memory) {
   return type ? type->executor : executor_kind::immediate;
 }
 
-/// A process type may start a pod or, for a mail hook, a request instead.
+/// A process type may start a plain pod or, for a mail hook, a request instead.
 executor_kind executor_to_start(const step_memory& memory, const surroundings& ctx) {
-  if (chooses_pod(memory, *ctx.options))
+  if (pod_kind_of(memory, *ctx.options) == pod_kind::plain)
     return executor_kind::pod;
   const auto declared = declared_executor(memory);
   return declared == executor_kind::process && chooses_mail_relay(memory, ctx) ? executor_kind::http
@@ -80,9 +83,12 @@ auto with_active_executor(step_attempt attempt, step_state& state, Action action
 }
 
 bool has_at_most_one_executor(const step_state& state) {
-  const std::array is_set{state.process || state.executor, state.pod.has_value(),
-                          state.http.has_value(),          state.worker.has_value(),
-                          state.loop.has_value(),          state.repeat.has_value(),
+  const std::array is_set{state.process || state.executor || state.executor_pod,
+                          state.pod.has_value(),
+                          state.http.has_value(),
+                          state.worker.has_value(),
+                          state.loop.has_value(),
+                          state.repeat.has_value(),
                           state.child.has_value()};
   return std::ranges::count(is_set, true) <= 1;
 }
@@ -163,7 +169,10 @@ void step_executors::on(const job_update& update) {
 }
 
 void step_executors::on(const pod_update& update) {
-  pod_executor{attempt_, state_.pod, state_.external_id}.on(update);
+  if (state_.executor_pod)
+    process_executor{attempt_, process_fields_of(state_), state_.external_id}.on(update);
+  else
+    pod_executor{attempt_, state_.pod, state_.external_id}.on(update);
 }
 
 void step_executors::on(const output_data_told& uploads) {
@@ -176,6 +185,19 @@ void step_executors::on(const http_answered& response) {
 
 void step_executors::on(const worker_report& report) {
   worker_executor{attempt_, state_.worker}.on(report);
+}
+
+void step_executors::on(const extend_timeouts& downtime) {
+  const auto extension_ms = downtime.remainder_ms(state_.timeouts_extended_until);
+  if (extension_ms == 0 || state_.attempt == 0 || attempt_.over())
+    return;
+  if (state_.timeout_due != 0)
+    attempt_.time_out_after(state_.timeout_due + extension_ms - attempt_.context().now);
+  with_active_executor(attempt_, state_,
+                       [&](step_executor& active) { active.extend_deadline(extension_ms); });
+  state_.timeouts_extended_until = downtime.until;
+  attempt_.mark_changed();
+  attempt_.rest();
 }
 
 void step_executors::on(const answer_approval& response) {

@@ -36,6 +36,9 @@ public:
   void on(const worker_report& report);
   void on(const answer_approval& response);
 
+  /// Applies to the timeout of any step, and to the timer of an approval.
+  void on(const extend_timeouts& downtime);
+
 private:
   step_attempt attempt_;
   step_state& state_;

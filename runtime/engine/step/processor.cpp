@@ -115,7 +115,7 @@ result<outcome> decide(step_memory& memory, const message& what, const surroundi
 
 std::optional<outcome> decide_without_step(const entity_id& id, const message& what) {
   // A keeper may have read a timer from the rows just before the end of its step called it off.
-  if (std::holds_alternative<timer_fired>(what))
+  if (std::holds_alternative<timer_fired>(what) || std::holds_alternative<extend_timeouts>(what))
     return outcome{};
   if (std::holds_alternative<signal_came>(what) || std::holds_alternative<signal_announced>(what)
       || std::holds_alternative<pod_update>(what) || std::holds_alternative<output_data_told>(what)

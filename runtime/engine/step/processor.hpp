@@ -181,6 +181,7 @@ private:
   std::vector<model::step_status> entered_; ///< in this decision; only while there are sinks
   bool changed_ = false;
   bool params_changed_ = false;
+  bool is_passed_over_ = false; ///< its `if` was false
   std::optional<error> broken_; ///< a row could not be read, which voids the decision
   /// A param of another step could not be read, which is not the same as a missing one.
   mutable std::optional<error> failed_lookup_;

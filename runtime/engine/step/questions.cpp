@@ -3,8 +3,10 @@
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/interval_algebra.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/scheduled_dates.hpp"
+#include "runtime/engine/run/signal_events.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/step/asked_values.hpp"
@@ -24,6 +26,16 @@ namespace {
 constexpr std::string_view from_foreach = "getFromForeach";
 constexpr std::string_view from_subworkflow = "getFromSubworkflow";
 constexpr std::string_view from_while = "getFromWhile";
+constexpr std::string_view from_signal_event = "getFromSignal";
+
+/// The newest event of the signal that the run was started for; 0 if there is none.
+std::int64_t trigger_event_of(const run_context& run, const std::string& signal) {
+  std::int64_t newest = 0;
+  for (const auto& event : signal_events_of(run.signals(), run.initiator()))
+    if (event.name == signal)
+      newest = std::max(newest, event.seq_id);
+  return newest;
+}
 
 std::int64_t chunks_of(std::int64_t iterations) {
   return (iterations + chunk_size - 1) / chunk_size;
@@ -158,7 +170,33 @@ result<model::value> step_functions::call(std::string_view function,
                      : functions_.call(function, args);
   if (broken_)
     return *broken_;
+  if (!out && function == from_signal_event && args.size() == 2)
+    return from_payload(args, out.error());
   return out;
+}
+
+result<model::value> step_functions::from_payload(const std::vector<std::string>& args,
+                                                  error no_param) {
+  step_question next;
+  next.function = from_signal_event;
+  next.args = {args[0], "", args[1]};
+  const auto& sent = mem_.state.questions;
+  for (std::size_t i = 0; i < sent.size(); ++i) {
+    if (sent[i].function != next.function || sent[i].args != next.args)
+      continue;
+    if (!sent[i].found)
+      return kind::refuse(kind::internal, "getFromSignal: the event of signal [" + args[0]
+                                            + "] has expired, so its payload is gone");
+    const auto answer = mem_.answers.find({static_cast<std::int64_t>(i), 0});
+    if (answer == mem_.answers.end())
+      return no_param;
+    origin_ = answer->second.front().origin;
+    return *answer->second.front().evaluated_result;
+  }
+  if (!may_ask_ || trigger_event_of(*mem_.run, args[0]) == 0 || !all_speak(protocol_5, around_))
+    return no_param;
+  question_ = std::move(next);
+  return error{ec::unavailable, "waits for the payload of signal [" + args[0] + "]"};
 }
 
 // -- steps of this run ----------------------------------------------------------------------------
@@ -355,7 +393,10 @@ void ask_place(const step_memory& mem, std::int64_t number, const step_question&
                outcome& out) {
   auto what = message_of(mem, number, question);
   what.chunk = -1;
-  send(out, asked_step(mem, question.args[0]), std::move(what));
+  if (question.function != from_signal_event)
+    return send(out, asked_step(mem, question.args[0]), std::move(what));
+  what.first = trigger_event_of(*mem.run, question.args[0]);
+  send(out, signal_entity(question.args[0]), std::move(what));
 }
 
 void take_place(step_question& question, const values_told& x) {

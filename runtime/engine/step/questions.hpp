@@ -49,6 +49,8 @@ private:
   result<model::value> call_below(std::string_view function, const std::vector<std::string>& args,
                                   const std::string* fallback = nullptr);
   result<model::value> answered(std::size_t number, const std::string* fallback);
+  /// `args` are a signal and a name that its event has no param for.
+  result<model::value> from_payload(const std::vector<std::string>& args, error no_param);
   result<model::value> while_value(const step_question& question, const model::param* answer);
 
   const step_memory& mem_;
@@ -66,7 +68,7 @@ private:
 /// values itself, so its answer includes the value.
 values_told place_of_values(const step_memory& memory, const ask_values& what);
 
-/// Asks the step that has the loop or child.
+/// Asks the step that has the loop or child, or the signal that has the payload.
 void ask_place(const step_memory& memory, std::int64_t number, const step_question& question,
                outcome& out);
 

@@ -3,6 +3,7 @@
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/signal/event_text.hpp"
 #include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/step/key_reports.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/engine/step/start_over.hpp"
@@ -176,8 +177,14 @@ bool step_processor::has_signals() {
   auto all = true;
   each_pending(mem_.state, [&](auto& x, std::int64_t position) {
     all = false;
-    send(signal_entity(x.name), watch_signal{{mem_.id, mem_.state.step_uuid, position},
-                                             x.match_params.value_or(signal_conditions{})});
+    const auto& defined = mem_.definition().signal_dependencies;
+    const auto at = static_cast<std::size_t>(position);
+    send(signal_entity(x.name),
+         watch_signal{.by = {mem_.id, mem_.state.step_uuid, position},
+                      .conditions = x.match_params.value_or(signal_conditions{}),
+                      .any_date_format = defined && at < defined->size()
+                                         && (*defined)[at].any_date_format == true
+                                         && all_speak(protocol_5, ctx_)});
   });
   out_.at_rest = out_.at_rest || !all;
   return all;
@@ -214,6 +221,7 @@ void step_processor::on(const signal_came& x) {
 
 void step_processor::go_on_behind_signals() {
   stop_waiting();
+  report_inputs(mem_, ctx_, out_);
   move(step_status::evaluating_params);
   if (evaluate_params())
     run_attempt();
@@ -305,14 +313,6 @@ entity_id reporting_run(const step_memory& mem) {
       if (!is_inline(above.workflow_id))
         run = instance_entity(above.workflow_id, above.instance_id, above.run_id);
   return run;
-}
-
-entity_id top_level_run(const step_memory& mem) {
-  const auto& ancestors = mem.run->initiator().ancestors;
-  if (ancestors.empty())
-    return instance_entity(mem.id.workflow_id, mem.id.instance_id, mem.id.run_id);
-  const auto& top = ancestors.front();
-  return instance_entity(top.workflow_id, top.instance_id, top.run_id);
 }
 
 void report_duplicates(outcome& out, const step_memory& mem, duplicate_outputs found) {

@@ -14,6 +14,7 @@ namespace tutti::engine {
 namespace {
 
 /// A step asks about the previous instance again after a tenth of the time that it has waited.
+/// If its workflow watches that instance, it asks only in case the run has no slot to get any more.
 constexpr std::int64_t past_check_pause_min_ms = 200;
 constexpr std::int64_t past_check_pause_max_ms = 10'000;
 
@@ -42,6 +43,7 @@ bool step_processor::passes_condition() {
   } else if (!*holds) {
     note(model::log_level::info,
          fmt::format("Step is skipped because its condition is false: {:.300}", *condition));
+    is_passed_over_ = true;
     end(model::step_status::skipped);
   }
   return holds && *holds && !broken_;
@@ -62,8 +64,9 @@ bool step_processor::begin_waiting() {
     }
     timeout_ms = *read;
   }
+  const auto& spec = mem_.run->spec;
   state.awaits_past = definition.depends_on_past.value_or(false)
-                      && mem_.run->spec.past_instance_id != 0 && !is_automatic_retry();
+                      && (spec.has_past_key || spec.past_instance_id != 0) && !is_automatic_retry();
   if (state.awaits_past)
     ask_past_instance();
   else if (has_signals())
@@ -88,19 +91,30 @@ void step_processor::on(const past_step_checked& response) {
   auto& state = mem_.state;
   if (!state.awaits_past || over() || response.step_uuid != state.step_uuid)
     return;
+  if (response.instance_id != 0)
+    state.awaited_instance = response.instance_id;
   if (response.complete) {
     state.awaits_past = false;
     changed_ = true;
+    clear_timer(timer_kind::sleep, state.wake_due);
     if (has_signals())
       go_on_behind_signals();
+  } else if (!response.failure.empty() && response.instance_id == 0
+             && mem_.run->spec.has_past_key) {
+    fail_at_once(fmt::format("The step depends on its previous run, but {}. Run the workflow for "
+                             "that date and restart this instance, or skip the step here",
+                             response.failure),
+                 failure_reason::previous_run_failed);
   } else if (!response.failure.empty()) {
     fail_at_once(fmt::format("The step depends on its previous run, but instance {} {}. Complete "
                              "or skip the step there, then restart this instance",
-                             mem_.run->spec.past_instance_id, response.failure),
+                             awaited_instance(state, mem_.run->spec), response.failure),
                  failure_reason::previous_run_failed);
   } else {
     const auto waited = ctx_.now - state.state.wait_signal_time.value_or(ctx_.now);
-    wake_after(std::clamp(waited / 10, past_check_pause_min_ms, past_check_pause_max_ms));
+    wake_after(response.is_watched
+                 ? past_check_pause_max_ms
+                 : std::clamp(waited / 10, past_check_pause_min_ms, past_check_pause_max_ms));
     out_.at_rest = true;
   }
 }
@@ -113,7 +127,7 @@ void step_processor::stop_waiting() {
 
 void step_processor::fail_for_wait_timeout() {
   const auto& state = mem_.state;
-  auto awaited = fmt::format("instance {}", mem_.run->spec.past_instance_id);
+  auto awaited = awaited_run_text(state, mem_.run->spec);
   if (!state.awaits_past) {
     const auto& all = *state.dependencies->dependencies;
     const auto pending = std::ranges::find_if(all, [](const auto& x) {

@@ -254,6 +254,35 @@ struct pod_state {
   }
 };
 
+/// The pod in which an executor runs one job of a process step.
+struct executor_pod_state {
+  /// Only rises. Stored: append only.
+  enum class stage_type : std::uint8_t {
+    requested = 0,
+    created = 1,
+    scheduled = 2, ///< on a Kubernetes node
+    running = 3,
+    exited = 4,   ///< nothing runs in it any more
+    released = 5, ///< the attempt no longer needs it, and has requested its deletion
+  };
+
+  std::string job_uuid{}; ///< of the attempt, or of its job that cancels external work
+  std::string name{};
+  stage_type stage = stage_type::requested;
+  std::string message{}; ///< why it waits, or why it was terminated
+  bool out_of_memory = false;
+
+  bool operator==(const executor_pod_state&) const = default;
+
+  template <class Self = executor_pod_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "job_uuid", &Self::job_uuid), field(2, "name", &Self::name),
+                      field(3, "stage", &Self::stage), field(4, "message", &Self::message),
+                      field(5, "out_of_memory", &Self::out_of_memory));
+  }
+};
+
 /// Why an attempt failed, for programs.
 struct failure_info {
   std::string reason{};  ///< a `failure_reason`
@@ -351,6 +380,7 @@ struct step_state {
   std::optional<external_id_state> external_id;
   std::optional<http_state> http;
   std::optional<pod_state> pod;
+  std::optional<executor_pod_state> executor_pod{};
   std::optional<model::artifact_map> artifacts; ///< that its job reported
   std::optional<model::process_usage> process;
   std::vector<model::step_file> files{};
@@ -366,7 +396,11 @@ struct step_state {
   /// Absent where the rest of the row implies it, and in rows of older versions.
   std::optional<failure_info> failure{};
   bool awaits_past = false;  ///< it is WAITING_FOR_SIGNALS because of `depends_on_past`
+  std::int64_t awaited_instance = 0; ///< then; 0 = `run_spec::past_instance_id`
   std::string failure_log{}; ///< the last log lines of a failed job, if its workflow has hooks
+  /// Not empty: its process has finished, and this keeps the results from being stored.
+  std::string storage_obstacle{};
+  std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
 
   bool operator==(const step_state&) const;
 
@@ -394,13 +428,16 @@ struct step_state {
       field(44, "outputs", &self::outputs), field(45, "permits", &self::permits),
       field(400, "priority", &self::priority), field(150, "external_id", &self::external_id),
       field(46, "http", &self::http), field(47, "pod", &self::pod),
-      field(50, "artifacts", &self::artifacts), field(60, "process", &self::process),
-      field(210, "files", &self::files),
+      field(680, "executor_pod", &self::executor_pod), field(50, "artifacts", &self::artifacts),
+      field(60, "process", &self::process), field(210, "files", &self::files),
       field(211, "awaits_environment", &self::awaits_environment),
       field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
       field(120, "cause_below", &self::cause_below), field(370, "awaits_past", &self::awaits_past),
       field(371, "failure_log", &self::failure_log),
+      field(650, "awaited_instance", &self::awaited_instance),
+      field(590, "storage_obstacle", &self::storage_obstacle),
+      field(591, "timeouts_extended_until", &self::timeouts_extended_until),
       field(121, "cause_iteration", &self::cause_iteration), field(180, "failure", &self::failure));
   }
 };
@@ -408,6 +445,16 @@ struct step_state {
 /// The leaf steps that an attempt amounts to: those of its loop once that has begun, those of its
 /// child once that has ended (if it ever began), else itself (spec 04a §9).
 leaf_counts leaves_of(const step_state& attempt);
+
+/// The instance that `depends_on_past` waits for.
+inline std::int64_t awaited_instance(const step_state& attempt, const run_spec& spec) {
+  return attempt.awaited_instance != 0 ? attempt.awaited_instance : spec.past_instance_id;
+}
+
+inline std::string awaited_run_text(const step_state& attempt, const run_spec& spec) {
+  const auto instance = awaited_instance(attempt, spec);
+  return instance != 0 ? "instance " + std::to_string(instance) : "the previous run";
+}
 
 /// What a step's actor holds in memory.
 struct step_memory {

@@ -86,6 +86,7 @@ child_order order_of(const step_memory& mem, bool explicit_params, bool replacem
   out.priority = priority_of(mem);
   out.signals = run.signals();
   out.schedule = schedule_to_store(run.schedule());
+  out.interval = run.interval();
   out.trial = run.properties().trial;
   if (explicit_params) {
     pass_down_dates(run, out);

@@ -44,6 +44,7 @@ status evaluate_single_step_run(run_spec& spec, const start_inputs& start,
   spec.run_ts = restart->run_ts;
   spec.first_timezone = restart->first_timezone;
   spec.schedule = restart->schedule;
+  spec.interval = restart->interval;
   spec.signals = restart->signals;
   spec.timeout_ms = restart->timeout_ms;
   spec.explicit_timeout = restart->explicit_timeout;

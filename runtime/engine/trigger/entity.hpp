@@ -6,9 +6,9 @@
 
 namespace tutti::engine {
 
-using trigger_inbox
-  = std::variant<set_signal_triggers, signal_watched, signal_came, await_triggers, tidy_trigger,
-                 hold_start, timer_fired, signal_duplicated, continue_join>;
+using trigger_inbox = std::variant<set_signal_triggers, signal_watched, signal_came, await_triggers,
+                                   tidy_trigger, hold_start, timer_fired, signal_duplicated,
+                                   continue_join, signal_replayed, probe_key>;
 
 /// Processes a message and folds the consequences into `memory`.
 result<outcome> decide(triggers_memory& memory, const message& what, const surroundings& ctx);

@@ -5,6 +5,7 @@
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/windows.hpp"
 #include "runtime/params/interpolate.hpp"
 
 #include <algorithm>
@@ -96,9 +97,14 @@ void take_key_from_date(run_spec& spec, const model::workflow& definition, const
 model::param_map key_params_of(const model::signal_trigger& trigger, const trigger_match& match) {
   model::param_map values;
   for (const auto& [signal, event] : match) {
-    const auto& names = trigger.definitions->find(signal)->join_keys;
-    for (auto i = values.size(); names && i < names->size(); ++i)
-      values.append(trigger.key_params->at(i), key_param(*event.second.find((*names)[i])));
+    const auto& entry = *trigger.definitions->find(signal);
+    for (auto i = values.size(); entry.join_keys && i < entry.join_keys->size(); ++i) {
+      const auto& name = (*entry.join_keys)[i];
+      auto value = *event.second.find(name);
+      if (const auto unit = model::window_of_param(entry, name))
+        value.v = model::window_key(*unit, model::leading_day(model::key_text(value)).value_or(0));
+      values.append(trigger.key_params->at(i), key_param(value));
+    }
   }
   return values;
 }

@@ -1,14 +1,15 @@
 #include "runtime/engine/trigger/keyed_join.hpp"
 
 #include "runtime/engine/machine/slice_budget.hpp"
-#include "runtime/engine/rows/read_row.hpp"
-#include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/signal/members.hpp"
+#include "runtime/engine/trigger/held_events.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 namespace tutti::engine {
@@ -19,11 +20,6 @@ constexpr std::size_t keys_per_page = 100;
 
 using join_key = std::vector<std::string>;
 
-struct held_event {
-  std::int64_t seq_id = 0;
-  trigger_candidate row{};
-};
-
 /// The text of a part of a key is a prefix of the text of the whole key.
 std::string encode_join_key(const join_key& key, std::size_t count) {
   std::string text;
@@ -32,119 +28,93 @@ std::string encode_join_key(const join_key& key, std::size_t count) {
   return text;
 }
 
-/// The events that one trigger holds.
-class held_events {
-public:
-  held_events(const std::string& workflow_id, const trigger_state& trigger,
-              const row_reader& reader)
-    : workflow_id_(workflow_id),
-      trigger_(trigger),
-      reader_(reader) {}
+/// One signal of a trigger, and which of its events a key needs.
+struct join_input {
+  join_input(const trigger_state& trigger, const trigger_signal& signal)
+    : name(signal.name),
+      entry(*trigger.definition.definitions->find(signal.name)),
+      members(signal.partitions, *entry.join_keys,
+              entry.within && !entry.within->empty() ? entry.within->begin()->first : "",
+              entry.match_params.value_or(signal_conditions{})) {}
 
-  std::size_t key_size(const std::string& signal) const {
-    return trigger_.definition.definitions->find(signal)->join_keys->size();
+  std::size_t key_size() const { return entry.join_keys->size(); }
+
+  model::day_window window_of(const join_key& key) const {
+    for (std::size_t i = 0; i < std::min(key.size(), key_size()); ++i)
+      if (const auto unit = model::window_of_param(entry, (*entry.join_keys)[i]))
+        return model::parse_window(*unit, key[i]).value_or(model::day_window{});
+    return {};
   }
 
-  /// Visits the events whose `join` starts with `prefix`, from the row after `cursor`.
-  template <class Visitor>
-  status scan(const std::string& signal, std::string_view prefix, const std::string& cursor,
-              std::size_t count, Visitor visit) const {
-    auto start = index_key(signal, prefix, 0);
-    start.resize(start.size() - 1 - sizeof(std::int64_t));
-    const auto [from, to] = rows::range_of_prefix(std::move(start));
-    std::vector<std::string> keys;
-    auto scanned = reader_.scan(cursor.empty() ? from : cursor + '\0', to,
-                                [&](std::string_view key, std::string_view) {
-                                  keys.emplace_back(key);
-                                  return keys.size() < count;
-                                });
-    if (!scanned)
-      return scanned;
-    for (const auto& key : keys) {
-      const auto seq_id = rows::last_number(key);
-      auto row = read_row<trigger_candidate>(reader_, row_key(signal, seq_id));
-      if (!row)
-        return row.error();
-      // A view can read while the trigger replaces the event.
-      if (*row && !visit(key, held_event{.seq_id = seq_id, .row = std::move(**row)}))
-        break;
-    }
-    return unit{};
-  }
+  const std::string& name;
+  const model::signal_trigger_entry& entry;
+  rollup members;
+};
 
-  /// An event of the signal that agrees with `key` in the parts that both have.
-  result<std::optional<held_event>> find(const std::string& signal, const join_key& key) const {
-    std::optional<held_event> found;
-    const auto scanned = scan(signal, encode_join_key(key, key_size(signal)), {}, 1,
-                              [&](const std::string&, held_event event) {
-                                found = std::move(event);
-                                return false;
-                              });
-    if (!scanned)
-      return scanned.error();
+join_input input_named(const trigger_state& trigger, const std::string& signal) {
+  return {trigger, *std::ranges::find(trigger.signals, signal, &trigger_signal::name)};
+}
+
+/// The events that a key has of one signal.
+struct input_events {
+  std::vector<std::int64_t> seq_ids{};
+  rollup_progress progress{};
+};
+
+result<input_events> events_of_key(const held_events& events, const join_input& input,
+                                   const join_key& key) {
+  const auto prefix = encode_join_key(key, input.key_size());
+  const auto is_single = input.members.is_trivial();
+  // An earlier declaration may have left entries for other members.
+  const auto listed = events.list(input.name, prefix,
+                                  is_single ? 1 : 2 * model::rollup_members_max);
+  if (!listed)
+    return listed.error();
+  input_events found{.progress = {.count = listed->size(), .total = 1}};
+  if (is_single || key.size() < input.key_size()) {
+    found.progress.count = std::min<std::size_t>(listed->size(), 1);
+    if (!listed->empty())
+      found.seq_ids.push_back(listed->front().seq_id);
     return found;
   }
-
-  void write(const std::string& signal, const held_event& event, outcome& out) const {
-    const std::optional<std::string> present{""};
-    out.rows.push_back({row_key(signal, event.seq_id), model::encode(event.row)});
-    out.rows.push_back({index_key(signal, event.row.join, event.seq_id), present});
-    out.rows.push_back({index_key(signal, unmatched_join, event.seq_id),
-                        event.row.unmatched ? present : std::nullopt});
-  }
-
-  void erase(const std::string& signal, const held_event& event, outcome& out) const {
-    out.rows.push_back({row_key(signal, event.seq_id), std::nullopt});
-    out.rows.push_back({index_key(signal, event.row.join, event.seq_id), std::nullopt});
-    if (event.row.unmatched)
-      out.rows.push_back({index_key(signal, unmatched_join, event.seq_id), std::nullopt});
-  }
-
-private:
-  std::string row_key(const std::string& signal, std::int64_t seq_id) const {
-    return rows::trigger_candidate(workflow_id_, trigger_.uuid, signal, seq_id);
-  }
-
-  std::string index_key(const std::string& signal, std::string_view join,
-                        std::int64_t seq_id) const {
-    return rows::trigger_join(workflow_id_, trigger_.uuid, signal, join, seq_id);
-  }
-
-  const std::string& workflow_id_;
-  const trigger_state& trigger_;
-  const row_reader& reader_;
-};
+  std::map<std::string_view, std::int64_t> by_member;
+  for (const auto& entry : *listed)
+    by_member[std::string_view{entry.join}.substr(prefix.size())] = entry.seq_id;
+  auto progress = input.members.progress(input.window_of(key), [&](const rollup_member& member) {
+    const auto at = by_member.find(encode_join_key(member, member.size()));
+    if (at != by_member.end())
+      found.seq_ids.push_back(at->second);
+    return at != by_member.end();
+  });
+  // Its events are reported as dropped, with that cause.
+  found.progress = progress && progress->total > 0 ? std::move(*progress)
+                                                   : rollup_progress{.total = 1};
+  return found;
+}
 
 /// One call of `join_event`.
 class key_joiner {
 public:
-  key_joiner(const held_events& events, const trigger_state& trigger, const signal_came& event,
-             outcome& out)
+  key_joiner(held_events& events, const trigger_state& trigger)
     : events_(events),
-      trigger_(trigger),
-      event_(event),
-      out_(out) {}
+      trigger_(trigger) {}
 
-  /// Adds a match if all other signals have an event for the whole key.
+  /// Adds a match if the key has all its events.
   status complete(const join_key& key) {
-    ordered_map<held_event> others;
-    trigger_match match;
+    std::vector<input_events> all;
     for (const auto& signal : trigger_.signals) {
-      if (signal.name == event_.name) {
-        match.append(signal.name, {event_.seq_id, event_.params});
-        continue;
-      }
-      auto found = events_.find(signal.name, key);
-      if (!found)
-        return found.error();
-      if (!*found)
-        return unit{};
-      match.append(signal.name, {(*found)->seq_id, (*found)->row.params});
-      others.append(signal.name, std::move(**found));
+      auto found = events_of_key(events_, {trigger_, signal}, key);
+      if (!found || !found->progress.is_complete())
+        return found ? status{unit{}} : found.error();
+      all.push_back(std::move(*found));
     }
-    for (auto& [name, other] : others)
-      if (std::exchange(other.row.unmatched, false))
-        events_.write(name, other, out_);
+    key_match match;
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      std::ranges::sort(all[i].seq_ids);
+      for (const auto seq_id : all[i].seq_ids)
+        if (auto added = add_event(match, trigger_.signals[i].name, seq_id); !added)
+          return added;
+    }
     page_.matches.push_back(std::move(match));
     return unit{};
   }
@@ -152,33 +122,84 @@ public:
   /// Tries the whole keys that start with `key`, as the most detailed signal has them.
   status complete_all(const join_key& key, const std::string& cursor) {
     const auto& detailed = *std::ranges::max_element(trigger_.signals, {}, [&](const auto& signal) {
-      return events_.key_size(signal.name);
+      return join_input{trigger_, signal}.key_size();
     });
-    const auto event_bytes = model::encode(event_.params).size();
+    const auto listed = events_.list(detailed.name, encode_join_key(key, key.size()), keys_per_page,
+                                     cursor);
+    if (!listed)
+      return listed.error();
     slice_budget budget{keys_per_page};
-    status completed = unit{};
-    const auto visit = [&](const std::string& position, const held_event& other) {
-      const auto whole = event_key(trigger_.definition, detailed.name, other.row.params);
-      completed = whole ? complete(*whole) : status{whole.error()};
-      budget.spend(trigger_.signals.size() * (event_bytes + model::encode(other.row).size()));
-      if (!budget.has_room())
-        page_.cursor = position;
-      return completed && budget.has_room();
-    };
-    const auto scanned = events_.scan(detailed.name, encode_join_key(key, key.size()), cursor,
-                                      keys_per_page, visit);
-    return scanned ? completed : scanned;
+    join_key previous;
+    for (const auto& entry : *listed) {
+      const auto other = events_.read(detailed.name, entry.seq_id);
+      if (!other)
+        return other.error();
+      const auto whole = *other
+                           ? event_key(trigger_.definition, detailed.name, (*other)->row.params)
+                           : result<join_key>{previous};
+      const auto before = bytes_;
+      if (whole && std::exchange(previous, *whole) != *whole)
+        if (auto completed = complete(*whole); !completed)
+          return completed;
+      if (!budget.spend(bytes_ - before)) {
+        page_.cursor = entry.position;
+        break;
+      }
+    }
+    return unit{};
   }
 
   join_page take() { return std::move(page_); }
 
 private:
-  const held_events& events_;
+  status add_event(key_match& match, const std::string& signal, std::int64_t seq_id) {
+    auto found = events_.read(signal, seq_id);
+    if (!found || !*found)
+      return found ? error{ec::corrupt, fmt::format("event {} of signal [{}] has no row at trigger "
+                                                    "[{}]",
+                                                    seq_id, signal, trigger_.uuid)}
+                   : found.error();
+    auto& row = (*found)->row;
+    bytes_ += model::encode(row).size();
+    if (std::exchange(row.unmatched, false))
+      events_.write(signal, **found);
+    match.events.push_back({.name = signal, .seq_id = seq_id, .producer = row.producer});
+    match.time = std::max(match.time, row.time);
+    match.newest.set(signal, {seq_id, std::move(row.params)});
+    return unit{};
+  }
+
+  held_events& events_;
   const trigger_state& trigger_;
-  const signal_came& event_;
-  outcome& out_;
   join_page page_;
+  std::size_t bytes_ = 0;
 };
+
+/// Replaces the event of the same partition. False if that one is newer.
+result<bool> hold_event(held_events& events, const signal_came& event, std::string join,
+                        time_ms now) {
+  const auto previous = events.find(event.name, join + '\0');
+  // Another declaration has given this event another place.
+  const auto moved = event.replayed_time != 0 ? events.read(event.name, event.seq_id)
+                                              : std::optional<held_events::event>{};
+  if (!previous || !moved)
+    return previous ? moved.error() : previous.error();
+  if (*previous && (*previous)->seq_id == event.seq_id)
+    return true;
+  if (*moved)
+    events.erase(event.name, **moved);
+  if (*previous && (*previous)->seq_id > event.seq_id)
+    return false;
+  if (*previous)
+    events.erase(event.name, **previous);
+  events.write(event.name, {.seq_id = event.seq_id,
+                            .row = {.join = std::move(join),
+                                    .params = event.params,
+                                    .time = event.replayed_time != 0 ? event.replayed_time : now,
+                                    .unmatched = true,
+                                    .producer = event.producer}});
+  return true;
+}
 
 result<incomplete_key> describe_key(const held_events& events, const trigger_state& trigger,
                                     const join_key& key) {
@@ -186,20 +207,28 @@ result<incomplete_key> describe_key(const held_events& events, const trigger_sta
   for (std::size_t i = 0; i < key.size(); ++i)
     description.key.append(trigger.definition.key_params->at(i), key[i]);
   for (const auto& signal : trigger.signals) {
-    const auto found = events.find(signal.name, key);
+    const auto found = events_of_key(events, {trigger, signal}, key);
     if (!found)
       return found.error();
-    if (!*found)
-      description.missing.push_back(signal.name);
+    if (found->progress.is_complete())
+      continue;
+    description.missing.push_back(signal.name);
+    if (!found->progress.lacking.empty())
+      description.progress.append(signal.name, found->progress.text());
   }
   return description;
 }
 
 } // namespace
 
+bool has_keys(const model::signal_trigger& trigger) {
+  return trigger.key_params && !trigger.key_params->empty();
+}
+
 bool is_keyed_join(const trigger_state& trigger) {
-  const auto& keys = trigger.definition.key_params;
-  return keys && !keys->empty() && trigger.signals.size() > 1;
+  return has_keys(trigger.definition)
+         && (trigger.signals.size() > 1
+             || !join_input{trigger, trigger.signals.front()}.members.is_trivial());
 }
 
 result<std::vector<std::string>> event_key(const model::signal_trigger& trigger,
@@ -207,12 +236,21 @@ result<std::vector<std::string>> event_key(const model::signal_trigger& trigger,
                                            const model::signal_values& params) {
   join_key key;
   const auto* date_key = model::date_key_of(trigger);
-  for (const auto& name : trigger.definitions->find(signal)->join_keys.value_or(join_key{})) {
+  const auto& entry = *trigger.definitions->find(signal);
+  for (const auto& name : entry.join_keys.value_or(join_key{})) {
     const auto* value = params.find(name);
     if (!value)
       return bad_request(fmt::format("it lacks the param [{}]", name));
     const auto& target = trigger.key_params->at(key.size());
-    const auto& text = key.emplace_back(model::key_text(*value));
+    auto& text = key.emplace_back(model::key_text(*value));
+    if (const auto unit = model::window_of_param(entry, name)) {
+      const auto day = model::leading_day(text);
+      if (!day)
+        return bad_request(fmt::format("its param [{}] is not an hour such as 2026-01-05T07, or a "
+                                       "date",
+                                       name));
+      text = model::window_key(*unit, *day);
+    }
     // Scripts paste dates without a warning, so a date must never contain syntax.
     if (&target == date_key && !model::day_of_key(text)
         && (model::is_built_in_date_key(target) || !model::origin::is_plain_word(text)))
@@ -221,56 +259,74 @@ result<std::vector<std::string>> event_key(const model::signal_trigger& trigger,
   return key;
 }
 
+status check_rollup_member(const trigger_state& trigger, const signal_came& event) {
+  if (!has_keys(trigger.definition))
+    return unit{};
+  const auto input = input_named(trigger, event.name);
+  if (input.members.is_trivial())
+    return unit{};
+  const auto member = input.members.member_of(event.params);
+  const auto key = member ? event_key(trigger.definition, event.name, event.params)
+                          : member.error();
+  const auto all = key ? input.members.members(input.window_of(*key)) : key.error();
+  return all ? status{unit{}} : all.error();
+}
+
 result<join_page> join_event(const std::string& workflow_id, const trigger_state& trigger,
                              const continue_join& request, const surroundings& ctx, outcome& out) {
   const auto& event = request.event;
-  const held_events events{workflow_id, trigger, *ctx.rows};
+  held_events events{workflow_id, trigger.uuid, *ctx.rows};
   const auto key = event_key(trigger.definition, event.name, event.params);
-  if (!key)
-    return key.error();
-  const auto previous = events.find(event.name, *key);
-  if (!previous)
-    return previous.error();
-  const auto is_new = request.cursor.empty();
-  // A newer event has replaced this one, and visits all keys itself.
-  if (!is_new && (!*previous || (*previous)->seq_id != event.seq_id))
+  const auto member = input_named(trigger, event.name).members.member_of(event.params);
+  // The declaration has changed since the first page, and the events are being read again.
+  if (!key || !member)
     return join_page{};
-  if (is_new && *previous)
-    events.erase(event.name, **previous, out);
-  key_joiner joiner{events, trigger, event, out};
-  const auto completed = key->size() == trigger.definition.key_params->size()
-                           ? joiner.complete(*key)
-                           : joiner.complete_all(*key, request.cursor);
+  // A newer event that has replaced this one visits all keys itself.
+  result<bool> is_newest = true;
+  if (request.cursor.empty())
+    is_newest
+      = hold_event(events, event,
+                   encode_join_key(*key, key->size()) + encode_join_key(*member, member->size()),
+                   ctx.now);
+  else if (const auto held = events.read(event.name, event.seq_id); !held || !*held)
+    is_newest = held ? result<bool>{false} : held.error();
+  if (!is_newest)
+    return is_newest.error();
+  key_joiner joiner{events, trigger};
+  const auto is_whole = key->size() == trigger.definition.key_params->size();
+  const auto completed = !*is_newest ? status{unit{}}
+                         : is_whole  ? joiner.complete(*key)
+                                     : joiner.complete_all(*key, request.cursor);
   if (!completed)
     return completed.error();
-  auto page = joiner.take();
-  if (is_new || !page.matches.empty())
-    events.write(event.name,
-                 {.seq_id = event.seq_id,
-                  .row = {.join = encode_join_key(*key, key->size()),
-                          .params = event.params,
-                          .time = ctx.now,
-                          .unmatched = page.matches.empty()}},
-                 out);
-  return page;
+  for (auto& change : events.take_changes())
+    out.rows.push_back(std::move(change));
+  return joiner.take();
 }
 
 result<std::vector<incomplete_key>> incomplete_keys(const std::string& workflow_id,
                                                     const trigger_state& trigger,
                                                     const row_reader& reader, std::size_t count) {
-  const held_events events{workflow_id, trigger, reader};
+  constexpr std::size_t rollup_events_max = 1000;
+  const held_events events{workflow_id, trigger.uuid, reader};
   std::set<join_key> keys;
   for (const auto& signal : trigger.signals) {
-    const auto collect = [&](const std::string&, const held_event& event) {
-      if (auto key = event_key(trigger.definition, signal.name, event.row.params))
+    const auto is_single = join_input{trigger, signal}.members.is_trivial();
+    const auto listed = events.list_back(signal.name, unmatched_join,
+                                         is_single ? count : rollup_events_max);
+    if (!listed)
+      return listed.error();
+    for (const auto& entry : *listed) {
+      const auto event = events.read(signal.name, entry.seq_id);
+      if (!event)
+        return event.error();
+      if (auto key = *event ? event_key(trigger.definition, signal.name, (*event)->row.params)
+                            : error{})
         keys.insert(std::move(*key));
-      return true;
-    };
-    if (auto scanned = events.scan(signal.name, unmatched_join, {}, count, collect); !scanned)
-      return scanned.error();
+    }
   }
   std::vector<incomplete_key> found;
-  for (auto key = keys.begin(); key != keys.end() && found.size() < count; ++key) {
+  for (auto key = keys.rbegin(); key != keys.rend() && found.size() < count; ++key) {
     auto description = describe_key(events, trigger, *key);
     if (!description)
       return description.error();

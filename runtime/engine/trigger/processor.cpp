@@ -49,7 +49,7 @@ public:
         ++i;
         continue;
       }
-      if (auto ok = report_waiting(trigger); !ok)
+      if (auto ok = is_succeeded(trigger, x) ? unit{} : report_waiting(trigger); !ok)
         return ok;
       set_expiry(trigger, 0);
       remove(trigger);
@@ -68,26 +68,56 @@ public:
       return unit{};
     signal->watched = true;
     signal->since = x.newest;
-    signal->used = std::max(signal->used, x.newest);
     auto& trigger = mem_.triggers.at(x.token);
+    if (offers_keys(trigger)) {
+      signal->partitions = x.partitions;
+      replay(trigger, x.name, x.newest);
+    } else {
+      signal->used = std::max(signal->used, x.newest);
+    }
     write(trigger);
     tell_waiters();
     // Candidates may be left of an earlier time of the same trigger.
     return trigger.signals.size() > 1 ? tidy(x.token) : status{unit{}};
   }
 
+  void on(const probe_key& probe) { send(workflow_entity(workflow_id()), probe); }
+
+  void on(const signal_replayed& notice) {
+    auto* signal = find(notice.token, notice.name);
+    if (!signal || !signal->watched || !has_keys(mem_.triggers.at(notice.token).definition))
+      return;
+    auto& trigger = mem_.triggers.at(notice.token);
+    if (notice.partitions) {
+      signal->partitions = *notice.partitions;
+      write(trigger);
+    }
+    replay(trigger, notice.name, notice.last);
+  }
+
   status on(const signal_came& x) {
     auto* signal = find(x.token, x.name);
     // Of a subscription before this one, or passed over by a match.
-    if (!signal || !signal->watched || x.seq_id <= signal->used)
+    if (!signal || !signal->watched || x.seq_id <= signal->used
+        || (x.replayed_time == 0 && x.seq_id <= signal->since))
       return unit{};
     auto& trigger = mem_.triggers.at(x.token);
     if (const auto usable = check_event(trigger, x); !usable) {
-      drop_event(trigger, x, usable.error().message);
+      if (x.replayed_time == 0)
+        drop_event(trigger, x, usable.error().message);
       return unit{};
     }
     if (is_keyed_join(trigger))
       return on_keyed_event(trigger, *signal, x);
+    if (offers_keys(trigger)) {
+      start_key(trigger,
+                {.newest = {{x.name, {x.seq_id, x.params}}},
+                 .events = {{.name = x.name, .seq_id = x.seq_id, .producer = x.producer}},
+                 .time = x.replayed_time},
+                x);
+      write(trigger);
+      return unit{};
+    }
     auto* entry = trigger.definition.definitions->find(x.name);
     auto join = join_text(entry->join_keys.value_or(std::vector<std::string>{}), x.params);
     if (!join) {
@@ -181,7 +211,7 @@ private:
       send(signal_entity(signal.name),
            unwatch_signal{listener(x.uuid), conditions_of(x.definition, signal.name)});
     erase_row(rows::trigger(workflow_id(), x.uuid));
-    if (x.signals.size() > 1)
+    if (x.signals.size() > 1 || has_keys(x.definition))
       send(mem_.id, tidy_trigger{x.uuid});
   }
 
@@ -271,6 +301,12 @@ private:
 
   /// `event` has completed the match. The caller writes the trigger.
   void start_match(trigger_state& trigger, const trigger_match& match, const signal_came& event) {
+    if (auto request = count_match(trigger, match, event))
+      send(workflow_entity(workflow_id()), std::move(*request));
+  }
+
+  std::optional<start_run> count_match(trigger_state& trigger, const trigger_match& match,
+                                       const signal_came& event) {
     ++trigger.matches;
     trigger.last_time = ctx_.now;
     auto request = start_of(workflow_id(), trigger, match, ctx_);
@@ -279,16 +315,54 @@ private:
       trigger.why_skipped = model::plain_error(request.error().message);
       if (request.error().code != condition_is_false)
         tell_workflow(trigger, 1, "could not start a run: " + trigger.why_skipped);
-      return;
+      return std::nullopt;
     }
     if (trigger.definition.key_params) {
       request->signals->chain = event.chain;
       request->signals->chain.push_back(workflow_id());
     }
-    send(workflow_entity(workflow_id()), std::move(*request));
+    return std::move(*request);
   }
 
   // -- start_on -----------------------------------------------------------------------------------
+
+  /// Whether the records of its workflow decide which of its matches start a run.
+  bool offers_keys(const trigger_state& trigger) const {
+    return has_keys(trigger.definition) && all_speak(protocol_5, ctx_);
+  }
+
+  /// Whether a new trigger will read the events that this one holds again.
+  bool is_succeeded(const trigger_state& trigger, const set_signal_triggers& next) const {
+    return offers_keys(trigger) && std::ranges::any_of(next.triggers, has_keys);
+  }
+
+  void replay(const trigger_state& trigger, const std::string& name, std::int64_t last) {
+    if (last > find(trigger.uuid, name)->used)
+      send(signal_entity(name),
+           replay_signal{.listener = {listener(trigger.uuid),
+                                      conditions_of(trigger.definition, name), true},
+                         .last = last});
+  }
+
+  /// A key whose events are all older than the trigger starts no run. The caller writes the
+  /// trigger.
+  void start_key(trigger_state& trigger, key_match match, const signal_came& event) {
+    if (!offers_keys(trigger))
+      return start_match(trigger, match.newest, event);
+    const auto is_missed = std::ranges::all_of(trigger.signals, [&](const trigger_signal& signal) {
+      return match.newest.find(signal.name)->first <= signal.since;
+    });
+    std::optional<start_run> request;
+    if (!is_missed)
+      request = count_match(trigger, match.newest, event);
+    else if (auto made = start_of(workflow_id(), trigger, match.newest, ctx_))
+      request.emplace(std::move(*made)).signals->chain = {workflow_id()};
+    if (!request)
+      return;
+    request->signals->events = std::move(match.events);
+    send(workflow_entity(workflow_id()),
+         offer_key{.start = std::move(*request), .is_missed = is_missed, .event_time = match.time});
+  }
 
   /// An error says why the event cannot start a run.
   status check_event(const trigger_state& trigger, const signal_came& event) const {
@@ -300,7 +374,7 @@ private:
       return bad_request("the repeat has passed through " + std::to_string(chain_max)
                          + " workflows, which is the limit");
     const auto key = event_key(trigger.definition, event.name, event.params);
-    return key ? status{unit{}} : status{key.error()};
+    return key ? check_rollup_member(trigger, event) : status{key.error()};
   }
 
   status on_keyed_event(trigger_state& trigger, const trigger_signal& signal,
@@ -315,8 +389,8 @@ private:
     auto page = join_event(workflow_id(), trigger, request, ctx_, out_);
     if (!page)
       return page.error();
-    for (const auto& match : page->matches)
-      start_match(trigger, match, request.event);
+    for (auto& match : page->matches)
+      start_key(trigger, std::move(match), request.event);
     if (!page->matches.empty())
       write(trigger);
     if (!page->cursor.empty())

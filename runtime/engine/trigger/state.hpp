@@ -19,6 +19,7 @@ struct trigger_signal {
   /// Instances up to this one take part in no match any more.
   std::int64_t used = 0;
   std::int64_t since = 0; ///< the newest instance when the trigger began to listen
+  model::partition_scheme partitions{}; ///< as the signal declares them; only for `start_on`
 
   bool operator==(const trigger_signal&) const = default;
 
@@ -26,7 +27,8 @@ struct trigger_signal {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "name", &self::name), field(2, "watched", &self::watched),
-                      field(3, "used", &self::used), field(4, "since", &self::since));
+                      field(3, "used", &self::used), field(4, "since", &self::since),
+                      field(650, "partitions", &self::partitions));
   }
 };
 
@@ -69,13 +71,15 @@ struct trigger_candidate {
   std::int64_t time = 0; ///< when it came; 0 in rows of older releases
   /// In a keyed join: it has not started a run yet, and has a row under `unmatched_join`.
   bool unmatched = false;
+  std::optional<entity_id> producer{}; ///< in a keyed join: `stored_signal::producer`
 
   template <class self = trigger_candidate>
   static constexpr auto fields() {
     return field_list(model::field(1, "join", &self::join),
                       model::field(2, "params", &self::params),
                       model::field(3, "time", &self::time),
-                      model::field(330, "unmatched", &self::unmatched));
+                      model::field(330, "unmatched", &self::unmatched),
+                      model::field(650, "producer", &self::producer));
   }
 };
 

@@ -60,9 +60,11 @@ std::string condition_text(const model::signal_match_param& x) {
 
 std::string entry_text(const model::signal_trigger_entry& x) {
   auto condition = [](auto& y) { return y.first + "=" + condition_text(y.second); };
+  auto window = [](auto& y) { return y.first + "=" + y.second; };
   return "SignalTrigger.SignalTriggerEntry(matchParams="
          + (x.match_params ? joined('{', *x.match_params, '}', condition) : "null") + ", joinKeys="
-         + (x.join_keys ? joined('[', *x.join_keys, ']', [](auto& y) { return y; }) : "null") + ")";
+         + (x.join_keys ? joined('[', *x.join_keys, ']', [](auto& y) { return y; }) : "null")
+         + (x.within ? ", within=" + joined('{', *x.within, '}', window) : "") + ")";
 }
 
 } // namespace

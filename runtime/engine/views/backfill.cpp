@@ -120,14 +120,10 @@ void identify_slot(backfill_slot& slot, const past_schedule& schedule) {
   const auto planned = slot.time.run_ts - delay_ms;
   if (schedule.period == 0) {
     slot.time.key = planned;
-    slot.period_begin = planned;
-    slot.period_end = slot.time.run_ts + 1;
     return;
   }
   const auto local_begin = (planned + schedule.zone_offset) / schedule.period * schedule.period;
   slot.time.key = local_begin + period_key_offset;
-  slot.period_begin = local_begin - schedule.zone_offset + delay_ms;
-  slot.period_end = slot.period_begin + schedule.period;
 }
 
 /// The request ids are those of the schedule, so a time at which it has fired counts as started.
@@ -249,7 +245,7 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
       slot.time.request_id = model::name_uuid(slot.time.request_id + plan.variant);
     slot.future = slot.time.run_ts > now;
   }
-  if (auto found = find_served_times(from, plan); !found)
+  if (auto found = find_served_times(from, plan, (*version)->workflow); !found)
     return found.error();
   return plan;
 }

@@ -26,9 +26,6 @@ struct backfill_request {
 /// One time of a range, and what has served it.
 struct backfill_slot {
   backfill_time time{};
-  /// A scheduled run in [period_begin, period_end) serves it, whatever its trigger was.
-  time_ms period_begin = 0;
-  time_ms period_end = 0;
   bool served = false; ///< by a backfill or another run; `time.state` applies only then
   bool future = false;
   std::int64_t backfill_id = 0; ///< 0 = no stored backfill owns it
@@ -58,7 +55,8 @@ struct backfill_plan {
 result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request asked, time_ms now);
 
 /// Fills in what has served the slots of a plan, and warns about the missing ones.
-status find_served_times(const shard_reader& from, backfill_plan& plan);
+status find_served_times(const shard_reader& from, backfill_plan& plan,
+                         const model::workflow& definition);
 
 /// How often the time triggers fire between each bound and the next, at most `count_max` each.
 result<std::vector<std::int64_t>> count_scheduled_times(const shard_reader& from,

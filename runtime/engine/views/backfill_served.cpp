@@ -1,46 +1,44 @@
+#include "runtime/engine/index/run_days.hpp"
+#include "runtime/engine/keys/key_rule.hpp"
+#include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/views/backfill.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <algorithm>
 #include <map>
-#include <set>
 
-/// What has served the times of a plan: a stored backfill, a run with the request id of the time,
-/// or a scheduled run of a trigger that has changed since.
+/// What has served the times of a plan: the record of each key says that, whatever started its run.
+/// Stored backfills add which of them owns a time, and the times that have no run yet.
 namespace tutti::engine::views {
 
 namespace {
 
-constexpr time_ms backfill_day_ms = 86'400'000;
-/// The newest runs among which those of earlier triggers are looked for.
-constexpr std::size_t scheduled_runs_searched = 20'000;
-
 class served_search {
 public:
-  served_search(const shard_reader& from, backfill_plan& plan)
+  served_search(const shard_reader& from, backfill_plan& plan, const model::workflow& definition)
     : from_(from),
       reader_(from.of(workflow_entity(plan.asked.workflow_id))),
       id_(plan.asked.workflow_id),
-      plan_(plan) {}
+      plan_(plan),
+      rule_(definition) {}
 
   status run() {
     if (auto ok = find_in_backfills(); !ok)
       return ok;
-    if (auto ok = find_by_request_id(); !ok)
-      return ok;
+    for (auto& slot : plan_.slots) {
+      if (auto ok = find_record(slot); !ok)
+        return ok;
+      if (auto ok = slot.served ? status{unit{}} : find_by_request_id(slot); !ok)
+        return ok;
+    }
     if (std::ranges::none_of(plan_.slots, &backfill_slot::missing))
       return unit{};
-    if (auto ok = is_scheduled() ? find_scheduled_runs() : status{unit{}}; !ok)
+    if (auto ok = plan_.variant.empty() ? warn_about_days() : status{unit{}}; !ok)
       return ok;
-    warn_about_days();
     return warn_about_retention();
   }
 
 private:
-  bool is_scheduled() const { return !plan_.asked.daily && plan_.variant.empty(); }
-
-  bool in_range(time_ms time) const { return plan_.begin <= time && time < plan_.end; }
-
   status find_in_backfills() {
     const auto backfills = read_backfills(reader_, id_);
     if (!backfills)
@@ -48,21 +46,18 @@ private:
     std::map<std::int64_t, backfill_slot*> by_key;
     for (auto& slot : plan_.slots)
       by_key.emplace(slot.time.key, &slot);
-    const auto first = std::min(by_key.begin()->first, plan_.begin - backfill_day_ms);
-    const auto last = std::max(by_key.rbegin()->first, plan_.end + backfill_day_ms);
     for (const auto& backfill : *backfills) {
-      if (backfill.spec.variant != plan_.variant)
+      if (backfill.spec.variant != plan_.variant || backfill.spec.daily != plan_.asked.daily)
         continue;
-      const auto same_kind = backfill.spec.daily == plan_.asked.daily;
       status taken = unit{};
       const auto visit = [&](backfill_time&& time) {
-        if (const auto at = same_kind ? by_key.find(time.key) : by_key.end(); at != by_key.end())
+        if (const auto at = by_key.find(time.key); at != by_key.end())
           taken = take_owned(*at->second, backfill.id, std::move(time));
-        else if (time.state != time_state::stopped && (!same_kind || in_range(time.run_ts)))
-          other_days_.insert(time.label.substr(0, day_length));
         return static_cast<bool>(taken);
       };
-      if (auto ok = scan_backfill_times(reader_, id_, backfill, first, last, visit); !ok || !taken)
+      if (auto ok = scan_backfill_times(reader_, id_, backfill, by_key.begin()->first,
+                                        by_key.rbegin()->first, visit);
+          !ok || !taken)
         return ok ? taken : ok;
     }
     return unit{};
@@ -76,100 +71,124 @@ private:
     return unit{};
   }
 
-  status find_by_request_id() {
-    for (auto& slot : plan_.slots) {
-      if (slot.served)
-        continue;
-      const auto known = read_row<rows::run_reference>(reader_,
-                                                       rows::request(id_, slot.time.request_id));
-      if (!known)
-        return known.error();
-      if (auto ok = *known ? take_instance(slot, (*known)->instance_id) : status{unit{}}; !ok)
-        return ok;
+  /// Empty if the backfill repeats work on purpose: by a name, or by params that change nothing.
+  std::string key_of(const backfill_time& time) const {
+    const auto& request = plan_.asked;
+    const auto id_with = [&](const model::param_map& params) {
+      const auto start = rule_.key_of(time, params, request.daily);
+      return start ? start->key.id() : std::string{};
+    };
+    auto key = request.name.empty() ? id_with(request.run_params) : std::string{};
+    return !request.run_params.empty() && key == id_with({}) ? std::string{} : key;
+  }
+
+  status find_record(backfill_slot& slot) {
+    const auto stored = read_key_record(reader_, id_, key_of(slot.time));
+    if (!stored)
+      return stored.error();
+    const auto* run = *stored ? (*stored)->current_run() : nullptr;
+    if (run)
+      ++keys_by_day_[(*stored)->day];
+    if (slot.served
+        && (!run || run->instance_id == slot.time.instance_id
+            || slot.time.state <= time_state::running))
+      return unit{};
+    if (*stored && (*stored)->has_live_start() && (*stored)->active_count == 0) {
+      slot.served = true;
+      slot.time.state = time_state::pending;
+      return unit{};
     }
+    return run ? take_run(slot, *run) : status{unit{}};
+  }
+
+  status take_run(backfill_slot& slot, const key_run& run) {
+    const auto removed = expiry_of(plan_.workflow, run.instance_id, reader_);
+    if (!removed)
+      return removed.error();
+    const auto has_failed = run.state == time_state::failed || run.state == time_state::stopped;
+    // Only a new run can repair it. A stopped run of another kind of backfill has done nothing.
+    if (has_failed && (removed->has_value() || run.is_cancelled))
+      return unit{};
+    slot.served = true;
+    slot.time.instance_id = run.instance_id;
+    slot.time.state = run.state;
+    slot.removed = removed->has_value();
+    slot.restartable = has_failed;
     return unit{};
   }
 
-  status take_instance(backfill_slot& slot, std::int64_t instance) {
+  /// A time whose request ID is taken cannot get another instance.
+  status find_by_request_id(backfill_slot& slot) {
+    const auto known = read_row<rows::run_reference>(reader_,
+                                                     rows::request(id_, slot.time.request_id));
+    if (!known || !*known)
+      return known ? status{unit{}} : known.error();
+    const auto instance = (*known)->instance_id;
     const auto [begin, end] = rows::range_of_prefix(rows::runs_prefix('S', id_, instance));
     const auto latest = read_last_row<run_summary>(reader_, begin, end);
-    if (!latest)
-      return latest.error();
-    // Retention has removed it in between.
-    if (!*latest)
-      return unit{};
-    instances_.insert(instance);
-    slot.served = true;
-    slot.time.instance_id = instance;
-    slot.time.state = time_state_of(**latest);
-    slot.restartable = slot.failed();
-    return unit{};
+    if (!latest || !*latest)
+      return latest ? status{unit{}} : latest.error();
+    return take_run(slot, {.instance_id = instance, .state = time_state_of(**latest)});
   }
 
-  status find_scheduled_runs() {
-    std::multimap<time_ms, backfill_slot*> missing;
-    for (auto& slot : plan_.slots)
-      if (slot.missing())
-        missing.emplace(slot.period_begin, &slot);
-    const auto oldest = std::min(missing.begin()->first, plan_.begin);
-    std::vector<std::pair<std::int64_t, time_ms>> scheduled;
-    std::size_t searched = 0;
-    const auto collect = [&](std::string_view key, run_summary&& summary) {
-      const auto run = rows::parse_run_key(key).value_or(rows::run_key{});
-      if (summary.planned_time >= oldest && !instances_.contains(run.instance_id))
-        scheduled.emplace_back(run.instance_id, summary.planned_time);
-      return ++searched < scheduled_runs_searched && summary.create_time >= oldest;
-    };
-    const auto first = rows::runs_prefix('S', id_, first_stored_instance());
-    const auto last = rows::runs_prefix('S', id_, plan_.workflow.latest_instance_id + 1);
-    if (auto ok = scan_rows_back<run_summary>(reader_, first, last, collect); !ok)
-      return ok;
-    for (const auto& [instance, planned] : scheduled) {
-      auto at = missing.upper_bound(planned);
-      if (at == missing.begin() || planned >= (--at)->second->period_end) {
-        if (in_range(planned))
-          other_times_.insert(planned);
+  static std::int64_t day_of(const backfill_slot& slot) {
+    constexpr std::size_t day_length = 10; // of `2026-01-31`
+    return parse_day(slot.time.label.substr(0, day_length)).value_or(0);
+  }
+
+  status warn_about_days() {
+    std::map<std::int64_t, bool> has_other_key;
+    for (const auto& slot : plan_.slots) {
+      const auto day = day_of(slot);
+      if (!slot.missing() || has_other_key.contains(day))
         continue;
-      }
-      if (auto ok = take_instance(*at->second, instance); !ok)
-        return ok;
-      missing.erase(at);
+      const auto counts = read_row<run_day>(reader_, run_day_key(id_, day));
+      if (!counts)
+        return counts.error();
+      has_other_key[day] = *counts && is_whole_day(slot) && (*counts)->keys > keys_by_day_[day];
     }
+    warn([&](const backfill_slot& slot) { return has_other_key[day_of(slot)]; },
+         "the same day already has a run for another time, or with other params");
     return unit{};
   }
 
-  /// A scan from here on steps over few erased rows.
-  std::int64_t first_stored_instance() const {
-    const auto& retention = plan_.workflow.retention;
-    return retention.kept_count > 0 ? retention.lowest_kept : retention.cursor + 1;
-  }
-
-  bool has_other_run(const backfill_slot& slot) const {
-    const auto near = other_times_.lower_bound(slot.time.run_ts - backfill_day_ms + 1);
-    return other_days_.contains(slot.time.label.substr(0, day_length))
-           || (near != other_times_.end() && *near < slot.time.run_ts + backfill_day_ms);
-  }
-
-  void warn_about_days() {
-    warn([&](const backfill_slot& slot) { return has_other_run(slot); },
-         "the same day already has a run for another time, from an earlier schedule or backfill");
+  /// Otherwise the other runs of that day may be for times outside the range.
+  bool is_whole_day(const backfill_slot& slot) const {
+    const auto cuts = [&](const std::string& bound) {
+      return bound.find(':') != std::string::npos
+             && bound.find(day_text(day_of(slot))) != std::string::npos;
+    };
+    return !cuts(plan_.asked.from) && !cuts(plan_.asked.to);
   }
 
   status warn_about_retention() {
     const auto& retention = plan_.workflow.retention;
+    const auto& keys = plan_.workflow.keys;
     const auto count = std::ranges::count_if(plan_.slots, &backfill_slot::missing);
     if (const auto kept = retention.policy.max_runs; kept != 0 && count > kept)
       plan_.warnings.push_back("retention keeps only the newest " + std::to_string(kept)
                                + " runs, so it will remove runs of this backfill and their logs");
-    if (!is_scheduled() || retention.cursor <= plan_.workflow.deleted_instance_id)
+    if (!plan_.variant.empty())
+      return unit{};
+    if (!keys.is_complete()
+        && plan_.workflow.latest_instance_id > plan_.workflow.deleted_instance_id)
+      warn([](const backfill_slot&) { return true; },
+           "the runs from before the upgrade have not all been indexed yet");
+    if (plan_.asked.daily || retention.cursor <= plan_.workflow.deleted_instance_id)
       return unit{};
     const auto schedule = read_schedule(from_, id_);
     if (!schedule)
       return schedule.error();
+    const auto is_in_gap = [&](time_ms time) {
+      return std::ranges::any_of(keys.gaps, [&](const interval_gap& gap) {
+        return gap.start < time && time <= gap.end;
+      });
+    };
     if (*schedule)
       warn(
         [&](const backfill_slot& slot) {
-          return slot.time.run_ts > (*schedule)->subscribed && slot.time.run_ts < (*schedule)->due;
+          const auto time = slot.time.run_ts;
+          return time > (*schedule)->subscribed && time < (*schedule)->due && !is_in_gap(time);
         },
         "the schedule probably ran it, and retention has removed that run");
     return unit{};
@@ -185,24 +204,21 @@ private:
                                + " counts as missing, but " + reason);
   }
 
-  static constexpr std::size_t day_length = 10; ///< of `2026-01-31`
-
   const shard_reader& from_;
   const row_reader& reader_;
   const std::string& id_;
   backfill_plan& plan_;
-  std::set<std::int64_t> instances_; ///< that serve a slot
-  /// Of runs in the range that serve no slot.
-  std::set<std::string> other_days_;
-  std::set<time_ms> other_times_;
+  key_rule rule_;
+  std::map<std::int64_t, std::int64_t> keys_by_day_; ///< of the slots that have had a run
 };
 
 } // namespace
 
-status find_served_times(const shard_reader& from, backfill_plan& plan) {
+status find_served_times(const shard_reader& from, backfill_plan& plan,
+                         const model::workflow& definition) {
   if (plan.slots.empty())
     return unit{};
-  return served_search{from, plan}.run();
+  return served_search{from, plan, definition}.run();
 }
 
 result<backfill_slot> owned_slot(const row_reader& reader, const workflow_state& workflow,

@@ -42,4 +42,14 @@ std::string pod_text(const pod_state& pod) {
   return pod.message.empty() ? out : out + ", and is waiting: " + pod.message;
 }
 
+std::string pod_text(const executor_pod_state& pod) {
+  using stage = executor_pod_state::stage_type;
+  const auto* state = pod.stage == stage::requested ? "is not created yet"
+                      : pod.stage == stage::created ? "is not scheduled yet"
+                      : pod.stage == stage::scheduled
+                        ? "is starting"
+                        : "is running, but its executor has not connected yet";
+  return "pod [" + pod.name + "] " + state + (pod.message.empty() ? "" : ": " + pod.message);
+}
+
 } // namespace tutti::engine::views

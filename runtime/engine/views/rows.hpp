@@ -216,6 +216,7 @@ void add_job_artifacts(json::object& out, const model::step& step, const step_st
 
 /// How far the pod of a step is.
 std::string pod_text(const pod_state& pod);
+std::string pod_text(const executor_pod_state& pod);
 
 /// `SubworkflowArtifact`.
 result<json::object> subworkflow_artifact(const shard_reader& from, const child_state& child);

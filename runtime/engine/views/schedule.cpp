@@ -6,6 +6,7 @@
 #include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/engine/views/survey/key_problems.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 
 #include <algorithm>
@@ -143,6 +144,8 @@ json_result why_workflow(const shard_reader& from, const std::string& workflow_i
   if (*version)
     add_source_reasons(reasons, from, (*version)->workflow);
   if (auto ok = views::reasons::add_signal_drops(reasons, from, x); !ok)
+    return ok.error();
+  if (auto ok = views::reasons::add_key_reasons(reasons, from, x); !ok)
     return ok.error();
   return json::value(
     json::object{{"workflow_id", text(workflow_id)}, {"reasons", std::move(reasons)}});

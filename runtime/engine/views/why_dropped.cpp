@@ -33,13 +33,18 @@ status add_incomplete_keys(json::array& out, const row_reader& reader,
   if (!keys)
     return keys.error();
   for (std::size_t i = 0; i < std::min(keys->size(), shown_max); ++i) {
-    const auto& [key, missing] = (*keys)[i];
+    const auto& [key, missing, progress] = (*keys)[i];
     std::vector<std::string> parts;
     for (const auto& [name, value] : key)
       parts.push_back(fmt::format("{}={}", name, value));
     const auto has_more = i + 1 == shown_max && keys->size() > shown_max;
-    const auto message = fmt::format("{} is waiting for signal [{}]{}", fmt::join(parts, ", "),
-                                     fmt::join(missing, "], ["),
+    std::vector<std::string> signals;
+    for (const auto& name : missing) {
+      const auto* members = progress.find(name);
+      signals.push_back(fmt::format("[{}]{}", name, members ? " (" + *members + ")" : ""));
+    }
+    const auto message = fmt::format("{} is waiting for signal {}{}", fmt::join(parts, ", "),
+                                     fmt::join(signals, ", "),
                                      has_more ? "; further keys are incomplete too" : "");
     out.push_back(json::object{{"subject", "signal trigger"},
                                {"waits_for", "signal"},
@@ -53,10 +58,10 @@ status add_incomplete_keys(json::array& out, const row_reader& reader,
 /// Names the events that a join holds until its other signals arrive.
 status add_waiting_events(json::array& out, const row_reader& reader,
                           const std::string& workflow_id, const trigger_state& trigger) {
-  if (trigger.signals.size() < 2)
-    return unit{};
   if (is_keyed_join(trigger))
     return add_incomplete_keys(out, reader, workflow_id, trigger);
+  if (trigger.signals.size() < 2)
+    return unit{};
   unused_events waiting{reader, workflow_id, trigger};
   for (const auto& signal : trigger.signals)
     if (auto ok = waiting.add(signal, std::numeric_limits<std::int64_t>::max()); !ok)

@@ -122,9 +122,10 @@ private:
       return wait_reason::pod_pending;
     if (waits_for == "timer")
       return wait_reason::sleeping;
-    for (const auto same : {wait_reason::approval, wait_reason::breakpoint, wait_reason::permit,
-                            wait_reason::iterations, wait_reason::subworkflow,
-                            wait_reason::previous_run, wait_reason::environment})
+    for (const auto same :
+         {wait_reason::approval, wait_reason::breakpoint, wait_reason::permit,
+          wait_reason::iterations, wait_reason::subworkflow, wait_reason::previous_run,
+          wait_reason::environment, wait_reason::blob_store})
       if (waits_for == same)
         return same;
     return wait_reason::running;
@@ -317,7 +318,7 @@ private:
       out.since = state.pause_time.value_or(0);
     } else if (attempt.awaits_past) {
       out.waits_for = "previous_run";
-      out.message = "waiting until instance " + std::to_string(view_.run->spec.past_instance_id)
+      out.message = "waiting until " + awaited_run_text(attempt, view_.run->spec)
                     + " has completed this step (depends_on_past)";
       out.since = state.wait_signal_time.value_or(0);
       out.until = attempt.timeout_due;
@@ -359,6 +360,10 @@ private:
       out.waits_for = "pod";
       out.message = pod_text(*attempt.pod);
       out.until = attempt.timeout_due;
+    } else if (attempt.executor_pod && !attempt.executor) {
+      out.waits_for = "pod";
+      out.message = pod_text(*attempt.executor_pod);
+      out.until = attempt.wake_due;
     } else if (attempt.http) {
       out.waits_for = "http";
       out.message = calls_text(attempt);
@@ -373,10 +378,21 @@ private:
       out.waits_for = "process";
       out.message = "the queue for process slots is full; waiting to try again";
       out.until = attempt.wake_due;
+    } else if (!attempt.storage_obstacle.empty()) {
+      out.waits_for = "blob_store";
+      out.message = "the process has finished, and its node keeps trying to store the results: "
+                    + attempt.storage_obstacle;
     } else if (attempt.awaits_environment && state.status == step_status::starting) {
       out.waits_for = "environment";
       out.message = "it waits for uv to build its Python environment; the timeout of the step has "
                     "not started";
+    } else if (const auto& pod = attempt.executor_pod) {
+      const auto is_starting = state.status == step_status::starting;
+      out.waits_for = is_starting ? "pod" : "process";
+      out.message = (is_starting ? "the process is starting in pod ["
+                                 : "the process is running in pod [")
+                    + pod->name + (pod->message.empty() ? "]" : "]: " + pod->message);
+      out.until = attempt.timeout_due;
     } else {
       out.waits_for = "process";
       out.message = state.status == step_status::starting

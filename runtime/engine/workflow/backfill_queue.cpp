@@ -64,7 +64,7 @@ status workflow_processor::launch_by_priority() {
   return unit{};
 }
 
-/// Leaves no slots while a regular run is still queued.
+/// Leaves no slots while a regular run is still queued, unless that run needs a backfill's first.
 status workflow_processor::launch_regular_runs(std::int64_t& slots) {
   auto& state = mem_.state;
   auto& cursor = state.backfills.regular_from;
@@ -88,6 +88,8 @@ status workflow_processor::launch_regular_runs(std::int64_t& slots) {
     cursor = run.first;
     if (!*summary || (*summary)->backfill_key != 0)
       continue;
+    if (const auto waits = awaits_backfill(**summary); !waits || *waits)
+      return waits ? status{unit{}} : waits.error();
     launch_queued(run, std::move(**summary));
     --slots;
     --waiting;
@@ -118,8 +120,9 @@ status workflow_processor::launch_backfill_runs(backfill_record& backfill, std::
 }
 
 void workflow_processor::launch_queued(run_ref run, run_summary summary) {
+  auto request = launch_request(run, summary);
   record_launch(run, std::move(summary));
-  send(instance_entity(mem_.state.workflow_id, run.first, run.second), launch_run{ctx_.now});
+  send(instance_entity(mem_.state.workflow_id, run.first, run.second), std::move(request));
 }
 
 } // namespace tutti::engine

@@ -204,8 +204,12 @@ status workflow_processor::cancel_pending_times(backfill_record& backfill) {
   return unit{};
 }
 
-/// A stop of the whole workflow ends the runs that exist; no backfill may create more.
+/// A stop of the whole workflow ends the runs that exist; no backfill or key may create more.
 status workflow_processor::cancel_backfills(const std::string& caller) {
+  if (mem_.state.keys.since != 0) {
+    ++mem_.state.keys.stop_count;
+    changed_ = true;
+  }
   for (const auto id : mem_.state.backfills.unfinished) {
     const auto backfill = backfills_.get(id);
     if (!backfill)

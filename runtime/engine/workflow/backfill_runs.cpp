@@ -83,8 +83,11 @@ status workflow_processor::create_backfill_run(backfill_record& backfill, const 
   const auto known = request_of(request.uuid);
   if (!known)
     return known.error();
-  // The schedule has started this time meanwhile.
-  if (*known) {
+  const auto is_served = is_time_served(common, backfill, time);
+  if (!is_served)
+    return is_served.error();
+  // The schedule, or another start, has taken this time meanwhile.
+  if (*known || *is_served) {
     backfills_.remove(backfill, time);
     return unit{};
   }

@@ -1,10 +1,48 @@
 #include "runtime/engine/index/run_days.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
+#include <array>
 #include <map>
 #include <vector>
 
 namespace tutti::engine {
+
+namespace {
+
+/// What a record adds to the counts of its day: itself, failed, stopped, scheduled.
+std::array<std::int64_t, 5> day_and_counts_of(const std::optional<key_record>& record) {
+  if (!record || record->day == 0 || !record->key.names_same_work()
+      || (record->active_count == 0 && !record->last))
+    return {};
+  const auto has_ended_as = [&](time_state state) {
+    return record->active_count == 0 && record->last->state == state ? 1 : 0;
+  };
+  return {record->day, 1, has_ended_as(time_state::failed), has_ended_as(time_state::stopped),
+          record->is_scheduled ? 1 : 0};
+}
+
+std::map<std::int64_t, run_day> key_counts_by_day(key_ledger& ledger) {
+  std::map<std::int64_t, run_day> changes;
+  const auto add = [&](const std::array<std::int64_t, 5>& counted, std::int64_t sign) {
+    const auto& [day, keys, failed, stopped, scheduled] = counted;
+    if (day == 0)
+      return;
+    auto& counts = changes[day];
+    counts.keys += sign * keys;
+    counts.failed_keys += sign * failed;
+    counts.stopped_keys += sign * stopped;
+    counts.scheduled_keys += sign * scheduled;
+  };
+  for (const auto& [key, entry] : ledger.entries())
+    if (const auto before = day_and_counts_of(entry.stored), now = day_and_counts_of(entry.current);
+        before != now) {
+      add(before, -1);
+      add(now, 1);
+    }
+  return changes;
+}
+
+} // namespace
 
 /// Ends every decision: the rows of the calendar follow the runs that it changed.
 status workflow_processor::count_run_days() {
@@ -35,6 +73,9 @@ status workflow_processor::count_run_days() {
     changes[summary.day].push_back({.instance = run.first, .state = state, .added = true});
     summary.counted_as = state;
   }
+  auto key_changes = key_counts_by_day(keys_);
+  for (const auto& entry : key_changes)
+    changes.try_emplace(entry.first);
   for (const auto& [day, day_changes] : changes) {
     auto key = run_day_key(mem_.state.workflow_id, day);
     const auto stored = read_row<run_day>(key);
@@ -46,6 +87,11 @@ status workflow_processor::count_run_days() {
         counts.add(one.instance, one.state);
       else
         counts.remove(one.instance, one.state);
+    const auto& of_keys = key_changes[day];
+    counts.keys += of_keys.keys;
+    counts.failed_keys += of_keys.failed_keys;
+    counts.stopped_keys += of_keys.stopped_keys;
+    counts.scheduled_keys += of_keys.scheduled_keys;
     write_row(std::move(key), counts);
   }
   return unit{};

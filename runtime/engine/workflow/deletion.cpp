@@ -76,6 +76,8 @@ void workflow_processor::begin_deletion(const std::string& author) {
          count_workflow{.change = is_probe(state) ? 0 : -1, .removed_end_time = last_end});
   if (state.backfills.armed)
     disarm(timer_kind::backfill, state.backfills.due);
+  if (state.keys.due != 0)
+    disarm(timer_kind::keys, state.keys.due);
   set_deadline_timer(0);
   if (state.trial)
     set_trial_timer(0);

@@ -1,13 +1,38 @@
+#include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
 #include <algorithm>
 #include <utility>
 
-/// The workflow's side of `depends_on_past`. Regular instances form one chain, and the instances of
-/// each backfill form their own.
+/// The workflow's side of `depends_on_past`. The keys with the same values form a chain in the
+/// order of their logical times, and the instances without such a time in the order of their
+/// numbers.
 namespace tutti::engine {
 
-/// @pre `spec` is a new instance that will be admitted
+namespace {
+
+constexpr std::size_t past_waiters_max = 100;
+/// A step that has been passed over this often has no past.
+constexpr int passed_keys_max = 10'000;
+
+const std::string& past_key_of(const run_summary& summary) {
+  return summary.past_key.empty() ? summary.key : summary.past_key;
+}
+
+std::string past_failure_text(const key_record& previous) {
+  return std::string{previous.last->state == time_state::stopped ? "was stopped" : "has failed"}
+         + (previous.key.is_dated() ? " for " + previous.key.text() : "")
+         + " without completing this step";
+}
+
+bool has_started_run(const key_record& record) {
+  return record.last && !record.last->is_cancelled;
+}
+
+} // namespace
+
+/// For as long as there are no records: regular instances form one chain, and the instances of each
+/// backfill their own. @pre `spec` is a new instance that will be admitted
 status workflow_processor::link_past_instance(run_spec& spec, const model::workflow& definition) {
   std::int64_t previous = 0;
   if (new_backfill_run_) {
@@ -29,6 +54,178 @@ status workflow_processor::link_past_instance(run_spec& spec, const model::workf
 }
 
 status workflow_processor::on(const check_past_step& request) {
+  const auto summary = summary_of({request.step.instance_id, request.step.run_id});
+  if (!summary)
+    return summary.error();
+  // A waiter that its predecessor has woken may have been stopped meanwhile.
+  if (!*summary || is_terminal((*summary)->status))
+    return unit{};
+  auto* own = keys_.find(past_key_of(**summary));
+  if (own && own->past_position != 0 && (mem_.state.keys.is_complete() || request.instance_id == 0))
+    return check_past_keys(request, *own, (*summary)->version_id);
+  return check_past_instance(request);
+}
+
+status workflow_processor::check_past_keys(const check_past_step& request, key_record& own,
+                                           std::int64_t version) {
+  const auto& step = request.step;
+  // Until it reports, a step that runs again has not completed its key.
+  if (const auto* known = own.steps.find(step.step_id);
+      !known || known->instance_id != step.instance_id || known->run_id != step.run_id)
+    own.steps.set(step.step_id, {.instance_id = step.instance_id, .run_id = step.run_id});
+  const auto is_early = has_uncreated_past(own);
+  auto missing = is_early ? missing_past_text(own, version) : is_early.error();
+  if (!missing)
+    return missing.error();
+  if (*is_early || !missing->empty()) {
+    send(step, past_step_checked{.step_uuid = request.step_uuid,
+                                 .failure = *is_early ? std::string{} : std::move(*missing)});
+    return unit{};
+  }
+  auto* previous = keys_.previous_in_chain(own);
+  for (auto count = 0; previous && count < passed_keys_max;
+       previous = keys_.previous_in_chain(*previous), ++count) {
+    const auto is_coming = awaits_active_run(*previous, step.step_id);
+    if (!is_coming || *is_coming)
+      return is_coming ? await_previous_key(request, *previous, true) : is_coming.error();
+    const auto* known = previous->steps.find(step.step_id);
+    const auto state = known ? known->state : past_state::open;
+    const auto is_at_rest = previous->active_count == 0;
+    if (state == past_state::passed_over || (is_at_rest && !has_started_run(*previous)))
+      continue;
+    if (state == past_state::complete
+        || (is_at_rest && previous->last->state == time_state::succeeded))
+      break;
+    return await_previous_key(request, *previous, false);
+  }
+  send(step, past_step_checked{.step_uuid = request.step_uuid, .complete = true});
+  return unit{};
+}
+
+/// Responds to a step whose previous key has not completed it.
+/// @param is_coming a run of that key has yet to execute the step
+status workflow_processor::await_previous_key(const check_past_step& request, key_record& previous,
+                                              bool is_coming) {
+  const auto has_run = has_started_run(previous);
+  const auto* run = is_coming || !has_run ? previous.current_run() : &*previous.last;
+  past_step_checked response{.step_uuid = request.step_uuid,
+                             .instance_id = run ? run->instance_id : 0};
+  // The record does not know the step, or nothing can repair it after retention.
+  if (!previous.steps.contains(request.step.step_id)
+      || (!is_coming && has_run && previous.key.kind == key_kind::sequence))
+    return check_past_instance(
+      {.step = request.step, .step_uuid = request.step_uuid, .instance_id = response.instance_id});
+  const auto removed = expiry_of(mem_.state, response.instance_id, *ctx_.rows);
+  if (!removed)
+    return removed.error();
+  if (is_coming) {
+    auto& waiters = previous.waiters;
+    if (std::ranges::count(waiters, request) == 0 && waiters.size() < past_waiters_max)
+      waiters.push_back(request);
+    response.is_watched = std::ranges::count(waiters, request) > 0;
+  } else if (!has_run) {
+    response.failure = "is still queued";
+  } else if (removed->has_value()) {
+    response.instance_id = 0;
+    response.failure = "a deleted run " + past_failure_text(previous);
+  } else {
+    response.failure = past_failure_text(previous);
+  }
+  send(request.step, std::move(response));
+  return unit{};
+}
+
+/// Whether a backfill is about to create the run of an earlier time.
+result<bool> workflow_processor::has_uncreated_past(const key_record& own) {
+  const auto& state = mem_.state;
+  if (!own.key.is_dated() || state.queued_count >= ctx_.options->queued_starts_max)
+    return false;
+  for (const auto id : state.backfills.busy) {
+    const auto backfill = backfills_.get(id);
+    if (!backfill)
+      return backfill.error();
+    if ((*backfill)->creates_runs() && (*backfill)->pending_from < own.key.time)
+      return true;
+  }
+  return false;
+}
+
+/// Names the time between the key and the one before that no run has started for. Empty if there is
+/// none, if the key is the first, or if that time was left out on purpose.
+result<std::string> workflow_processor::missing_past_text(const key_record& own,
+                                                          std::int64_t version) {
+  if (!own.key.is_dated() || own.may_follow_gap || own.success)
+    return std::string{};
+  const auto* previous = keys_.previous_in_chain(own);
+  if (!previous)
+    return std::string{};
+  std::optional<work_key> missing;
+  if (previous->active_count == 0 && !has_started_run(*previous) && !previous->may_follow_gap) {
+    missing = previous->key;
+  } else if (own.is_scheduled) {
+    const auto definition = definition_of(version);
+    if (!definition)
+      return definition.error();
+    missing = key_rule{(*definition)->workflow}.scheduled_between(previous->key, own);
+  }
+  return missing ? "no run has started for " + missing->text() : std::string{};
+}
+
+/// Whether a run of the key has yet to execute the step, and will get a slot for that.
+result<bool> workflow_processor::awaits_active_run(const key_record& previous,
+                                                   const std::string& step_id) {
+  if (previous.active.empty())
+    return previous.active_count > 0;
+  const auto& run = previous.active.back();
+  const auto* state = previous.steps.find(step_id);
+  if (state && state->state != past_state::open && state->instance_id == run.instance_id
+      && (state->run_id == run.run_id || run.is_partial))
+    return false;
+  if (run.state == time_state::running || mem_.state.paused)
+    return true;
+  return will_get_slot(previous);
+}
+
+/// A queued run may need the slot of the run that would wait for it. The run of an earlier key
+/// cannot be waiting for it, and frees a slot.
+result<bool> workflow_processor::will_get_slot(const key_record& queued) {
+  const auto& run = queued.active.back();
+  const auto own = summary_of({run.instance_id, run.run_id});
+  if (!own)
+    return own.error();
+  const auto backfill = *own && (*own)->backfill_key != 0 ? backfills_.find((*own)->backfill_id)
+                                                          : result<backfill_record*>{nullptr};
+  if (!backfill)
+    return backfill.error();
+  const auto limit = *backfill ? (*backfill)->spec.concurrency : 0;
+  if (free_slots() > 0 && (limit == 0 || (*backfill)->running < limit))
+    return true;
+  const auto id = queued.key.id();
+  for (const auto& other : mem_.running) {
+    const auto summary = summary_of(other);
+    if (!summary)
+      return summary.error();
+    if (*summary && past_key_of(**summary) <= id)
+      return true;
+  }
+  return false;
+}
+
+/// Whether the key before that of a regular run is queued in a backfill, which then goes first.
+result<bool> workflow_processor::awaits_backfill(const run_summary& queued) {
+  const auto* own = mem_.state.backfills.queued > 0 ? keys_.find(past_key_of(queued)) : nullptr;
+  const auto* previous = own && own->past_position != 0 ? keys_.previous_in_chain(*own) : nullptr;
+  if (!previous || previous->active.empty() || previous->active.back().state != time_state::queued)
+    return false;
+  const auto& run = previous->active.back();
+  const auto summary = summary_of({run.instance_id, run.run_id});
+  if (!summary)
+    return summary.error();
+  return *summary && (*summary)->backfill_key != 0;
+}
+
+/// Leaves the decision to the latest run of the instance that the request names.
+status workflow_processor::check_past_instance(const check_past_step& request) {
   const auto run = latest_run(request.instance_id);
   if (!run)
     return run.error();
@@ -47,8 +244,9 @@ status workflow_processor::on(const check_past_step& request) {
   if ((*summary)->queued && !mem_.state.paused && std::ranges::none_of(mem_.running, is_older))
     --run_id; // The run before the restart decides.
   if (run_id == 0)
-    send(request.step,
-         past_step_checked{.step_uuid = request.step_uuid, .failure = "is still queued"});
+    send(request.step, past_step_checked{.step_uuid = request.step_uuid,
+                                         .failure = "is still queued",
+                                         .instance_id = instance});
   else
     send(instance_entity(mem_.state.workflow_id, instance, run_id), request);
   return unit{};

@@ -33,6 +33,8 @@ status workflow_processor::on(const timer_fired& x) {
     request_deadline_check();
   if (x.kind == timer_kind::trial_expiry && state.trial && state.trial->due == x.due)
     return expire_trial();
+  if (x.kind == timer_kind::keys && state.keys.due == x.due)
+    return on_key_timer();
   if (x.kind == timer_kind::bundle_expiry)
     return sweep_bundles(x.due);
   if (x.kind == timer_kind::deletion && state.deletion && state.deletion->next_shard == 0)
@@ -54,10 +56,15 @@ status workflow_processor::finish() {
         return ok;
     if (state.retention.since != 0 && !retention_is_current(state, ctx_.options->retention))
       plan_retention();
+    if (state.keys.since == 0 && all_speak(protocol_5, ctx_))
+      if (auto ok = begin_records(); !ok)
+        return ok;
     if (state.drops && state.drops->last_time + signal_drops_shown_ms <= ctx_.now)
       clear_signal_drops();
   }
   if (auto ok = save_backfills(); !ok)
+    return ok;
+  if (auto ok = save_keys(); !ok)
     return ok;
   if (auto ok = count_run_days(); !ok)
     return ok;
@@ -65,7 +72,8 @@ status workflow_processor::finish() {
     return *queue_failure_;
   // Schedules and retention wake many workflows at once, and each only for a moment.
   out_.at_rest = !mem_.in_demand && mem_.running.empty() && state.queued_count == 0
-                 && state.retention.open_shards == 0 && !state.deletion;
+                 && state.retention.open_shards == 0 && !state.deletion
+                 && state.keys.migration_time == 0;
   for (const auto& [run, summary] : summaries_)
     write_row(rows::summary(state.workflow_id, run.first, run.second), summary);
   if (!changed_)

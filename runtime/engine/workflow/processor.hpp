@@ -1,6 +1,8 @@
 #pragma once
 
 #include "runtime/engine/backfill/ledger.hpp"
+#include "runtime/engine/keys/key_rule.hpp"
+#include "runtime/engine/keys/ledger.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -69,6 +71,14 @@ public:
   status on(const put_blob_rows& part);
   void on(const signals_dropped& x);
   status on(const datasets_used& report);
+  status on(const offer_key& offer);
+  status on(const advance_key& request);
+  status on(const follow_key& request);
+  status on(const producer_changed& notice);
+  status on(const probe_key& probe);
+  status on(const report_step& report);
+  status on(const rerun_keys& request);
+  status on(const run_described& response);
   status finish();
 
 private:
@@ -131,6 +141,79 @@ private:
 
   // past_instances.cpp
   status link_past_instance(run_spec& spec, const model::workflow& definition);
+  status check_past_instance(const check_past_step& request);
+  status check_past_keys(const check_past_step& request, key_record& own, std::int64_t version);
+  status await_previous_key(const check_past_step& request, key_record& previous, bool is_coming);
+  result<std::string> missing_past_text(const key_record& own, std::int64_t version);
+  result<bool> has_uncreated_past(const key_record& own);
+  result<bool> will_get_slot(const key_record& queued);
+  result<bool> awaits_active_run(const key_record& previous, const std::string& step_id);
+  result<bool> awaits_backfill(const run_summary& queued);
+
+  // key_runs.cpp
+  bool keeps_records() const;
+  void prepare_key(run_spec& spec, const model::workflow& definition);
+  status assign_key(const run_spec& spec, run_summary& summary, const model::workflow& definition);
+  void open_records(const std::optional<keyed_start>& start, const run_spec& spec,
+                    run_summary& summary, const model::workflow& definition);
+  status assign_restart_key(const run_spec& spec, run_summary& summary,
+                            const model::workflow& definition);
+  void move_instance(key_record& from, key_record& to, const run_spec& spec, run_summary& summary,
+                     const model::workflow& definition);
+  void keep_request(key_record& record, const run_spec& spec, const run_summary& summary);
+  void join_chain(const run_summary& summary, const model::workflow& definition);
+  run_inputs inputs_of(std::int64_t instance, const run_summary& summary);
+  void store_inputs(std::int64_t instance, run_summary& summary, const run_inputs& inputs);
+  void follow_key_runs();
+  void record_key_launch(key_record& record, const key_run& run, run_summary& summary);
+  void record_key_end(key_record& record, const key_run& run, run_inputs inputs);
+  void forget_key_run(run_ref run, const run_summary& summary);
+
+  result<bool> is_time_served(const start_run& common, const backfill_record& backfill,
+                              const backfill_time& time);
+
+  // key_starts.cpp
+  result<std::optional<run_spec>> outline_offer(const start_run& request, workflow_ptr& definition);
+  void follow_producers(key_record& record, const std::vector<signal_event_ref>& events,
+                        bool is_live);
+  void store_offer(key_record& record, start_run request, pending_kind kind);
+  status start_key(key_record& record);
+  launch_run launch_request(run_ref run, const run_summary& summary);
+  result<std::optional<start_run>> rerun_request(const key_record& record);
+  result<std::size_t> rerun_key(key_record& record, start_run start, const rerun_keys& request);
+  result<std::size_t> rerun_time(const missing_time& time, const rerun_keys& request);
+
+  // key_links.cpp
+  void recheck_producers(key_record& record);
+  std::vector<std::uint64_t> notice_path(const key_record& record);
+  void update_notices(key_record& record);
+  void notify_consumers(key_record& record);
+
+  // key_probes.cpp
+  bool begin_probe(key_record& record);
+  bool send_probes(const key_record& record, const std::vector<signal_event_ref>& events,
+                   const probe_key& probe);
+  void return_probe(probe_key probe, const key_record* from);
+  status end_probe(const probe_key& probe, key_record& record);
+
+  // key_upkeep.cpp
+  std::string key_row_of(key_row kind, const key_record& record) const;
+  time_ms key_expiry_after(const key_record& record, time_ms time) const;
+  status save_keys();
+  void continue_key(key_record& record, const std::optional<key_record>& before);
+  void index_key(const std::string& key, const key_ledger::entry& entry);
+  void plan_key_time(time_ms time, const std::string& key);
+  void arm_key_timer(time_ms time);
+  status on_key_timer();
+  status on_key_time(const std::string& key, time_ms time);
+  status expire_key(key_record& record, time_ms time);
+  void erase_key(const key_record& record);
+
+  // key_migration.cpp
+  status begin_records();
+  void plan_migration(time_ms pause_ms);
+  status migrate_keys();
+  status migrate_instance(const run_described& response, const instance_runs& runs);
 
   // strategy.cpp
   model::run_strategy strategy() const;
@@ -276,6 +359,11 @@ private:
   std::optional<std::pair<std::int64_t, std::int64_t>> new_backfill_run_;
   /// The request for which `push` and `start` are being called; null for any other.
   const start_trial* trial_ = nullptr;
+  key_ledger keys_{*ctx_.rows, mem_.state.workflow_id};
+  std::optional<keyed_start> new_key_;       ///< of the instance that `start` is creating
+  const key_record* starting_key_ = nullptr; ///< the record for which `start` is being called
+  time_ms fired_key_timer_ = 0;
+  bool is_migrating_ = false; ///< the runs of this decision may be older than their records
   bool launch_due_ = false; ///< `finish` requests a `launch_by_priority`
 };
 

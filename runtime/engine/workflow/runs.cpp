@@ -142,6 +142,7 @@ void workflow_processor::forget_run(run_ref run, const run_summary& summary) {
   if (blocks(state, summary) && state.blocking_failures > 0)
     --state.blocking_failures;
   state.retention.removed_end_time = std::max(state.retention.removed_end_time, summary.end_time);
+  forget_key_run(run, summary);
   erase_row(rows::summary(state.workflow_id, run.first, run.second));
   erase_row(rows::ended_run(state.workflow_id, run.first, run.second, summary));
   erase_row(rows::request(state.workflow_id, summary.uuid));

@@ -111,6 +111,7 @@ status workflow_processor::create_instance(const start_run& x, std::int64_t vers
     note_refused_trigger(x, spec.error());
     return refuse(spec.error());
   }
+  prepare_key(*spec, (*definition)->workflow);
   if (trial_)
     spec->properties.bundle_workflow_id = trial_->bundle_workflow_id;
   auto good = trial_ && trial_->inputs ? evaluate_single_step_run(*spec, in, *trial_->inputs, ctx_)
@@ -245,6 +246,8 @@ status workflow_processor::admit(run_spec spec, const model::initiator& by, arri
   auto summary = summary_for(spec, (*definition)->workflow);
   if (auto ok = mark_backfill_run(spec, summary); !ok)
     return ok;
+  if (auto ok = assign_key(spec, summary, (*definition)->workflow); !ok)
+    return ok;
   plan_run(summary, spec, mem_.state, (*definition)->workflow);
   create_run request;
   if (auto why = refusal_of_strategy(spec, order)) {
@@ -293,6 +296,8 @@ status workflow_processor::admit_failed(run_spec spec, const model::initiator& b
     return definition.error();
   auto summary = summary_for(spec, (*definition)->workflow);
   if (auto ok = mark_backfill_run(spec, summary); !ok)
+    return ok;
+  if (auto ok = assign_key(spec, summary, (*definition)->workflow); !ok)
     return ok;
   plan_run(summary, spec, mem_.state, (*definition)->workflow);
   create_run order;

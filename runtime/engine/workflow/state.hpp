@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/value_members.hpp"
+#include "runtime/engine/keys/index.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/rows/codec.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
@@ -68,6 +69,11 @@ struct run_summary {
   time_state counted_as = time_state::pending; ///< in its `run_day`; pending = not yet
   std::optional<run_annotation> note{};
   std::optional<run_annotation> acknowledgement{};
+  std::string key{};      ///< the ID of its `key_record`; empty = it has none
+  std::string past_key{}; ///< the record for `depends_on_past`, if it is not that of `key`
+  time_state keyed_as = time_state::pending; ///< in those records; pending = not yet
+  bool is_partial = false;                   ///< a restart that keeps steps
+  bool has_inputs = false;                   ///< its instance has a row of `key_row::inputs`
 
   bool operator==(const run_summary&) const = default;
 
@@ -88,7 +94,10 @@ struct run_summary {
       field(50, "planned_time", &self::planned_time), field(51, "due_time", &self::due_time),
       field(120, "hooks_failed", &self::hooks_failed), field(430, "run_ts", &self::run_ts),
       field(431, "day", &self::day), field(432, "counted_as", &self::counted_as),
-      field(433, "note", &self::note), field(434, "acknowledgement", &self::acknowledgement));
+      field(433, "note", &self::note), field(434, "acknowledgement", &self::acknowledgement),
+      field(650, "key", &self::key), field(651, "past_key", &self::past_key),
+      field(652, "keyed_as", &self::keyed_as), field(653, "is_partial", &self::is_partial),
+      field(654, "has_inputs", &self::has_inputs));
   }
 };
 
@@ -304,6 +313,7 @@ struct workflow_state {
   std::int64_t pause_changes = 0;         ///< pauses and resumes since protocol 5
   std::optional<trial_state> trial{};
   std::string deactivated_by{}; ///< since protocol 5; empty while it is active
+  key_index keys{};
 
   bool operator==(const workflow_state&) const = default;
 
@@ -333,7 +343,7 @@ struct workflow_state {
       field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number),
       field(125, "backfills", &self::backfills), field(400, "deadlines", &self::deadlines),
       field(370, "last_regular_instance", &self::last_regular_instance),
-      field(530, "trial", &self::trial),
+      field(530, "trial", &self::trial), field(650, "keys", &self::keys),
       field(45, "has_schedule_entity", &self::has_schedule_entity),
       field(46, "retention", &self::retention), field(135, "drops", &self::drops),
       field(136, "signal_notes", &self::signal_notes));

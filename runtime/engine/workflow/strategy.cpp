@@ -92,8 +92,7 @@ status workflow_processor::dequeue() {
     auto summary = summary_of(run);
     if (!summary)
       return summary.error();
-    record_launch(run, summary->value_or(run_summary{}));
-    send(instance_entity(mem_.state.workflow_id, run.first, run.second), launch_run{ctx_.now});
+    launch_queued(run, summary->value_or(run_summary{}));
   }
   if (mem_.state.queued_count > 0 && free_slots() > 0)
     send(workflow_entity(mem_.state.workflow_id), resume_entity{});

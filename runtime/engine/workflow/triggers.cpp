@@ -22,10 +22,10 @@ status workflow_processor::update_triggers() {
 status workflow_processor::update_catalog() {
   const auto& state = mem_.state;
   if (state.latest_version == 0)
-    return index_workflow(state, nullptr, *ctx_.rows, out_.rows);
+    return index_workflow(state, nullptr, ctx_, out_.rows);
   const auto definition = definition_of(state.active_version != 0 ? state.active_version
                                                                   : state.latest_version);
-  return definition ? index_workflow(state, &(*definition)->workflow, *ctx_.rows, out_.rows)
+  return definition ? index_workflow(state, &(*definition)->workflow, ctx_, out_.rows)
                     : definition.error();
 }
 
@@ -39,13 +39,17 @@ status workflow_processor::on(const datasets_used& report) {
 status workflow_processor::update_signal_triggers() {
   auto& state = mem_.state;
   set_signal_triggers order;
-  if (state.active_version != 0
-      && !state.snapshot.properties.signal_trigger_disabled.value_or(false)) {
+  if (state.active_version != 0) {
     auto definition = definition_of(state.active_version);
     if (!definition)
       return definition.error();
-    order.triggers
-      = (*definition)->workflow.signal_triggers.value_or(std::vector<model::signal_trigger>{});
+    const auto& workflow = (*definition)->workflow;
+    if (!state.snapshot.properties.signal_trigger_disabled.value_or(false))
+      order.triggers = workflow.signal_triggers.value_or(std::vector<model::signal_trigger>{});
+    if (state.keys.listening_since == 0 && keeps_records() && uses_start_on(workflow)) {
+      state.keys.listening_since = std::max<time_ms>(ctx_.now, 1);
+      changed_ = true;
+    }
   }
   if (order.triggers.empty() && !state.signal_triggers)
     return unit{};

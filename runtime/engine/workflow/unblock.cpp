@@ -74,6 +74,10 @@ status workflow_processor::unblock_all(const std::string& caller) {
   forget_failed_hooks(state.workflow_id, out_.rows);
   auto count = state.blocking_failures;
   clear_signal_drops();
+  if (state.keys.has_problems) {
+    state.keys.acknowledged_time = ctx_.now;
+    changed_ = true;
+  }
   // A kill that is under way has more failures to come.
   if (count > 0 || state.stops) {
     ++state.clearings;

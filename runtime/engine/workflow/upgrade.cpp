@@ -21,7 +21,7 @@ status workflow_processor::adopt() {
                                                                   : state.latest_version);
   if (!definition)
     return definition.error();
-  if (auto ok = index_workflow(state, &(*definition)->workflow, *ctx_.rows, out_.rows); !ok)
+  if (auto ok = index_workflow(state, &(*definition)->workflow, ctx_, out_.rows); !ok)
     return ok;
   if (auto ok = index_old_runs(runs_indexed_at_once); !ok)
     return ok;

@@ -25,23 +25,30 @@ struct executor_info {
   std::int64_t memory_mb = 0;
   bool draining = false;
   engine::time_ms start_time = 0;
+  /// Why it cannot run steps now, such as a full disk. It is then also `draining`, which members of
+  /// all releases respect.
+  std::string problem{};
+  /// The encoded `engine::pod_grant` of an executor pod. Its member replaces it with `is_pod`.
+  std::string pod_grant{};
   // The member that it is connected to fills in the rest.
   node_no node = 0;
   std::uint64_t link = 0;
   std::string address{};
   std::uint64_t running = 0;
   std::int64_t memory_used_mb = 0;
+  bool is_pod = false; ///< it runs one job, and offers no slots
 
   template <class Self = executor_info>
   static constexpr auto fields() {
-    return field_list(field(1, "ref", &Self::ref), field(2, "version", &Self::version),
-                      field(3, "labels", &Self::labels), field(4, "slots", &Self::slots),
-                      field(5, "memory_mb", &Self::memory_mb),
-                      field(6, "draining", &Self::draining),
-                      field(7, "start_time", &Self::start_time), field(8, "node", &Self::node),
-                      field(9, "link", &Self::link), field(10, "address", &Self::address),
-                      field(11, "running", &Self::running),
-                      field(12, "memory_used_mb", &Self::memory_used_mb));
+    return field_list(
+      field(1, "ref", &Self::ref), field(2, "version", &Self::version),
+      field(3, "labels", &Self::labels), field(4, "slots", &Self::slots),
+      field(5, "memory_mb", &Self::memory_mb), field(6, "draining", &Self::draining),
+      field(7, "start_time", &Self::start_time), field(8, "node", &Self::node),
+      field(9, "link", &Self::link), field(10, "address", &Self::address),
+      field(11, "running", &Self::running), field(680, "pod_grant", &Self::pod_grant),
+      field(681, "is_pod", &Self::is_pod), field(12, "memory_used_mb", &Self::memory_used_mb),
+      field(590, "problem", &Self::problem));
   }
 };
 
@@ -126,6 +133,9 @@ struct job_credentials {
   ordered_map<std::string> defaults{};
   std::string failure{};
   std::string failure_reason{};
+  /// All members serve `api_call`, and none names a `step-server`, so the step may reach the API
+  /// through its executor.
+  bool allows_relay = false;
 
   template <class Self = job_credentials>
   static constexpr auto fields() {
@@ -133,7 +143,8 @@ struct job_credentials {
                       field(3, "masked", &Self::masked),
                       field(4, "masked_names", &Self::masked_names),
                       field(5, "defaults", &Self::defaults), field(6, "failure", &Self::failure),
-                      field(7, "failure_reason", &Self::failure_reason));
+                      field(7, "failure_reason", &Self::failure_reason),
+                      field(590, "allows_relay", &Self::allows_relay));
   }
 };
 
@@ -205,13 +216,15 @@ struct heartbeat_ack {
   std::int64_t sent_ms = 0; ///< of the heartbeat
   std::int64_t lease_ms = 0;
   bool login_required = false;
-  bool may_exit = false; ///< it is draining, and no job is on its way to it
+  bool may_exit = false;            ///< it is draining, and no job is on its way to it
+  bool is_member_unhealthy = false; ///< the executor should move to another member if it can
 
   template <class Self = heartbeat_ack>
   static constexpr auto fields() {
     return field_list(field(1, "sent_ms", &Self::sent_ms), field(2, "lease_ms", &Self::lease_ms),
                       field(3, "login_required", &Self::login_required),
-                      field(4, "may_exit", &Self::may_exit));
+                      field(4, "may_exit", &Self::may_exit),
+                      field(590, "is_member_unhealthy", &Self::is_member_unhealthy));
   }
 };
 

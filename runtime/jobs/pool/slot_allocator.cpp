@@ -63,7 +63,7 @@ bool slot_allocator::on_heartbeat(heartbeat beat) {
   if (is_new)
     executor.starts_sent = 0;
   executor.info = std::move(beat.info);
-  executor.room = {.open = !executor.info.draining,
+  executor.room = {.open = !executor.info.is_pod && !executor.info.draining,
                    .slots = executor.info.slots,
                    .memory_mb = executor.info.memory_mb,
                    .labels = executor.info.labels};
@@ -100,7 +100,8 @@ void slot_allocator::on_start_sent(std::uint64_t executor, const run_request& re
   ++found->second.starts_sent;
   const auto& job = request.order.job;
   found->second.jobs[job.step_uuid] = job.needs.memory_mb;
-  if (!job.find_only && found->second.shares.emplace(job.step_uuid, job.share).second)
+  if (!job.find_only && !found->second.info.is_pod
+      && found->second.shares.emplace(job.step_uuid, job.share).second)
     usage_.start(job.share, std::to_string(executor));
   release(executor, request.grant);
 }

@@ -103,6 +103,8 @@ std::optional<std::string> trigger_flaw(const signal_trigger& x, std::size_t nam
       return "[signal-trigger] the join_keys lengths between signals in the signal triggers must "
              "be "
              "the same";
+    if (!x.key_params && entry.second.within)
+      return "[signal-trigger] within needs key_params";
     if (auto found = entry_flaw(entry.first, entry.second))
       return found;
   }

@@ -2,20 +2,18 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/int_seq.hpp"
+#include "runtime/model/signals/windows.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace tutti::model {
-
-namespace {
 
 bool is_date_key_name(std::string_view name) {
   const auto word = lower(name);
   return word == "day" || word == "date" || word == "ds" || word == "dt" || word.ends_with("_day")
          || word.ends_with("_date");
 }
-
-} // namespace
 
 std::optional<std::int64_t> day_of_key(std::string_view key) {
   std::string digits{key};
@@ -43,6 +41,24 @@ std::string key_text(const signal_value& value) {
     return std::to_string(std::get<std::int64_t>(value.v));
   const auto day = day_of_key(*text);
   return day ? compact_date_of(*day) : *text;
+}
+
+std::vector<signal_value> spellings_of_key(const signal_value& value) {
+  const auto key = key_text(value);
+  std::vector<signal_value> spellings{{key}};
+  std::int64_t number = 0;
+  std::from_chars(key.data(), key.data() + key.size(), number);
+  if (std::to_string(number) == key)
+    spellings.push_back({number});
+  if (const auto day = day_of_key(key))
+    spellings.push_back({iso_date_of(*day)});
+  return spellings;
+}
+
+std::optional<period_unit> window_of_param(const signal_trigger_entry& entry,
+                                           std::string_view param) {
+  const auto* unit = entry.within ? entry.within->find(param) : nullptr;
+  return unit ? parse_window_unit(*unit) : std::nullopt;
 }
 
 bool is_built_in_date_key(std::string_view name) {

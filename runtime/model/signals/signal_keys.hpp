@@ -1,11 +1,13 @@
 #pragma once
 
 #include "runtime/model/signal_definition.hpp"
+#include "runtime/model/signals/declaration.hpp"
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 /// Values of signal params as partition keys, and dates among them.
 namespace tutti::model {
@@ -22,6 +24,16 @@ std::string compact_date_of(std::int64_t day);
 
 /// Equal for values that name the same partition: `20260105`, `"20260105"` and `"2026-01-05"`.
 std::string key_text(const signal_value& value);
+
+/// The values that have the same `key_text`.
+std::vector<signal_value> spellings_of_key(const signal_value& value);
+
+/// The window that a rollup gathers the periods of a param in; nothing for any other param.
+std::optional<period_unit> window_of_param(const signal_trigger_entry& entry,
+                                           std::string_view param);
+
+/// Whether a key param of this name is the date of its run: `day`, `ds`, `load_date`.
+bool is_date_key_name(std::string_view name);
 
 /// Whether `start_on` accepts the built-in param, such as `RUN_DATE`, as a key.
 bool is_built_in_date_key(std::string_view name);

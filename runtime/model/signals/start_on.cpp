@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/windows.hpp"
 #include "runtime/model/validate.hpp"
 
 #include <boost/json/value.hpp>
@@ -55,7 +56,7 @@ result<signal_match_param> start_on_condition(const boost::json::value& value) {
   if (comparison)
     op = comparison->size() == 1 ? parse_signal_operator(comparison->begin()->key()) : std::nullopt;
   if (!op)
-    return bad_request("expected one of the operators =, >, >=, < and <=");
+    return bad_request("expected one of the operators =, >, >=, < and <=, or within");
   auto literal = start_on_literal(comparison ? comparison->begin()->value() : value);
   if (!literal)
     return literal.error();
@@ -111,9 +112,25 @@ public:
   }
 
 private:
+  static status add_window(signal_trigger_entry& entry, const std::string& param,
+                           const boost::json::value& window) {
+    const auto key = key_reference(window);
+    const auto period = key ? window_unit_of_key(*key) : std::nullopt;
+    if (!period)
+      return bad_request("within needs a key whose name says its period: $day, $week or $month");
+    if (entry.within)
+      return bad_request("only one param of a signal can have within");
+    entry.within = ordered_map<std::string>{{param, std::string{to_string(*period)}}};
+    return unit{};
+  }
+
   status add_param(signal_trigger_entry& entry, ordered_map<std::string>& bindings,
                    const std::string& param, const boost::json::value& value) {
-    if (const auto key = key_reference(value)) {
+    const auto* fields = value.if_object();
+    const auto* window = fields && fields->size() == 1 ? fields->if_contains("within") : nullptr;
+    if (auto added = window ? add_window(entry, param, *window) : status{unit{}}; !added)
+      return added;
+    if (const auto key = key_reference(window ? *window : value)) {
       if (bindings.contains(*key))
         return bad_request("$" + *key + " is already set by another param of this signal");
       bindings.append(*key, param);
@@ -158,6 +175,21 @@ std::optional<std::string> check_key_name(const std::string& name) {
   return std::nullopt;
 }
 
+std::optional<std::string> check_window(const signal_trigger_entry& entry,
+                                        const std::vector<std::string>& keys) {
+  const auto params = entry.join_keys.value_or(std::vector<std::string>{});
+  if (entry.within->size() != 1)
+    return "within must have one param";
+  const auto& [param, period] = *entry.within->begin();
+  const auto at = static_cast<std::size_t>(std::ranges::find(params, param) - params.begin());
+  if (at >= std::min(params.size(), keys.size()))
+    return "the param [" + param + "] of within is none of the join_keys";
+  if (!parse_window_unit(period) || parse_window_unit(period) != window_unit_of_key(keys[at]))
+    return "within must be day, week or month, as the name of the key param [" + keys[at]
+           + "] says";
+  return std::nullopt;
+}
+
 } // namespace
 
 result<std::vector<signal_trigger>> parse_start_on(const boost::json::value& value) {
@@ -189,6 +221,8 @@ std::optional<std::string> check_key_params(const signal_trigger& trigger) {
     if (count == 0 && !keys.empty())
       return "signal [" + name + "] needs join_keys for the key_params";
     longest = std::max(longest, count);
+    if (auto problem = entry.within ? check_window(entry, keys) : std::nullopt)
+      return "signal [" + name + "]: " + *problem;
   }
   if (longest != keys.size())
     return "the longest join_keys must have one entry for each of the key_params";

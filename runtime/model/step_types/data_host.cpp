@@ -13,11 +13,6 @@ namespace {
 constexpr std::string_view query_name_characters
   = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
 
-error data_step_in_pod() {
-  return bad_request(
-    "this step type cannot run in a Kubernetes pod; remove kubernetes, or use container");
-}
-
 /// Nothing unless the map and its entry are literals.
 std::optional<value> literal_in_map(const value& map, std::string_view name) {
   if (const auto* entries = map.as<param_map>(); entries && entries->contains(name))
@@ -93,8 +88,6 @@ void add_bound_names(const param_spec& spec, const value& setting,
 
 result<process_command> data_host_command(const command_inputs& inputs, std::string_view entry,
                                           const std::vector<std::string_view>& drivers) {
-  if (inputs.in_pod)
-    return data_step_in_pod();
   std::string names;
   for (const auto name : drivers)
     names.append(names.empty() ? "" : ",").append(name);
@@ -105,12 +98,6 @@ result<process_command> data_host_command(const command_inputs& inputs, std::str
     command.python->entry += "_requires_tutti_0_4";
   command.env.set(std::string{drivers_variable}, std::move(names));
   return command;
-}
-
-status check_data_step(const step& definition) {
-  if (definition.params && definition.params->contains("kubernetes"))
-    return data_step_in_pod();
-  return unit{};
 }
 
 status check_query(std::string_view path, const step& definition) {

@@ -18,9 +18,6 @@ inline constexpr std::string_view drivers_of_connections = "connections";
 result<process_command> data_host_command(const command_inputs& inputs, std::string_view entry,
                                           const std::vector<std::string_view>& drivers);
 
-/// Checks the params beside the type's map.
-status check_data_step(const step& definition);
-
 /// Checks the entry `query` of the map at `path`, such as `sql` or `copy.from`.
 status check_query(std::string_view path, const step& definition);
 

@@ -28,6 +28,17 @@ enum class executor_kind : std::uint8_t {
   approval,
 };
 
+/// What the param `kubernetes` means for a type; see `runtime/engine/job/pod_choice.hpp`.
+enum class pod_support : std::uint8_t {
+  none,
+  /// The pod runs the step's command directly.
+  plain,
+  /// The pod runs an executor, which runs the step as it would on a host.
+  executor,
+  /// A plain pod, unless the step has a bundle or sets `kubernetes.executor`.
+  optional_executor,
+};
+
 /// A param, or an entry of a map.
 struct param_spec {
   std::string_view name{};
@@ -63,14 +74,13 @@ struct command_inputs {
   std::int64_t instance_id = 0;
   std::int64_t run_id = 0;
   std::int64_t attempt = 0;
-  bool in_pod = false;
 };
 
 /// What a process type runs. The engine adds the params, the secrets and `process_params()`.
 struct process_command {
   std::vector<std::string> argv{}; ///< passes no shell
   string_map env{};                ///< overrides the step's `env`
-  /// In place of `argv`, and not in a pod. The engine sets `scope` and `job_variables`.
+  /// In place of `argv`, and not in a plain pod. The engine sets `scope` and `job_variables`.
   std::optional<python_launch> python{};
 };
 
@@ -97,7 +107,8 @@ struct descriptor {
   result<process_command> (*make_command)(const command_inputs& in) = nullptr;
   /// If positive, a stop signals only the main process, and kills the job after this time.
   std::int64_t graceful_stop_ms = 0;
-  /// A process type that runs in a pod whenever the node is connected to Kubernetes.
+  pod_support pod = pod_support::none;
+  /// A process type whose image is optional, and is ignored if the operator allows that.
   bool prefers_pod = false;
   /// The protocol of new values or combinations of old entries. An unknown value is null.
   std::uint64_t (*protocol_of_values)(const value_map& settings) = nullptr;

@@ -29,6 +29,8 @@ const descriptor* find(step_type id) {
       auto& slot = table.at(static_cast<std::size_t>(type.id));
       invariant(!slot && type.id != no_step_type, "each step type has its own id");
       invariant(!type.make_command || map_spec(type), "a type with a command declares its map");
+      invariant(type.executor != executor_kind::process || accepts_pod(type),
+                "a process type declares how it runs in a pod");
       slot = &type;
     }
     return table;
@@ -42,7 +44,7 @@ bool runs_process(step_type id) {
 }
 
 bool accepts_pod(const descriptor& type) {
-  return type.executor == executor_kind::pod || type.prefers_pod || type.make_command != nullptr;
+  return type.pod != pod_support::none;
 }
 
 bool runs_job(step_type id) {

@@ -1,13 +1,15 @@
 """Bulk actions from both clients."""
 
 import asyncio
+import datetime as dt
 
 import control_flow
 import pytest
-from harness import PATIENCE
+from harness import PATIENCE, eventually
 
 import tutti
 from tutti import errors
+from tutti._compile.start_on import key_arguments
 
 
 def test_a_planned_action_is_applied_to_runs_and_list_elements(node):
@@ -34,3 +36,21 @@ def test_a_planned_action_is_applied_to_runs_and_list_elements(node):
 
     count, action = asyncio.run(acknowledge())
     assert action["counts"]["done"] == count > 0
+
+
+def test_a_rerun_runs_a_declared_partition_from_before_the_trigger(node):
+    assert node.declare_signal("bulk/raw", partitions={"day": "daily", "region": ("eu", "us")}, freshness=dt.timedelta(hours=2))["freshness"] == "2h"
+    day = dt.date(2026, 1, 5)
+    node.signal("bulk/raw", day=day, region="eu")
+    (listed,) = node.list_partitions("bulk/raw", start=day, end=day)["partitions"]
+    assert (listed["state"], listed["parts"]["present"]) == ("missing", 1)
+    assert node.list_partitions("bulk/raw", start=day, end=day, params={"region": "eu"})["partitions"][0]["state"] == "present"
+    workflow = {"id": "bulk-rerun", "start_on": {"bulk/raw": {"day": "$day", "region": "$region"}}, "steps": [{"step": {"id": "a", "type": "NoOp"}}]}
+    node.push_definition({"properties": {"owner": "ana"}, "workflow": workflow})
+    plan = eventually(lambda: (found := node.plan_rerun("bulk/raw", history=True))["key_count"] == 1 and found)
+    number = node.start_rerun("bulk/raw", history=True, plan_id=plan["plan_id"])["bulk_action_id"]
+    assert node.wait_for_bulk_action(number, PATIENCE)["items"][0]["instance_ids"] == [1]
+
+
+def test_the_key_of_a_rollup_must_be_an_argument():
+    assert key_arguments([{"raw": {"hour": {"within": "$day"}, "rows": {">": 0}}}]) == {"day"}

@@ -127,6 +127,24 @@ def test_start_on_sets_the_arguments_and_a_backfill_sets_the_date(node):
     assert node.submit(joined, run_time=dt.datetime(2024, 2, 1, tzinfo=dt.timezone.utc)).result(PATIENCE) == (dt.date(2024, 2, 1), 0)
 
 
+def test_a_step_and_a_worker_read_the_events_of_their_run(node):
+    def files() -> list[str]:
+        return [name for event in tutti.events("py/listed") + tutti.events("py/other") for name in event.payload["files"]]
+
+    in_step, in_worker = tutti.step(files), tutti.worker("files")(files)
+
+    @tutti.workflow(start_on={"py/listed": []})
+    def listed() -> tuple[list[str], list[str]]:
+        return in_step(), in_worker.named("worker")()
+
+    assert listed() == ([], [])
+    node.push(listed)
+    with node.serving(in_worker):
+        node.request("POST", "/signals", {"name": "py/listed", "params": {"n": 1}, "payload": {"files": ["a", "b"]}})
+        eventually(lambda: node.get("/workflows/listed/instances?first=1")["elements"])
+        assert node.get_run(listed).result(PATIENCE) == (["a", "b"], ["a", "b"])
+
+
 def test_a_start_without_a_required_argument_is_rejected(node):
     node.push(control_flow.branches)
     with pytest.raises(errors.BadRequest, match="the argument n is required"):

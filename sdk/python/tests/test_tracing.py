@@ -187,6 +187,9 @@ MISTAKES = [
     ("add(1)\ntutti.shell('true')  # !", "Call it"),
     ("add.options(retires=1)(1)  # !", "did you mean retries"),
     ("tutti.http('http://a', memory_mb=1)()  # !", "does not apply"),
+    ("add.options(kubernetes={'memory': '1Gi'})(1)  # !", "needs an image"),
+    ("add.options(kubernetes={'image': 'a', 'gpus': 1})(1)  # !", "unknown entry gpus"),
+    ("add.options(kubernetes={'image': 'a'}, memory_mb=1)(1)  # !", "does not apply to a step in a pod"),
     ("tutti.wait_for('a', ratio=0.5)  # !", "must be an int"),
     ("for i in range(9):\n    if n > i:  # !\n        add(i)", "combinations of branches"),
 ]

@@ -163,6 +163,11 @@ void world::check_timers() const {
       CHECK((workflow && workflow->state.backfills.due == x.what.due));
       continue;
     }
+    if (x.what.kind == timer_kind::keys) {
+      auto workflow = load_workflow(x.entity.workflow_id, reader().of(x.entity));
+      CHECK((workflow && workflow->state.keys.due == x.what.due));
+      continue;
+    }
     if (x.what.kind == timer_kind::trial_expiry) {
       auto workflow = load_workflow(x.entity.workflow_id, reader().of(x.entity));
       CHECK((workflow && workflow->state.trial && workflow->state.trial->due == x.what.due));

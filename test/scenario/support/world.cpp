@@ -51,6 +51,11 @@ world::world() {
   }
 }
 
+world::world(bool keeps_memory) {
+  keep_memory = keeps_memory;
+  store_messages = repeat = !keeps_memory;
+}
+
 world::~world() {
   // A case that was broken off says enough.
   if (std::uncaught_exceptions() == 0)

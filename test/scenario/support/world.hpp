@@ -57,6 +57,8 @@ struct beyond_yaml {
 class world : public test::engine_world {
 public:
   world();
+  /// Only one of the two ways, for a case that makes many worlds.
+  explicit world(bool keeps_memory);
   ~world() override;
 
   /// A job or pod that is told to end says that it was killed. Else the test says it.

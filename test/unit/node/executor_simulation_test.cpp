@@ -215,7 +215,9 @@ struct machine final : actors::agent_host, worker::job_runner {
     return jobs::pool::log_piece{};
   }
 
-  void store_logs(const std::string&, const model::blob_scope&) override {}
+  void store_logs(const std::string&, const model::blob_scope&, bool) override {}
+
+  void abandon_logs(const std::string&) override {}
 
   void erase(const std::string& uuid) override { directories.erase(uuid); }
 

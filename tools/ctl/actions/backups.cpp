@@ -2,6 +2,7 @@
 
 #include "actors/admin/backup/catalog.hpp"
 #include "actors/http/filters.hpp"
+#include "config/options/values.hpp"
 #include "runtime/base/duration.hpp"
 #include "runtime/base/shell_word.hpp"
 
@@ -40,7 +41,10 @@ std::vector<flag> with_s3_flags(std::vector<flag> flags) {
                {{"s3-endpoint", 0, "URL", "S3-compatible service; default: AWS_ENDPOINT_URL"},
                 {"s3-region", 0, "NAME", "region of the bucket; default: AWS_REGION"},
                 {"s3-credentials-file", 0, "FILE", "access key; default: AWS_ACCESS_KEY_ID"},
-                {"s3-ca-file", 0, "FILE", "CAs to trust for S3; default: those of the system"}});
+                {"s3-ca-file", 0, "FILE", "CAs to trust for S3; default: those of the system"},
+                {"s3-identity", 0, "KIND", "keys (default), web-identity, container or instance"},
+                {"s3-identity-endpoint", 0, "URL", "service that issues the credentials"},
+                {"concurrency", 0, "N", "files to transfer at a time; 32 by default"}});
   return flags;
 }
 
@@ -51,6 +55,19 @@ result<std::shared_ptr<backup::archive>> open_backup_location(const invocation& 
   access.options.s3_region = call.given.text("s3-region");
   access.options.s3_credentials_file = call.given.text("s3-credentials-file");
   access.options.s3_ca_file = call.given.text("s3-ca-file");
+  access.options.s3_identity_endpoint = call.given.text("s3-identity-endpoint");
+  access.options.s3_kms_key = call.given.text("s3-kms-key");
+  if (call.given.has("s3-identity"))
+    access.options.s3_identity = call.given.text("s3-identity");
+  if (call.given.has("s3-encryption"))
+    access.options.s3_encryption = call.given.text("s3-encryption");
+  if (call.given.has("concurrency")) {
+    const auto count = config::read_integer(call.given.text("concurrency"),
+                                            {1, config::backup_concurrency_max});
+    if (!count)
+      return bad_request("--concurrency " + count.error().message);
+    access.concurrency = *count;
+  }
   access.spool_directory = call.given.text("data");
   return backup::open_archive(location, access);
 }
@@ -99,6 +116,9 @@ std::string resume_instructions(const std::string& data) {
 exit_code report_file_error(const invocation& call, error failure) {
   if (failure.code == ec::corrupt || failure.code == ec::io)
     failure.code = ec::unprocessable;
+  if (failure.code == ec::unavailable)
+    return report_with_suggestion(
+      call, failure, "check the location and the credentials, and run the command again");
   return report(call, failure);
 }
 

@@ -92,7 +92,7 @@ result<boost::json::object> push_directory_file(const invocation& call,
 }
 
 std::string directory_push_line(const json_value& pushed) {
-  for (const std::string kind : {"connection", "source", "sink"})
+  for (const std::string kind : {"connection", "signal", "source", "sink"})
     if (const auto name = text_of(pushed, kind); !name.empty())
       return "pushed " + kind + " " + one_line(name) + "\n";
   return (member(pushed, "unchanged") == true ? "unchanged " : "pushed ")

@@ -52,4 +52,34 @@ result<json_value> get_list(const server_link& link, const std::string& target, 
   return all;
 }
 
+status for_each_element(const server_link& link, const std::string& target,
+                        const std::function<status(const json_value&)>& visit) {
+  constexpr std::int64_t page_size = 200;
+  for (std::string cursor;;) {
+    const auto page = get_list(link, target, page_size, cursor);
+    if (!page)
+      return page.error();
+    if (!member(*page, "missing_shards").is_null())
+      return error{ec::internal, "server unavailable: some shards have no leader; try again"};
+    for (const auto& element : elements_of(*page, "elements"))
+      if (auto visited = visit(element); !visited)
+        return visited;
+    const auto& info = member(*page, "page_info");
+    if (text_of(info, "has_next_page") != "true" || text_of(info, "end_cursor") == cursor)
+      return unit{};
+    cursor = text_of(info, "end_cursor");
+  }
+}
+
+result<boost::json::array> read_all_pages(const server_link& link, const std::string& target) {
+  boost::json::array all;
+  const auto visited = for_each_element(link, target, [&](const json_value& element) -> status {
+    all.push_back(element);
+    return unit{};
+  });
+  if (!visited)
+    return visited.error();
+  return all;
+}
+
 } // namespace tutti::ctl

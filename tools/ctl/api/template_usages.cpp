@@ -122,25 +122,6 @@ std::string template_route(const std::string& name, const std::string& version) 
          + (version.empty() ? "" : "?version=" + client::percent_encode(version));
 }
 
-status for_each_element(const server_link& link, const std::string& target,
-                        const std::function<status(const json_value&)>& visit) {
-  constexpr std::int64_t page_size = 200;
-  for (std::string cursor;;) {
-    const auto page = get_list(link, target, page_size, cursor);
-    if (!page)
-      return page.error();
-    if (!member(*page, "missing_shards").is_null())
-      return error{ec::internal, "server unavailable: some shards have no leader; try again"};
-    for (const auto& element : elements_of(*page, "elements"))
-      if (auto visited = visit(element); !visited)
-        return visited;
-    const auto& info = member(*page, "page_info");
-    if (text_of(info, "has_next_page") != "true" || text_of(info, "end_cursor") == cursor)
-      return unit{};
-    cursor = text_of(info, "end_cursor");
-  }
-}
-
 result<boost::json::array> find_template_usages(const server_link& link,
                                                 const std::string& workflows_target,
                                                 const std::string& name,

@@ -17,7 +17,7 @@ list_row attention_row(const json_value& x) {
     why += "; next: " + next;
   const auto name = text_of(x, "kind") == "cluster_paused"
                       ? std::string{"cluster"}
-                      : text_of(x, "source") + text_of(x, "sink");
+                      : text_of(x, "source") + text_of(x, "sink") + one_line(text_of(x, "subject"));
   return {text_of(x, "kind"), name.empty() ? run_label(x) : name, time_cell(x, "since"), why};
 }
 
@@ -33,7 +33,7 @@ command attention_command() {
   return {
     .name = "attention",
     .group = command_group::monitor,
-    .summary = "list failed, late, held and paused work",
+    .summary = "list failed, late and paused work, and faults of the cluster",
     .flags = with_filter_flags({list_size_flag}),
     .help = "  A failure leaves the list when its run is restarted or unblocked.\n"
             "  Dropped signals leave it after seven days, or with 'tutti unblock'.\n",

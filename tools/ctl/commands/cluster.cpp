@@ -1,5 +1,6 @@
 #include "config/options/values.hpp"
 #include "runtime/base/units.hpp"
+#include "tools/ctl/actions/lists.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/executor_text.hpp"
@@ -70,7 +71,10 @@ std::string cluster_page(const json_value& answer, const look& how) {
   std::string out = "cluster " + one_line(text_of(answer, "name")) + ", seen from node "
                     + text_of(answer, "node")
                     + (text_of(answer, "encrypted") == "true" ? "" : ", connections not encrypted")
-                    + "\n" + health_of(answer) + "\n";
+                    + "\n" + health_of(answer);
+  if (text_of(answer, "paused") == "true")
+    out += "Paused after a restore, so no work runs. Resume with: tutti cluster resume\n";
+  out += "\n";
   table nodes;
   nodes.head = {"NODE", "STATE",   "LEADER",      "REPLICAS", "JOBS",
                 "API",  "ADDRESS", "CERTIFICATE", "LABELS"};
@@ -133,7 +137,35 @@ exit_code show_cluster(const invocation& call) {
   return exit_code::ok;
 }
 
+std::string resume_plan_page(const json_value& plan, const look& how) {
+  if (text_of(plan, "paused") != "true")
+    return "The cluster is not paused.\n";
+  std::string out;
+  if (const auto downtime_ms = number_of(plan, "downtime_ms"); downtime_ms > 0)
+    out += "The restored state is " + duration_text(downtime_ms)
+           + " old. Timeouts are extended by that time.\n";
+  table page{{"KIND", "RUN", "STEP", "WHAT HAPPENS"}, {}};
+  for (const auto& item : elements_of(plan, "elements"))
+    page.rows.push_back({text_of(item, "kind"), run_label(item), one_line(text_of(item, "step_id")),
+                         one_line(text_of(item, "message"))});
+  out += page.rows.empty() ? "Nothing fires or repeats at the resume.\n" : render(page, how);
+  if (const auto more = number_of(plan, "count") - std::ssize(page.rows); more > 0)
+    out += (text_of(plan, "incomplete") == "true" ? "and more than " : "and ")
+           + counted(more, "further item") + "\n";
+  return out + "Nothing was changed. Resume with: tutti cluster resume\n";
+}
+
+exit_code plan_resume(const invocation& call) {
+  const auto plan = call.link().get("/api/v3/cluster/resume-plan");
+  if (!plan)
+    return report(call, plan.error());
+  print(call, *plan, resume_plan_page(*plan, call.how));
+  return exit_code::ok;
+}
+
 exit_code resume_cluster(const invocation& call) {
+  if (call.given.has("dry-run"))
+    return plan_resume(call);
   const auto response = call.link().send_again("POST", "/api/v3/cluster/resume", {}, {});
   if (!response)
     return report(call, response.error());
@@ -160,6 +192,7 @@ std::vector<command> cluster_subcommands() {
     {
       .name = "resume",
       .summary = "let a restored node or cluster run work again",
+      .flags = {{"dry-run", 0, "", "list what will fire or repeat, and change nothing"}},
       .run = resume_cluster,
     },
   };

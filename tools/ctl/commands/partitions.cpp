@@ -1,19 +1,62 @@
 #include "runtime/base/shell_word.hpp"
 #include "tools/ctl/actions/lists.hpp"
+#include "tools/ctl/actions/rerun.hpp"
 #include "tools/ctl/actions/stale_runs.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
+
+#include <algorithm>
 
 namespace tutti::ctl {
 
 namespace {
 
+/// `1 of 2 present: eu failed`
+std::string partition_parts_text(const json_value& parts) {
+  constexpr std::size_t named_max = 3;
+  const auto& items = elements_of(parts, "items");
+  if (items.empty())
+    return {};
+  auto line = text_of(parts, "present") + " of " + text_of(parts, "total") + " present: ";
+  for (std::size_t i = 0; i < std::min(items.size(), named_max); ++i) {
+    std::string label;
+    for (const auto& param : object_of(items[i], "params"))
+      label += (label.empty() ? "" : "/") + text_of(member(items[i], "params"), param.key());
+    line += (i == 0 ? "" : ", ") + label + " " + text_of(items[i], "state");
+  }
+  return one_line(line + (items.size() > named_max ? ", ..." : ""));
+}
+
 list_row partition_row(const json_value& partition) {
-  const auto& producer = member(partition, "producer");
+  const auto label_of = [&](const char* name, const std::string& prefix) {
+    const auto& run = member(partition, name);
+    return run.is_null() ? "" : prefix + run_label(run);
+  };
+  std::string details;
+  for (const auto& part :
+       {partition_parts_text(member(partition, "parts")), label_of("failed_run", "failed in "),
+        label_of("active_run", "running in "), stale_causes_text(partition)})
+    details += (details.empty() || part.empty() ? "" : "; ") + part;
   const auto date = text_of(partition, "date");
-  return {date.empty() ? text_of(partition, "value") : date, text_of(partition, "state"),
-          time_cell(partition, "time"), producer.is_null() ? "" : run_label(producer),
-          stale_causes_text(partition)};
+  const auto state = text_of(partition, "state");
+  const auto has_failed = state != "present" && !member(partition, "failed_run").is_null();
+  return {date.empty() ? one_line(text_of(partition, "value")) : date,
+          has_failed ? "failed" : state, time_cell(partition, "time"), label_of("producer", ""),
+          details};
+}
+
+std::string declaration_text(const json_value& declaration) {
+  if (declaration.is_null())
+    return {};
+  std::string page = "Declared: partitions " + one_line(compact(member(declaration, "partitions")));
+  for (const std::string name : {"timezone", "freshness"})
+    if (const auto value = text_of(declaration, name); !value.empty())
+      page.append(", ").append(name).append(" ").append(one_line(value));
+  if (const auto late = text_of(member(declaration, "late"), "message"); !late.empty())
+    page += "\nLate: " + one_line(late);
+  for (const auto& warning : strings_of(declaration, "warnings"))
+    page += "\nwarning: " + one_line(warning);
+  return page + "\n";
 }
 
 std::string partition_query(const invocation& call) {
@@ -24,7 +67,10 @@ std::string partition_query(const invocation& call) {
         .append(name == "number" ? "first" : name)
         .append("=")
         .append(client::percent_encode(call.given.text(name)));
-  return query;
+  std::string params;
+  for (const auto& param : call.given.all("param"))
+    params += (params.empty() ? "" : ",") + param;
+  return params.empty() ? query : query + "&params=" + client::percent_encode(params);
 }
 
 exit_code list_partitions(const invocation& call, const std::string& signal) {
@@ -35,15 +81,29 @@ exit_code list_partitions(const invocation& call, const std::string& signal) {
   const auto& partitions = elements_of(*response, "partitions");
   auto page = list_text(
     partitions,
-    {{"PARTITION", "STATE", "UPDATED", "BY", "CAUSE"}, partition_row, "No partition matches."},
+    {{"PARTITION", "STATE", "UPDATED", "BY", "DETAILS"}, partition_row, "No partition matches."},
     call.how);
   if (text_of(*response, "has_more") == "true")
     page += "Older partitions are not shown; use --to or -n.\n";
-  page += stale_limit_note(*response);
+  page += stale_limit_note(*response) + declaration_text(member(*response, "declaration"));
   print(call, *response,
-        page + "Stale runs, also downstream: tutti partitions " + shell_operand(signal, " --rerun")
-          + "\n");
+        page + "To rerun, also downstream: tutti partitions "
+          + shell_operand(signal, " --rerun --failed") + "\n");
   return exit_code::ok;
+}
+
+status check_partitions_usage(const invocation& call, bool lists_signal) {
+  // An unset shell variable must not widen a rerun or drop its precondition.
+  for (const std::string name : {"from", "to", "plan"})
+    if (call.given.has("rerun") && std::ranges::count(call.given.all(name), "") > 0)
+      return bad_request("--" + name + " needs a value");
+  for (const std::string name : {"yes", "plan", "failed", "history", "no-wait"})
+    if (call.given.has(name) && !call.given.has("rerun"))
+      return bad_request("--" + name + " needs --rerun");
+  if (!lists_signal
+      && (call.given.has("key") || call.given.has("number") || call.given.has("param")))
+    return bad_request("--key, -p and -n apply only to the list of a signal's partitions");
+  return unit{};
 }
 
 exit_code handle_partitions(const invocation& call) {
@@ -51,16 +111,14 @@ exit_code handle_partitions(const invocation& call) {
   const auto is_workflow = name.starts_with("workflow:");
   const auto signal = name.starts_with("signal:") ? name.substr(name.find(':') + 1) : name;
   const auto reruns = call.given.has("rerun");
-  if (call.given.has("yes") && !reruns)
-    return report_usage(call, "--yes needs --rerun");
+  if (const auto usage = check_partitions_usage(call, !reruns && !is_workflow); !usage)
+    return report_usage(call, usage.error().message);
   if (!reruns && !is_workflow)
     return list_partitions(call, signal);
-  if (call.given.has("key") || call.given.has("number"))
-    return report_usage(call, "--key and -n apply only to the list of a signal's partitions");
-  const auto target = "/api/v3/stale-runs?focus="
-                      + client::percent_encode(is_workflow ? name : "signal:" + signal)
+  const auto focus = is_workflow ? name : "signal:" + signal;
+  const auto target = "/api/v3/stale-runs?focus=" + client::percent_encode(focus)
                       + (reruns ? "" : "&downstream=false") + partition_query(call);
-  return call.given.has("yes") ? rerun_stale_runs(call, target) : show_stale_runs(call, target);
+  return reruns ? request_rerun(call, focus, target) : show_stale_runs(call, target);
 }
 
 } // namespace
@@ -69,20 +127,26 @@ command partitions_command() {
   return {
     .name = "partitions",
     .group = command_group::monitor,
-    .summary = "list the partitions of a signal, and rerun the stale ones",
+    .summary = "list partitions, and run what is missing, failed or stale",
     .arguments = {"NAME", 1, 1},
     .flags = {{"key", 0, "PARAM", "the param that names a partition; by default the date"},
+              {"param", 'p', "NAME=VALUE", "only partitions with this value; can be repeated"},
               {"from", 0, "VALUE", "only partitions from this date or value"},
               {"to", 0, "VALUE", "only partitions up to this date or value"},
               {"number", 'n', "N", "list at most N, 1 to 1000; 100 by default"},
-              {"rerun", 0, "", "preview the stale runs, including those downstream"},
-              {"yes", 'y', "", "with --rerun: restart them in order, and wait"}},
+              {"rerun", 0, "", "plan runs for stale and missed keys, also downstream"},
+              {"failed", 0, "", "with --rerun: also keys that have failed or were stopped"},
+              {"history", 0, "", "with --rerun: also older keys, and scheduled times"},
+              {"yes", 'y', "", "with --rerun: start the runs in order, and wait"},
+              {"plan", 0, "ID", "like --yes, but fail if that plan is outdated"},
+              {"no-wait", 0, "", "with --yes or --plan: return while the server continues"}},
     .help
     = "  A partition is stale if an input of the run that produced it was announced again, or\n"
-      "  is stale itself. NAME is a signal; workflow:ID lists the stale runs of a workflow.\n",
-    .examples = "  tutti partitions db/clean --from 2026-01-01\n"
-                "  tutti partitions db/orders --rerun\n"
-                "  tutti partitions db/orders --rerun --yes\n",
+      "  is stale itself. NAME is a signal; workflow:ID lists the stale runs of a workflow.\n"
+      "  A rerun is a bulk action, which continues if you close the terminal.\n",
+    .examples = "  tutti partitions db/clean --from 2026-01-01 -p region=eu\n"
+                "  tutti partitions db/orders --rerun --failed\n"
+                "  tutti partitions db/orders --rerun --failed --yes\n",
     .run = handle_partitions,
   };
 }

@@ -36,8 +36,10 @@ exit_code push_document(const invocation& call, const definition_file& file) {
     call.err() << one_line(file.name + ": warning: " + warning) << "\n";
   const auto name = one_line(text_of(*response, kind.name_field));
   print(call, *response,
-        "pushed " + key + " " + name + " version " + text_of(*response, "version")
-          + "\nNext: tutti " + key + " test " + shell_word(name) + "\n");
+        key == "signal"
+          ? "pushed signal " + name + "\nNext: tutti partitions " + shell_operand(name) + "\n"
+          : "pushed " + key + " " + name + " version " + text_of(*response, "version")
+              + "\nNext: tutti " + key + " test " + shell_word(name) + "\n");
   return exit_code::ok;
 }
 
@@ -103,7 +105,7 @@ command push_command() {
       "  FILE.py:NAME one with its subworkflows. A definition with an error is rejected. Script\n"
       "  files and bundle directories are read relative to FILE, and bundles are uploaded.\n"
       "  Triggers that the new version removes are reported on standard error. A file with the\n"
-      "  root key connection, source or sink stores such an object.\n"
+      "  root key connection, signal, source or sink stores such an object.\n"
       "  A DIR stands for all .yaml, .yml and .json files in it and its subdirectories. All are\n"
       "  validated before the first is pushed, and unchanged ones create no new version.\n",
     .examples = "  tutti push backfill.yaml\n"

@@ -1,5 +1,6 @@
 #include "actors/admin/backup/catalog.hpp"
 #include "actors/admin/backup/data_directory.hpp"
+#include "actors/executors/blobs/owned_store.hpp"
 #include "runtime/engine/record/state.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "tools/ctl/actions/backups.hpp"
@@ -19,6 +20,17 @@ bool store_has_secrets(const storage::read_view& store) {
   return ok && found;
 }
 
+/// Whether the blob store has the marker of the backup's cluster. It fails for that of another.
+result<bool> is_marked_for(backup::archive& blob_store, const backup::manifest& content) {
+  const auto marker = blob_store.read(blobs::owner_marker, 0, blobs::owner_marker_max_bytes);
+  if (!marker && marker.error().code != ec::not_found)
+    return marker.error();
+  const auto owner = marker ? blobs::owner_in_marker(*marker) : std::string{};
+  if (!owner.empty() && owner != content.source)
+    return error{ec::conflict, blobs::foreign_store_message(blob_store.describe({}))};
+  return !owner.empty();
+}
+
 status restore_data_directory(const invocation& call) {
   const auto data = call.given.text("data");
   const auto source = open_backup_location(call, call.given.text("from"));
@@ -35,9 +47,16 @@ status restore_data_directory(const invocation& call) {
   backup::new_data_directory target{data};
   if (auto ok = target.create(); !ok)
     return ok;
+  const auto content = backup::read_manifest(**source, backup::to_string(*name));
+  const auto is_marked = content ? is_marked_for(**blob_store, *content) : content.error();
+  if (!is_marked)
+    return is_marked.error();
   const auto contents = backup::restore_backup(**source, *name, target.store(), **blob_store);
   if (!contents)
     return contents.error();
+  if (!*is_marked)
+    if (auto ok = backup::put_bytes(**blob_store, blobs::owner_marker, content->source + '\n'); !ok)
+      return ok;
   const auto needs_key = store_has_secrets(target.store());
   if (auto ok = target.finish(contents->content.marks.size(), contents->content.login_required);
       !ok)
@@ -99,12 +118,14 @@ command restore_command() {
     .name = "restore",
     .group = command_group::administration,
     .summary = "build a data directory from a backup",
-    .flags
-    = with_s3_flags({{"from", 0, "PLACE", "directory or s3://BUCKET/PREFIX with backups"},
-                     {"at", 0, "TIME", "2026-12-03T18:00 (UTC), 2h or a backup; default: newest"},
-                     {"data", 0, "DIR", "new or empty data directory"},
-                     {"blob-store", 0, "PLACE", "where the blobs go; default: the data directory"},
-                     {"list", 0, "", "only list the backups, newest first"}}),
+    .flags = with_s3_flags(
+      {{"from", 0, "PLACE", "directory or s3://BUCKET/PREFIX with backups"},
+       {"at", 0, "TIME", "2026-12-03T18:00 (UTC), 2h or a backup; default: newest"},
+       {"data", 0, "DIR", "new or empty data directory"},
+       {"blob-store", 0, "PLACE", "where the blobs go; default: the data directory"},
+       {"s3-encryption", 0, "KIND", "for --blob-store: AES256, aws:kms or aws:kms:dsse"},
+       {"s3-kms-key", 0, "KEY", "KMS key for --s3-encryption"},
+       {"list", 0, "", "only list the backups, newest first"}}),
     .help = "  Needs no server. The result is one paused node that others can join.\n"
             "  Start it, and then run 'tutti cluster resume'.\n",
     .examples = "  tutti restore --from /mnt/backups/tutti --data /var/lib/tutti\n"

@@ -67,8 +67,21 @@ exit_code list_signals(const invocation& call, const std::string& name) {
   return exit_code::ok;
 }
 
+exit_code undeclare_signal(const invocation& call, const std::string& name) {
+  if (call.given.has("list") || call.given.has("param") || call.given.has("id"))
+    return report_usage(call, "--undeclare cannot be combined with other options");
+  const auto response = call.link().send(
+    "DELETE", "/api/v3/signal-declarations/" + client::percent_encode(name), {}, {});
+  if (!response)
+    return report(call, response.error());
+  print(call, *response, "Removed the declaration of " + one_line(name) + "\n");
+  return exit_code::ok;
+}
+
 exit_code handle_signal(const invocation& call) {
   const auto& name = call.given.words.front();
+  if (call.given.has("undeclare"))
+    return undeclare_signal(call, name);
   if (call.given.has("list"))
     return list_signals(call, name);
   auto params = signal_params(call.given.all("param"));
@@ -98,7 +111,8 @@ command signal_command() {
     .flags = {{"param", 'p', "NAME=VALUE", "set a param of the signal; can be repeated"},
               {"id", 0, "TEXT", "deduplication id; defaults to the params"},
               {"list", 'l', "", "list signal events, newest first, instead of sending one"},
-              {"number", 'n', "N", "list at most N, 1 to 200; 20 by default"}},
+              {"number", 'n', "N", "list at most N, 1 to 200; 20 by default"},
+              {"undeclare", 0, "", "remove its declared partitions and freshness"}},
     .help
     = "  Starts the workflows whose triggers match the signal, and continues the steps that\n"
       "  wait for it. A VALUE of digits is an integer; everything else, including values in\n"

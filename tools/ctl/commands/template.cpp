@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/api/template_usages.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"

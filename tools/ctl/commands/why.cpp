@@ -5,9 +5,27 @@
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/pages.hpp"
 
+#include <set>
+
 namespace tutti::ctl {
 
 namespace {
+
+std::string never_run_text(const invocation& call, const std::string& workflow_id) {
+  const auto triggers = call.link().get(workflow_path(workflow_id) + "/signal-triggers");
+  std::set<std::string> signals;
+  if (triggers && triggers->is_array())
+    for (const auto& trigger : triggers->get_array())
+      if (const auto* names = member(trigger, "used_signals").if_object())
+        for (const auto& name : *names)
+          signals.emplace(name.key());
+  std::string list;
+  for (const auto& signal : signals)
+    list += (list.empty() ? "[" : ", [") + one_line(signal) + "]";
+  return workflow_id + " has never run"
+         + (list.empty() ? " and has no triggers" : "; it is waiting for an event of " + list)
+         + "\n";
+}
 
 exit_code handle_why(const invocation& call) {
   auto asked = read_address(call.given.words);
@@ -23,8 +41,7 @@ exit_code handle_why(const invocation& call) {
         auto page = triggers_page(x, wall_clock_ms(), call.how);
         if (run.error().reason == error_reason::run_expired)
           return one_line(run.error().message) + "\n" + page;
-        return page.empty() ? asked->workflow_id + " has never run and has no time triggers\n"
-                            : page;
+        return page.empty() ? never_run_text(call, asked->workflow_id) : page;
       },
       "tutti ps --all");
   if (!run)

@@ -12,13 +12,19 @@ std::string joined_labels(const json_value& owner) {
   return out;
 }
 
+std::string executor_state(const json_value& executor) {
+  const auto state = text_of(executor, "state");
+  if (state == "unhealthy")
+    return "UNHEALTHY";
+  return state == "draining" ? "DRAINING" : "ACTIVE";
+}
+
 } // namespace
 
 std::string executor_table(const json_value& response, const look& how) {
   table page{{"NAME", "STATE", "STEPS", "MEMBER", "ADDRESS", "ID", "LABELS"}, {}, 1};
   for (const auto& executor : elements_of(response, "elements"))
-    page.rows.push_back({one_line(text_of(executor, "name")),
-                         text_of(executor, "state") == "draining" ? "DRAINING" : "ACTIVE",
+    page.rows.push_back({one_line(text_of(executor, "name")), executor_state(executor),
                          text_of(executor, "running") + "/" + text_of(executor, "slots"),
                          text_of(executor, "node"), one_line(text_of(executor, "address")),
                          one_line(text_of(executor, "id")), joined_labels(executor)});
@@ -41,6 +47,10 @@ std::string executor_summary(const json_value& response) {
   auto out = counted(static_cast<std::int64_t>(executors.size()), "executor")
              + (draining > 0 ? " (" + std::to_string(draining) + " draining)" : "") + ", "
              + std::to_string(running) + " of " + counted(slots, "slot") + " in use\n";
+  for (const auto& executor : executors)
+    if (const auto problem = text_of(executor, "problem"); !problem.empty())
+      out += "Warning: executor " + one_line(text_of(executor, "name"))
+             + " gets no steps: " + one_line(problem) + "\n";
   for (const auto& lane : elements_of(queue, "by_labels")) {
     const auto labels = joined_labels(lane);
     out += "Waiting for a slot" + (labels.empty() ? "" : " with [" + labels + "]") + ": "

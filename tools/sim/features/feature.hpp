@@ -54,6 +54,9 @@ public:
   virtual void on_effect(const engine::entity_id& /*sender*/, const engine::effect& /*effect*/,
                          time_ms /*node_time*/) {}
 
+  /// Whether the feature itself carries out the effects of this step, so that no node does.
+  virtual bool runs_jobs_of(const engine::entity_id& /*step*/) const { return false; }
+
   /// Only with `is_broken`: may change or hide a row that the engine reads.
   virtual void sabotage_read(std::string_view /*key*/, std::optional<std::string>& /*row*/) {}
 
@@ -154,12 +157,16 @@ std::unique_ptr<feature> make_backfills(feature_context context);
 std::unique_ptr<feature> make_bound_approvals(feature_context context);
 std::unique_ptr<feature> make_bulk(feature_context context);
 std::unique_ptr<feature> make_deadlines(feature_context context);
+std::unique_ptr<feature> make_executor_pods(feature_context context);
 std::unique_ptr<feature> make_job_hooks(feature_context context);
+std::unique_ptr<feature> make_joins(feature_context context);
+std::unique_ptr<feature> make_keys(feature_context context);
 std::unique_ptr<feature> make_operations(feature_context context);
 std::unique_ptr<feature> make_plans(feature_context context);
 std::unique_ptr<feature> make_push_plans(feature_context context);
 std::unique_ptr<feature> make_shares(feature_context context);
 std::unique_ptr<feature> make_sinks(feature_context context);
+std::unique_ptr<feature> make_sources(feature_context context);
 std::unique_ptr<feature> make_trials(feature_context context);
 
 } // namespace tutti::sim

@@ -23,12 +23,16 @@ constexpr std::array feature_entries{
   feature_entry{{"bulk", "careless-driver"}, make_bulk},
   feature_entry{{"deadlines", "double-alerts"}, make_deadlines},
   feature_entry{{"job-hooks", "double-hooks"}, make_job_hooks},
+  feature_entry{{"joins", "hasty-joins"}, make_joins},
+  feature_entry{{"keys", "forgotten-keys"}, make_keys},
   feature_entry{{"operations", ""}, make_operations},
   feature_entry{{"plans", "no-preconditions"}, make_plans},
   feature_entry{{"push-plans", "unguarded-pushes"}, make_push_plans},
   feature_entry{{"shares", "no-holds"}, make_shares},
   feature_entry{{"sinks", "lost-events"}, make_sinks},
+  feature_entry{{"sources", "dropped-messages"}, make_sources},
   feature_entry{{"trials", "leaky-trials"}, make_trials},
+  feature_entry{{"pods", "forgotten-executors"}, make_executor_pods},
 };
 
 constexpr time_ms feature_poll_ms = 250;
@@ -128,6 +132,11 @@ std::string feature_set::pending_text() const {
 void feature_set::on_effect(const wire::work& effect, time_ms node_time) {
   for (const auto& [name, running] : running_)
     running->on_effect(effect.step, *effect.what, node_time);
+}
+
+bool feature_set::runs_jobs_of(const engine::entity_id& step) const {
+  return std::ranges::any_of(running_,
+                             [&](const auto& one) { return one.second->runs_jobs_of(step); });
 }
 
 row_sabotage feature_set::read_sabotage() {

@@ -30,6 +30,8 @@ public:
 
   void on_effect(const wire::work& effect, time_ms node_time);
 
+  bool runs_jobs_of(const engine::entity_id& step) const;
+
   /// Empty unless a feature is broken on purpose.
   row_sabotage read_sabotage();
 

@@ -18,7 +18,8 @@ constexpr auto operations_workflow = "operations";
 /// The requests of operators and nodes that no other client sends, once each.
 ///
 /// Each is accepted, however often a fault makes its sender repeat it. A paused workflow starts no
-/// run, and the note of a run is kept. The final checks of the world cover what a deletion leaves.
+/// run, the note of a run is kept, and a downtime extends a timeout once. The final checks of the
+/// world cover what a deletion leaves.
 class operations_feature final : public feature {
 public:
   explicit operations_feature(feature_context context) : feature(std::move(context)) {
@@ -27,7 +28,7 @@ public:
         {{job: {{id: wait, type: noop, wait_for: {{never: {{k: 1}}}}}}}},
         {{job: {{id: {}, type: shell, script: copy, failure_mode: IGNORE_FAILURE,
                 retry: {{errors: 0, platform: 0}}}}}},
-        {{job: {{id: end, type: sleep, sleep_seconds: 86400}}}}]}})",
+        {{job: {{id: end, type: sleep, sleep_seconds: 86400, timeout: 90000}}}}]}})",
       operations_workflow, dataset_step_id));
     enqueue_node_requests();
     to_workflow(engine::pause_workflow{.paused = true, .caller = "sim"});
@@ -72,6 +73,9 @@ private:
     enqueue(engine::template_entity("sim"), make_message(engine::remove_job_template{}));
     const model::source source{.type = "counter", .settings = "{}", .every_ms = 1000};
     enqueue(engine::signal_entity("unused"), make_message(engine::put_source{source}));
+    enqueue_unchecked(engine::signal_entity("unused"), engine::seek_source{.to = "now"});
+    enqueue_unchecked(engine::signal_entity("unused"), engine::review_source_messages{});
+    enqueue_unchecked(engine::signal_entity("unused"), engine::count_source_rejections{.count = 1});
     enqueue_unchecked(engine::signal_entity("unused"), engine::delete_source{});
   }
 
@@ -102,13 +106,29 @@ private:
     const auto waiting = attempts(step_of(run.id, "wait"));
     if (run.summary.status == model::run_status::failed)
       return follow_up(run.id);
-    if (!attempts(step_of(run.id, "end")).empty())
-      send(engine::workflow_entity(operations_workflow),
-           engine::make_message(
-             engine::stop_workflow{.kind = engine::stop_kind::kill, .caller = "sim"}));
+    if (const auto end = attempts(step_of(run.id, "end")); !end.empty())
+      extend_and_kill(step_of(run.id, "end"), end.back());
     else if (!waiting.empty()
              && waiting.back().state.status == model::step_status::waiting_for_signals)
       send(step_of(run.id, "wait"), engine::make_message(engine::bypass_signals{"sim"}));
+  }
+
+  void extend_and_kill(const engine::entity_id& step, const engine::step_state& state) {
+    constexpr engine::extend_timeouts downtime{.from = 1'000, .until = 8'000};
+    if (state.timeout_due != 0 && state.timeouts_extended_until == 0) {
+      original_due_ = state.timeout_due;
+      if (server().now() < next_extension_time_)
+        return;
+      next_extension_time_ = server().now() + pause_ms;
+      server().tell(step, engine::make_message(downtime));
+      return server().tell(step, engine::make_message(downtime));
+    }
+    if (state.timeout_due != 0 && state.timeout_due != original_due_ + downtime.remainder_ms(0))
+      violation(fmt::format("a downtime of {} ms has moved a timeout by {} ms",
+                            downtime.remainder_ms(0), state.timeout_due - original_due_));
+    send(engine::workflow_entity(operations_workflow),
+         engine::make_message(
+           engine::stop_workflow{.kind = engine::stop_kind::kill, .caller = "sim"}));
   }
 
   void follow_up(const engine::entity_id& run) {
@@ -137,6 +157,8 @@ private:
   }
 
   phase phase_ = phase::paused;
+  time_ms original_due_ = 0;
+  time_ms next_extension_time_ = 0;
 };
 
 } // namespace

@@ -99,8 +99,11 @@ node_isolation::open(const config::node_options& options, const std::string& ste
   for (const auto& done : {made.read_rules(), made.choose_mode(has_login)})
     if (!done)
       return done.error();
-  made.probe_sandboxes(step_binary);
-  made.probe_podman(step_binary);
+  // The job of a pod never has a sandbox, and a cluster's monitoring would report the attempts.
+  if (!options.is_pod()) {
+    made.probe_sandboxes(step_binary);
+    made.probe_podman(step_binary);
+  }
   if (auto fit = made.report(has_login); !fit)
     return fit.error();
   return std::make_shared<const node_isolation>(std::move(made));

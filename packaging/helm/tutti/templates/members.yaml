@@ -1,25 +1,8 @@
 {{- $members := .Values.members }}
-{{- $service := printf "%s.%s" .Release.Name .Release.Namespace }}
-{{- $peers := printf "%s-members.%s.svc" .Release.Name .Release.Namespace }}
-{{- $hosts := concat (list .Release.Name $service (printf "%s.svc" $service) (printf "%s.svc.cluster.local" $service)) .Values.hosts }}
-{{- $options := dict
-  "http" "0.0.0.0:8080"
-  "http-allowed-hosts" (join "," $hosts)
-  "login" "required"
-  "listen" "0.0.0.0:7070"
-  "advertise" (printf "$(POD_NAME).%s" $peers)
-  "join" (printf "%s:7070" $peers)
-  "join-timeout" "0s"
-  "token-file" "/run/tutti/token"
-  "zone" "$(POD_ZONE)"
-  "sandbox" "off" }}
-{{- if .Values.executors.enabled }}
-{{- $_ := set $options "executor-listen" "0.0.0.0:7072" }}
-{{- $_ := set $options "process-slots" "0" }}
-{{- end }}
-{{- if .Values.secretKeySecret }}
-{{- $_ := set $options "secret-key-file" "/run/tutti-key/secret.key" }}
-{{- end }}
+{{- $bootstrap := .Values.bootstrap | default dict }}
+{{- $account := include "tutti.memberAccount" . }}
+{{- include "tutti.serviceAccount" (list . $members "member" $account) }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -36,12 +19,13 @@ spec:
     matchLabels: {{- include "tutti.labels" (list . "member") | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "tutti.labels" (list . "member") | nindent 8 }}
+      {{- include "tutti.podMetadata" (list . $members "member") | nindent 6 }}
     spec:
       {{- include "tutti.pod" (list . $members) | nindent 6 }}
-      serviceAccountName: {{ $members.serviceAccountName | quote }}
-      automountServiceAccountToken: {{ ne $members.serviceAccountName "" }}
+      serviceAccountName: {{ quote $account }}
+      automountServiceAccountToken: {{ not (empty (or $members.serviceAccountName $members.createPods)) }}
       terminationGracePeriodSeconds: 45
+      {{- if not $members.topologySpreadConstraints }}
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
         - topologyKey: {{ . }}
@@ -50,17 +34,21 @@ spec:
           labelSelector:
             matchLabels: {{- include "tutti.labels" (list $ "member") | nindent 14 }}
         {{- end }}
+      {{- end }}
+      {{- if or $members.initContainers $bootstrap.enabled }}
+      initContainers:
+        {{- include "tutti.items" (list $members.initContainers 8) }}
+        {{- if $bootstrap.enabled }}
+        - {{ include "tutti.bootstrapContainer" (list . "bootstrap" "init" $members.resources) | indent 10 | trim }}
+        {{- end }}
+      {{- end }}
       containers:
-        - {{ include "tutti.container" (list . $members) | indent 10 | trim }}
+        - name: tutti
+          {{- include "tutti.container" (list . $members) | nindent 10 }}
+          command: [tini, --, tuttid]
+          resources: {{ toJson $members.resources }}
           env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: POD_ZONE
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
-            {{- include "tutti.options" (mergeOverwrite $options $members.options) | trim | nindent 12 }}
-            {{- range $members.env }}
-            - {{ toJson . }}
-            {{- end }}
+            {{- include "tutti.memberEnv" . | nindent 12 }}
           ports:
             - {name: http, containerPort: 8080}
             - {name: members, containerPort: 7070}
@@ -85,19 +73,32 @@ spec:
             {{- if .Values.secretKeySecret }}
             - {name: secret-key, mountPath: /run/tutti-key, readOnly: true}
             {{- end }}
-            {{- range $members.volumeMounts }}
-            - {{ toJson . }}
-            {{- end }}
+            {{- include "tutti.items" (list $members.volumeMounts 12) }}
+        {{- if $bootstrap.enabled }}
+        - {{ include "tutti.bootstrapContainer" (list . "tokens" "watch" ($bootstrap.resources | default dict)) | indent 10 | trim }}
+        {{- end }}
+        {{- include "tutti.items" (list $members.extraContainers 8) }}
       volumes:
+        {{- if $bootstrap.enabled }}
+        - name: join-token
+          secret: {secretName: {{ .Release.Name }}-bootstrap, items: [{key: join-token, path: token}], optional: true, defaultMode: 0440}
+        - name: bootstrap
+          projected:
+            defaultMode: 0440
+            sources:
+              - configMap: {name: {{ .Release.Name }}-bootstrap}
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+              - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
+        {{- else }}
         - name: join-token
           secret: {secretName: {{ .Release.Name }}-join-token, optional: true, defaultMode: 0440}
+        {{- end }}
         {{- if .Values.secretKeySecret }}
         - name: secret-key
           secret: {secretName: {{ quote .Values.secretKeySecret }}, defaultMode: 0440}
         {{- end }}
-        {{- range $members.volumes }}
-        - {{ toJson . }}
-        {{- end }}
+        {{- include "tutti.items" (list $members.volumes 8) }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

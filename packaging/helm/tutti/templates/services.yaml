@@ -3,7 +3,13 @@ kind: Service
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "tutti.labels" (list . "member") | nindent 4 }}
+  {{- with (.Values.service).annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  {{- with (.Values.service).type }}
+  type: {{ . }}
+  {{- end }}
   selector: {{- include "tutti.labels" (list . "member") | nindent 4 }}
   ports:
     - {name: http, port: 8080}

@@ -119,6 +119,20 @@ void approval_executor::on_timer() {
         approved ? std::string_view{} : failure_reason::approval_expired);
 }
 
+void approval_executor::extend_deadline(std::int64_t downtime_ms) {
+  if (!is_open() || mem_.state.wake_due == 0)
+    return;
+  auto row = read_open_approval(*ctx_.rows, mem_.id);
+  if (!row)
+    return attempt_.discard(row.error());
+  // The approval has opened during the pause, and its row is not applied yet.
+  if (!*row || (*row)->attempt != mem_.state.attempt)
+    return;
+  attempt_.wake_after(mem_.state.wake_due + downtime_ms - ctx_.now);
+  (*row)->expire_time = mem_.state.wake_due;
+  attempt_.write_row(open_approval_key(mem_.id), model::encode(**row));
+}
+
 void approval_executor::close(model::param_map outputs, const std::string& text,
                               std::string_view failure) {
   invariant(is_open(), "an attempt of an approval takes one answer");
@@ -137,7 +151,7 @@ bool approval_executor::cancel(const terminate_run& /*how*/) {
 }
 
 /// The rows of the shard may lag behind the step, so this checks the changes to the row: it appears
-/// when the approval opens, goes when the approval closes, and is untouched in between.
+/// when the approval opens, goes when the approval closes, and follows its timer in between.
 void approval_executor::check_invariants(const attempt_snapshot& before) const {
   using model::step_status;
   const auto& state = mem_.state;
@@ -152,8 +166,8 @@ void approval_executor::check_invariants(const attempt_snapshot& before) const {
               "an answered approval cannot expire");
     return;
   }
-  if (was_open)
-    return invariant(change == nullptr, "an open approval keeps its row");
+  if (was_open && change == nullptr)
+    return;
   invariant(state.attempt != before.attempt
               || !(before.status == step_status::finishing || model::is_terminal(before.status)),
             "a closed approval opens again only as a new attempt");

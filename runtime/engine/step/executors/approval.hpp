@@ -15,6 +15,7 @@ public:
 
   void start() override;
   void on_timer() override;
+  void extend_deadline(std::int64_t downtime_ms) override;
   bool cancel(const terminate_run& how) override;
   void check_invariants(const attempt_snapshot& before) const override;
 

@@ -1,10 +1,11 @@
 #include "runtime/base/masker.hpp"
 #include "runtime/engine/job/built_in_variables.hpp"
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/events_file.hpp"
 #include "runtime/engine/job/isolation.hpp"
+#include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/job/process_spec.hpp"
 #include "runtime/engine/job/variables.hpp"
-#include "runtime/engine/step/executors/pod.hpp"
 #include "runtime/engine/step/executors/process.hpp"
 
 // A step that would end with an open external id first runs its process once more, to cancel that
@@ -36,13 +37,19 @@ bool process_executor::is_cleaning_up() const {
 bool process_executor::start_cleanup(model::step_status failure) {
   auto& work = external_id_;
   if (!work || work->id.empty() || !work->cancel_uuid.empty() || mem_.state.external || !mem_.params
-      || chooses_pod(mem_, *ctx_.options) || work->id.find(mask_text) != std::string::npos)
+      || pod_kind_of(mem_, *ctx_.options) == pod_kind::plain
+      || work->id.find(mask_text) != std::string::npos)
     return false;
   work->cancel_uuid = ctx_.make_uuid();
   work->cancel_then = failure;
   work->seq = 0;
-  reset_placement();
   attempt_.mark_changed();
+  if (const auto planned = plan_pod(work->cancel_uuid); !planned) {
+    attempt_.note(model::log_level::warn,
+                  "Failed to cancel [" + work->id + "]: " + planned.error().message);
+    return false;
+  }
+  reset_placement();
   if (!launch_cancel_job(false))
     return false;
   attempt_.note(model::log_level::info, "Running the job once more to cancel [" + work->id + "]");
@@ -61,6 +68,7 @@ bool process_executor::launch_cancel_job(bool again) {
   job->env.set("TUTTI_CANCEL", "1");
   job->files.outputs.clear();
   job->credentials = credentials_of(mem_);
+  request_events_file(*job, ctx_);
   job->share = attempt_.current_share();
   job->again = again;
   job->find_only = external_id_->cancel_started;
@@ -98,6 +106,7 @@ void process_executor::finish_cancel_job(const std::string& failure) {
     attempt_.note(model::log_level::warn, "Failed to cancel [" + work.id + "]: " + failure);
   // This also terminates a job that still runs.
   attempt_.emit(forget_job{work.cancel_uuid});
+  release_pod();
   attempt_.set_external(false);
   attempt_.mark_changed();
   if (mem_.state.ending)

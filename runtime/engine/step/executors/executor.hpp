@@ -52,6 +52,9 @@ public:
   /// Called when the timeout fires. Returns true if it has postponed the timeout.
   virtual bool defer_timeout() { return false; }
 
+  /// The cluster was down for this long. Only for an executor whose timer is a timeout.
+  virtual void extend_deadline(std::int64_t /*downtime_ms*/) {}
+
   /// The step is about to end without success or a retry. Returns true if the executor has to clean
   /// up first. It then ends the attempt as requested by a stop, or else as `failure`.
   virtual bool start_cleanup(model::step_status /*failure*/) { return false; }

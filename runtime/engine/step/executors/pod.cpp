@@ -12,7 +12,6 @@
 #include "runtime/engine/step/executors/file_reasons.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/model/json.hpp"
-#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/coerce.hpp"
 
 #include <boost/json/value.hpp>
@@ -34,14 +33,6 @@ constexpr auto pod_job_type = "Kubernetes";
 
 } // namespace
 
-bool chooses_pod(const step_memory& memory, const engine_options& options) {
-  const auto* type = model::step_types::find(memory.definition().type);
-  return type
-         && ((type->prefers_pod && options.kubernetes)
-             || (type->make_command != nullptr && memory.params
-                 && memory.params->contains("kubernetes")));
-}
-
 void pod_executor::start() {
   if (!ctx_.options->kubernetes)
     return attempt_.fail_at_once(no_kubernetes);
@@ -62,9 +53,8 @@ void pod_executor::start() {
 /// A push cannot always tell that a step will run in a pod.
 bool pod_executor::check_pod_files() {
   if (!bundle_of(mem_.definition()).empty()) {
-    attempt_.fail_at_once(
-      "A step that runs in a pod cannot have a bundle; put the code in its image",
-      failure_reason::invalid_files);
+    attempt_.fail_at_once("A step that runs in a pod without an executor cannot have a bundle",
+                          failure_reason::invalid_files);
     return false;
   }
   if (mem_.params

@@ -8,7 +8,7 @@
 
 namespace tutti::engine {
 
-/// Runs a Kubernetes pod, and collects what its job has printed and uploaded.
+/// Runs a plain Kubernetes pod, and collects what its job has printed and uploaded.
 class pod_executor final : public step_executor {
 public:
   pod_executor(step_attempt attempt, std::optional<pod_state>& state,
@@ -40,8 +40,5 @@ private:
   std::optional<pod_state>& pod_;
   external_work_tracker external_work_;
 };
-
-/// Whether a step of a process type runs in a pod.
-bool chooses_pod(const step_memory& memory, const engine_options& options);
 
 } // namespace tutti::engine

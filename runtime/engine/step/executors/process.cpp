@@ -3,6 +3,7 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/built_in_variables.hpp"
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/events_file.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/job/notebook.hpp"
@@ -28,7 +29,7 @@ constexpr std::int64_t refused_pause_max_ms = 600'000;
 } // namespace
 
 void process_executor::start() {
-  if (model::step_types::find(mem_.definition().type)->prefers_pod)
+  if (model::step_types::find(mem_.definition().type)->prefers_pod && !ctx_.options->kubernetes)
     if (const auto allowed = check_local_notebook(mem_, *ctx_.options); !allowed)
       return attempt_.fail_at_once(allowed.error().message);
   if (!external_work_.inherit() || !external_work_.check_unmasked())
@@ -36,6 +37,11 @@ void process_executor::start() {
   if (model::is_mail_hook(mem_.definition()))
     if (const auto mail = make_mail_call(mem_, *ctx_.options); !mail)
       return attempt_.fail_at_once(mail.error().message);
+  if (const auto planned = plan_pod(mem_.state.step_uuid); !planned)
+    return planned.error().code == ec::unavailable
+             ? attempt_.fail(step_status::platform_failed, planned.error().message,
+                             failure_reason::start_failed)
+             : attempt_.fail_at_once(planned.error().message, planned.error().reason);
   attempt_.set_external(true);
   reset_placement();
   send_launch(false, true);
@@ -59,6 +65,7 @@ void process_executor::send_launch(bool again, bool first) {
   add_default_variables(*job, attempt_.parent_ids());
   add_default_variables(*job, built_in_variables(mem_, ctx_));
   job->credentials = credentials_of(mem_);
+  request_events_file(*job, ctx_);
   job->share = attempt_.current_share();
   job->again = again;
   job->find_only = attempt_.current_status() != step_status::starting || mem_.state.ending;
@@ -90,6 +97,7 @@ void process_executor::on(const job_update& x) {
   switch (x.phase) {
     case job_update::phase_type::started:
       on_job_started(x);
+      on_job_storing(x);
       break;
     case job_update::phase_type::refused:
       on_job_refused();
@@ -147,12 +155,20 @@ void process_executor::on_job_refused() {
 }
 
 void process_executor::on_timer() {
-  order_job_again();
+  if (awaits_pod_executor())
+    on_pod_start_timeout();
+  else
+    order_job_again();
 }
 
 bool process_executor::cancel(const terminate_run& how) {
   if (!mem_.state.external)
     return false;
+  if (awaits_pod_executor() && !is_cleaning_up()) {
+    release_pod();
+    attempt_.set_external(false);
+    return false;
+  }
   attempt_.begin_ending(how);
   if (!is_cleaning_up())
     end_job();
@@ -179,13 +195,14 @@ void process_executor::resume() {
   const auto waits = attempt_.current_status() == step_status::starting;
   if (waits)
     attempt_.cancel_timeout();
-  else if (mem_.state.timeout_due == 0 && !mem_.state.ending)
+  else if (mem_.state.timeout_due == 0 && !mem_.state.ending && process_.storage_obstacle.empty())
     attempt_.arm_long_timeout();
   order_job_again();
 }
 
 void process_executor::order_job_again() {
-  attempt_.cancel_wake();
+  if (!awaits_pod_executor())
+    attempt_.cancel_wake();
   send_launch(true, false);
   if (mem_.state.ending)
     attempt_.emit(terminate_job{mem_.state.step_uuid});

@@ -14,17 +14,20 @@ namespace tutti::engine {
 struct process_fields {
   steady_time& dispatched_at;
   std::optional<model::executor_ref>& executor;
+  std::optional<executor_pod_state>& pod;
   std::int64_t& dispatch_count;
   bool& awaits_placement;
   bool& awaits_environment;
   std::optional<model::process_usage>& usage;
   std::optional<model::log_archive>& logs;
   std::vector<model::step_file>& files;
+  std::string& storage_obstacle;
   std::string& traceback;
 };
 
-/// Runs a process on a node. Its timer orders a job again that was rejected for lack of capacity.
-/// Its cleanup is the job that cancels external work.
+/// Runs a process on a node or in an executor pod. Its timer orders a job again that was rejected
+/// for lack of capacity, or limits the start of the pod. Its cleanup is the job that cancels
+/// external work.
 class process_executor final : public step_executor {
 public:
   process_executor(step_attempt attempt, const process_fields& state,
@@ -45,7 +48,12 @@ public:
   bool is_cleaning_up() const override;
   void on_cleanup_timeout() override;
 
+  void on_end() override { release_pod(); }
+
+  void check_invariants(const attempt_snapshot& before) const override;
+
   void on(const job_update& x);
+  void on(const pod_update& update);
 
 private:
   // -- the job (process.cpp) ----------------------------------------------------------------------
@@ -70,9 +78,25 @@ private:
   void dispatch(launch_job job);
   void on_job_placed(const job_update& proposal);
 
+  // -- its executor pod (process_pod.cpp) ---------------------------------------------------------
+
+  /// Before the first order for a job. Does nothing for a job that runs on a node.
+  status plan_pod(const std::string& job_uuid);
+  result<std::string> pod_manifest(const executor_pod_state& pod) const;
+  /// Returns false if the job must not be sent, because the pod has no executor yet.
+  bool request_pod(const launch_job& job);
+  /// Whether the job has a pod whose executor is not committed, so that it cannot have started.
+  bool awaits_pod_executor() const;
+  void release_pod();
+  void on_pod_progress(const pod_update& update);
+  void on_pod_start_timeout();
+  void fail_unstarted_pod(const std::string& why, std::string_view reason, bool is_retryable);
+  void fail_for_lost_pod(const job_update& update);
+
   // -- its files and environment (files.cpp) ------------------------------------------------------
 
   void on_job_preparing(const job_update& update);
+  void on_job_storing(const job_update& update);
   void record_files(const model::job_file_report& report);
   void fail_for_files(const model::job_file_report& report);
 

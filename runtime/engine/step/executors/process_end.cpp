@@ -68,11 +68,13 @@ bool ended_in_time(const job_update& x, std::int64_t timeout_ms) {
 void process_executor::on_job_ended(const job_update& x) {
   using phase = job_update::phase_type;
   attempt_.emit(forget_job{x.step_uuid});
+  release_pod();
   attempt_.set_external(false);
   attempt_.cancel_wake();
   record_process(x);
   record_files(x.files);
   process_.logs = x.logs;
+  process_.storage_obstacle.clear();
   if (const auto& ending = mem_.state.ending;
       ending && is_own_timeout(*ending) && ended_in_time(x, mem_.state.timeout_ms))
     attempt_.cancel_ending();
@@ -82,6 +84,8 @@ void process_executor::on_job_ended(const job_update& x) {
   }
   if (x.files.failure != model::file_failure::none)
     return fail_for_files(x.files);
+  if (x.phase == phase::lost && process_.pod)
+    return fail_for_lost_pod(x);
   if (x.phase == phase::lost || x.phase == phase::failed_to_start) {
     const auto reason = x.phase == phase::lost ? failure_reason::job_lost
                         : x.reason.empty()     ? legacy_start_failure(x.message)

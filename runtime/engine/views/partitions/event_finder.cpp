@@ -1,46 +1,26 @@
 #include "runtime/engine/views/partitions/event_finder.hpp"
 
+#include "runtime/base/text.hpp"
+#include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/match.hpp"
-#include "runtime/engine/signal/rows.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
 #include <algorithm>
 #include <charconv>
+#include <limits>
 
 namespace tutti::engine::views::survey {
 
 namespace {
 
-/// The values that have the same `key_text`.
-std::vector<model::signal_value> spellings_of_key(const model::signal_value& value) {
-  const auto key = model::key_text(value);
-  std::vector<model::signal_value> spellings{{key}};
-  std::int64_t number = 0;
-  std::from_chars(key.data(), key.data() + key.size(), number);
-  if (std::to_string(number) == key)
-    spellings.push_back({number});
-  if (const auto day = model::day_of_key(key))
-    spellings.push_back({model::iso_date_of(*day)});
-  return spellings;
-}
+/// Entries of the index that cost as much as one read.
+constexpr std::size_t index_entries_per_read = 32;
+constexpr std::size_t index_entries_max = 200'000;
+/// So few events are read faster than the index of another param.
+constexpr std::size_t few_events = 4;
 
-bool is_in_partition(const stored_signal& event, const partition_ref& partition) {
-  const auto params = event.what.params.value_or(model::signal_values{});
-  const auto is_equal = [&](const auto& required) {
-    const auto* value = params.find(required.first);
-    return value && model::key_text(*value) == model::key_text(required.second);
-  };
-  return std::ranges::all_of(partition.params, is_equal) && all_hold(partition.conditions, params);
-}
-
-} // namespace
-
-time_ms announce_time(const stored_signal& event) {
-  return std::max(event.what.create_time, event.refresh_time);
-}
-
-std::optional<entity_id> producer_of(const stored_signal& event) {
+std::optional<entity_id> producer_of_event(const stored_signal& event) {
   // Older releases have only written the payload.
   const auto* source = event.what.payload ? event.what.payload->find("signal_source") : nullptr;
   if (event.producer || !source)
@@ -51,89 +31,252 @@ std::optional<entity_id> producer_of(const stored_signal& event) {
   return instance_entity(step->workflow_id, step->workflow_instance_id, step->workflow_run_id);
 }
 
-bool event_finder::spend() {
-  incomplete_ = incomplete_ || reads_left_ == 0;
-  if (reads_left_ == 0 || read_.failed())
+bool is_in_partition(const model::signal_values& params, const run_input& partition) {
+  const auto is_equal = [&](const auto& required) {
+    const auto* value = params.find(required.first);
+    return value && model::key_text(*value) == model::key_text(required.second);
+  };
+  if (!partition.window_param.empty()) {
+    const auto* value = params.find(partition.window_param);
+    const auto day = value ? model::leading_day(model::key_text(*value)) : std::nullopt;
+    if (!day || *day < partition.first_day || *day > partition.last_day)
+      return false;
+  }
+  return std::ranges::all_of(partition.params, is_equal)
+         && all_hold(partition.conditions, params, date_match::any_spelling);
+}
+
+/// The entries of one param in the index of values.
+struct value_index {
+  const std::string& signal;
+  const std::string& param;
+
+  std::string from(const model::signal_value& low) const {
+    return rows::signal_values(signal, param,
+                               {.value = low, .op = model::signal_operator::greater_equal})
+      .first;
+  }
+
+  std::string up_to(const model::signal_value& high) const {
+    return rows::signal_values(signal, param,
+                               {.value = high, .op = model::signal_operator::less_equal})
+      .second;
+  }
+
+  /// After the strings that start with it.
+  std::string after_prefix(const std::string& prefix) const { return up_to({prefix + '\xff'}); }
+};
+
+std::optional<std::int64_t> integer_of_key(const std::string& key) {
+  std::int64_t number = 0;
+  std::from_chars(key.data(), key.data() + key.size(), number);
+  return std::to_string(number) == key ? std::optional{number} : std::nullopt;
+}
+
+/// Where the values of a range can be: among the strings, the integers, and the hours that are
+/// written as integers.
+std::vector<rows::key_range> index_ranges_of(const value_index& index, const key_range& range) {
+  using limits = std::numeric_limits<std::int64_t>;
+  const auto first = days_of_value(range.from);
+  const auto last = days_of_value(range.to);
+  const auto is_word = [](const std::string& key) { return digits_at(key, 0) < key.size(); };
+  const auto low = first ? std::stoll(model::compact_date_of(first->first))
+                         : std::max<std::int64_t>(integer_of_key(range.from).value_or(0), 0);
+  const auto high = last ? std::stoll(model::compact_date_of(last->last))
+                         : integer_of_key(range.to).value_or(limits::max());
+  std::vector<rows::key_range> ranges{
+    {index.from({first                 ? model::iso_date_of(first->first - 31).substr(0, 7)
+                 : is_word(range.from) ? range.from
+                                       : ""}),
+     last ? index.after_prefix(std::to_string(high)) : index.after_prefix("")},
+    {index.from({range.from.empty() ? limits::min() : std::int64_t{low}}),
+     index.up_to({std::int64_t{high}})}};
+  if (last)
+    ranges.emplace_back(index.from({std::max<std::int64_t>(low * 100, 1'980'010'100)}),
+                        index.up_to({std::int64_t{high * 100 + 99}}));
+  else if (is_word(range.to) && is_word(range.from))
+    ranges.front().second = index.up_to({range.to});
+  return ranges;
+}
+
+} // namespace
+
+bool event_finder::spend(std::size_t count) {
+  incomplete_ = incomplete_ || reads_ >= reads_max_;
+  if (reads_ >= reads_max_ || read_.failed())
     return false;
-  --reads_left_;
+  reads_ += count;
   return true;
 }
 
-std::optional<stored_signal> event_finder::latest(const std::string& signal) {
-  const auto id = signal_entity(signal);
-  const auto state = read_.from.shows_signal(signal)
-                       ? read_.row<signal_state>(id, rows::signal(signal))
-                       : std::nullopt;
-  return state ? read_.row<stored_signal>(id, rows::signal_instance(signal, state->latest))
-               : std::nullopt;
+std::optional<partition_event> event_finder::read_event(const std::string& signal,
+                                                        std::int64_t seq_id) {
+  auto event = read_.row<stored_signal>(signal_entity(signal),
+                                        rows::signal_instance(signal, seq_id));
+  if (!event)
+    return std::nullopt;
+  return partition_event{.seq_id = seq_id,
+                         .params = std::move(event->what.params).value_or(model::signal_values{}),
+                         .time = announce_time(*event),
+                         .is_refreshed = event->refresh_time != 0,
+                         .producer = producer_of_event(*event)};
 }
 
-std::vector<std::int64_t> event_finder::newest_ids(const std::string& signal,
-                                                   const std::string& param,
-                                                   const model::signal_value& value) {
-  constexpr std::size_t ids_max = 500;
-  std::vector<std::int64_t> ids;
-  const auto [from, to]
-    = rows::signal_values(signal, param, {.value = value, .op = model::signal_operator::equal});
-  if (spend())
-    read_.take(read_.from.of(signal_entity(signal))
-                 .scan_back(from, to, [&](std::string_view key, std::string_view) {
-                   ids.push_back(rows::last_number(key));
-                   return ids.size() < ids_max;
-                 }));
+std::optional<partition_event> event_finder::latest(const std::string& signal) {
+  const auto state = read_.from.shows_signal(signal)
+                       ? read_.row<signal_state>(signal_entity(signal), rows::signal(signal))
+                       : std::nullopt;
+  return state ? read_event(signal, state->latest) : std::nullopt;
+}
+
+const model::partition_scheme& event_finder::scheme(const std::string& signal) {
+  const auto [entry, is_new] = schemes_.try_emplace(signal);
+  if (is_new && read_.from.shows_signal(signal))
+    entry->second = read_.take(read_partition_scheme(read_.from.of(signal_entity(signal)), signal))
+                      .value_or(model::partition_scheme{});
+  return entry->second;
+}
+
+void event_finder::add_ids(const std::string& signal, const rows::key_range& range,
+                           std::size_t count, id_list& ids) {
+  std::size_t added = 0;
+  if (!spend())
+    return;
+  read_.take(read_.from.of(signal_entity(signal))
+               .scan_back(range.first, range.second, [&](std::string_view key, std::string_view) {
+                 ids.push_back(rows::last_number(key));
+                 return ++added < count;
+               }));
+  reads_ += added / index_entries_per_read;
+  incomplete_ = incomplete_ || added == index_entries_max;
+}
+
+/// Sorted. With `among`, which is sorted too, only those that it has.
+event_finder::id_list event_finder::ids_of_value(const std::string& signal,
+                                                 const std::string& param,
+                                                 const model::signal_value& value,
+                                                 std::size_t count, const id_list* among) {
+  const auto low = among ? among->front() : 0;
+  const auto high = among ? among->back() + 1 : std::numeric_limits<std::int64_t>::max();
+  id_list ids;
+  for (const auto& spelling : model::spellings_of_key(value))
+    add_ids(signal,
+            {rows::signal_value(signal, param, index_text(spelling), low),
+             rows::signal_value(signal, param, index_text(spelling), high)},
+            count, ids);
+  if (among)
+    std::erase_if(ids, [&](std::int64_t id) { return !std::ranges::binary_search(*among, id); });
+  std::ranges::sort(ids);
   return ids;
 }
 
-std::optional<stored_signal> event_finder::newest(const partition_ref& partition) {
-  // An older event of the partition may have been announced again after the newest one.
-  constexpr auto compared_max = 10;
-  std::optional<stored_signal> best;
-  if (!read_.from.shows_signal(partition.signal))
-    return best;
-  const auto& [param, value] = *(partition.params.end() - 1);
-  for (const auto& spelling : spellings_of_key(value)) {
-    auto compared = 0;
-    for (const auto id : newest_ids(partition.signal, param, spelling)) {
-      if (compared == compared_max || !spend())
-        break;
-      auto event = read_.row<stored_signal>(signal_entity(partition.signal),
-                                            rows::signal_instance(partition.signal, id));
-      if (!event || !is_in_partition(*event, partition))
-        continue;
-      ++compared;
-      if (!best || announce_time(*event) > announce_time(*best))
-        best = std::move(event);
-    }
+event_finder::id_list event_finder::ids_of_window(const run_input& partition) {
+  const value_index index{partition.signal, partition.window_param};
+  id_list ids;
+  for (auto day = partition.first_day; day <= partition.last_day; ++day) {
+    const auto compact = model::compact_date_of(day);
+    const std::int64_t number = std::stoll(compact);
+    for (const auto& prefix : {compact, model::iso_date_of(day)})
+      add_ids(partition.signal, {index.from({prefix}), index.after_prefix(prefix)},
+              index_entries_max, ids);
+    add_ids(partition.signal, {index.from({number}), index.up_to({number})}, index_entries_max,
+            ids);
+    add_ids(partition.signal, {index.from({number * 100}), index.up_to({number * 100 + 99})},
+            index_entries_max, ids);
   }
-  return best;
+  std::ranges::sort(ids);
+  return ids;
 }
 
-void event_finder::add_keys(const std::string& signal, const std::string& param,
-                            std::set<std::string>& keys) {
+/// Starts with the param that has few events, which is usually the time, and narrows those down by
+/// the index of the others.
+event_finder::id_list event_finder::candidate_ids(const run_input& partition, std::size_t count) {
+  constexpr std::size_t probed_max = 64;
+  const auto& signal = partition.signal;
+  const auto& params = partition.params;
+  id_list ids;
+  auto lead = params.end();
+  if (!partition.window_param.empty()) {
+    ids = ids_of_window(partition);
+  } else if (params.empty()) {
+    add_ids(signal, rows::signal_instances(signal, std::numeric_limits<std::int64_t>::max() - 1),
+            count, ids);
+    std::ranges::reverse(ids);
+  } else {
+    lead = std::ranges::find_if(params, [](const auto& param) {
+      return days_of_value(model::key_text(param.second)).has_value();
+    });
+    if (lead == params.end())
+      lead = std::find_if(params.begin(), params.end() - 1, [&](const auto& param) {
+        return ids_of_value(signal, param.first, param.second, probed_max).size() < probed_max;
+      });
+    ids = ids_of_value(signal, lead->first, lead->second,
+                       params.size() == 1 ? count + 1 : index_entries_max);
+  }
+  for (auto param = params.begin(); param != params.end() && ids.size() > few_events; ++param)
+    if (param != lead)
+      ids = ids_of_value(signal, param->first, param->second, index_entries_max, &ids);
+  return ids;
+}
+
+std::vector<partition_event> event_finder::find(const run_input& partition, std::size_t count) {
+  std::vector<partition_event> events;
+  if (!read_.from.shows_signal(partition.signal))
+    return events;
+  const auto ids = candidate_ids(partition, count);
+  incomplete_ = incomplete_ || (count == events_max && ids.size() > count);
+  for (std::size_t i = 1; i <= std::min(ids.size(), count) && spend(); ++i)
+    if (auto event = read_event(partition.signal, ids[ids.size() - i]);
+        event && is_in_partition(event->params, partition))
+      events.push_back(std::move(*event));
+  std::ranges::stable_sort(events, std::ranges::greater{}, &partition_event::time);
+  return events;
+}
+
+void event_finder::add_values(const std::string& signal, const std::string& param,
+                              const key_range& range, std::size_t count, const value_form& form,
+                              std::set<std::string>& values) {
   if (!read_.from.shows_signal(signal))
     return;
-  const auto id = signal_entity(signal);
-  const model::signal_value lowest[] = {{std::numeric_limits<std::int64_t>::min()},
-                                        {std::string{}}};
-  for (const auto& bound : lowest) {
-    auto [from, to] = rows::signal_values(
-      signal, param, {.value = bound, .op = model::signal_operator::greater_equal});
+  const value_index index{signal, param};
+  const auto first = days_of_value(range.from);
+  const auto last = days_of_value(range.to);
+  for (auto [from, to] : index_ranges_of(index, range)) {
+    std::size_t added = 0;
+    auto is_ordered = true;
     // One seek for each value, from the highest down, skips its other events.
-    for (std::size_t count = 0; spend(); ++count) {
-      std::string last;
-      read_.take(read_.from.of(id).scan_back(from, to, [&](std::string_view key, std::string_view) {
-        last = key;
-        return false;
-      }));
-      incomplete_ = incomplete_ || (!last.empty() && count == visits_max);
-      if (last.empty() || count == visits_max)
+    for (std::size_t visits = 0; from < to && (added < count || !is_ordered); ++visits) {
+      id_list ids;
+      add_ids(signal, {from, to}, 1, ids);
+      incomplete_ = incomplete_ || (!ids.empty() && visits == visits_max);
+      const auto event = ids.empty() || visits == visits_max ? std::nullopt
+                                                             : read_event(signal, ids.front());
+      const auto* value = event ? event->params.find(param) : nullptr;
+      if (!value)
         break;
-      const auto event
-        = read_.row<stored_signal>(id, rows::signal_instance(signal, rows::last_number(last)));
-      if (const auto* value = event && event->what.params ? event->what.params->find(param)
-                                                          : nullptr)
-        keys.insert(model::key_text(*value));
-      to = last.substr(0, last.size() - sizeof(std::int64_t));
+      to = index.from(*value);
+      const auto listed = form(model::key_text(*value));
+      if (listed && range.contains(*listed)) {
+        values.insert(*listed);
+        ++added;
+      }
+      const auto* string = std::get_if<std::string>(&value->v);
+      const auto day = string ? model::leading_day(*string) : std::nullopt;
+      // The index does not order strings of digits by their value.
+      is_ordered = is_ordered && (!string || day || digits_at(*string, 0) < string->size());
+      if (!day)
+        continue;
+      // Within a year, it has all compact dates after all ISO dates.
+      const auto is_too_early = first && *day < first->first;
+      if ((*string)[4] != '-' && (added == count || is_too_early)) {
+        from = std::max(from, index.from({string->substr(0, 4) + '-'}));
+        to = index.after_prefix(string->substr(0, 4) + '-');
+        added = 0;
+      } else if (is_too_early) {
+        break;
+      } else if (last && *day > last->last) {
+        to = std::min(to, index.after_prefix(model::iso_date_of(last->last)));
+      }
     }
   }
 }

@@ -1,51 +1,79 @@
 #pragma once
 
+#include "runtime/engine/messages/keys/run_input.hpp"
+#include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/state.hpp"
+#include "runtime/engine/views/partitions/key_range.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace tutti::engine::views::survey {
 
-/// The events of a signal that belong to one partition.
-struct partition_ref {
-  std::string signal{};
-  /// Compared by `model::key_text`. Not empty; the last one should be the most selective.
+/// An event without its payload.
+struct partition_event {
+  std::int64_t seq_id = 0;
   model::signal_values params{};
-  signal_conditions conditions{};
+  time_ms time = 0;          ///< when it was last announced
+  bool is_refreshed = false; ///< that was by a later run, which has created no new event
+  /// The top-level run that has last announced it; nothing for a client or a source.
+  std::optional<entity_id> producer{};
 };
-
-/// When an event was last announced.
-time_ms announce_time(const stored_signal& event);
-
-/// The top-level run that has last announced an event; nothing for a client or a source.
-std::optional<entity_id> producer_of(const stored_signal& event);
 
 /// Looks up events by their params, within one budget of reads.
 class event_finder {
 public:
-  explicit event_finder(reader& read) : read_(read) {}
+  static constexpr std::size_t events_max = 4 * model::rollup_members_max;
 
-  std::optional<stored_signal> latest(const std::string& signal);
+  explicit event_finder(reader& read, std::size_t reads_max = 50'000)
+    : read_(read),
+      reads_max_(reads_max) {}
 
-  /// The most recently announced event of the partition.
-  std::optional<stored_signal> newest(const partition_ref& partition);
+  std::optional<partition_event> latest(const std::string& signal);
 
-  /// Adds the `key_text` of each value that a param of the signal has.
-  void add_keys(const std::string& signal, const std::string& param, std::set<std::string>& keys);
+  /// Empty unless the signal declares partitions.
+  const model::partition_scheme& scheme(const std::string& signal);
+
+  /// The events of a partition or a window, the most recently announced first. Of more than
+  /// `count`, those with the lowest numbers are left out.
+  std::vector<partition_event> find(const run_input& partition, std::size_t count = events_max);
+
+  /// Gives a `key_text` the form that it is listed in, or rejects it.
+  using value_form = std::function<std::optional<std::string>(const std::string&)>;
+
+  /// Adds at least the `count` highest values in the range that a param of the signal has.
+  void add_values(const std::string& signal, const std::string& param, const key_range& range,
+                  std::size_t count, const value_form& form, std::set<std::string>& values);
+
+  std::size_t reads() const { return reads_; }
+
+  /// Counts reads, also those of others. False if the budget is spent.
+  bool spend(std::size_t count = 1);
 
   /// Whether a limit has cut a result short.
   bool incomplete() const { return incomplete_; }
 
 private:
-  std::vector<std::int64_t> newest_ids(const std::string& signal, const std::string& param,
-                                       const model::signal_value& value);
-  bool spend();
+  using id_list = std::vector<std::int64_t>;
+
+  std::optional<partition_event> read_event(const std::string& signal, std::int64_t seq_id);
+  void add_ids(const std::string& signal, const rows::key_range& range, std::size_t count,
+               id_list& ids);
+  id_list ids_of_value(const std::string& signal, const std::string& param,
+                       const model::signal_value& value, std::size_t count,
+                       const id_list* among = nullptr);
+  id_list ids_of_window(const run_input& partition);
+  id_list candidate_ids(const run_input& partition, std::size_t count);
 
   reader& read_;
-  std::size_t reads_left_ = 50'000;
+  std::map<std::string, model::partition_scheme> schemes_;
+  std::size_t reads_max_;
+  std::size_t reads_ = 0;
   bool incomplete_ = false;
 };
 

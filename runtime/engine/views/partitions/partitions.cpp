@@ -1,282 +1,334 @@
 #include "runtime/engine/views/partitions/partitions.hpp"
 
-#include "runtime/base/text.hpp"
-#include "runtime/engine/views/partitions/staleness.hpp"
+#include "runtime/engine/signal/members.hpp"
+#include "runtime/engine/views/partitions/declared_signals.hpp"
+#include "runtime/engine/views/partitions/producer_keys.hpp"
+#include "runtime/engine/views/partitions/signal_links.hpp"
+#include "runtime/engine/views/partitions/value_calendar.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <tuple>
+#include <array>
 
 namespace tutti::engine::views::survey {
 
 namespace {
 
-constexpr std::size_t linked_workflows_max = 200;
+/// A page of a declared signal ends early after this many reads.
+constexpr std::size_t declared_page_reads_max = 4000;
+constexpr std::size_t listed_parts_max = 20;
+/// The values from which a calendar is inferred.
+constexpr std::size_t calendar_sample_count = 20;
 
-/// Adds the workflows that the steps call by a fixed ID.
-// NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
-void add_called_workflows(const std::vector<model::step>& steps, std::vector<std::string>& ids) {
-  for (const auto& step : steps) {
-    const auto* param = step.type == model::step_type::subworkflow && step.params
-                          ? step.params->find("subworkflow_id")
-                          : nullptr;
-    if (const auto* id = param && param->literal ? param->literal->as<std::string>() : nullptr)
-      ids.push_back(*id);
-    if (step.steps)
-      add_called_workflows(*step.steps, ids);
-  }
-}
-
-/// Walks the signal links of the catalog.
-class link_walker {
-public:
-  explicit link_walker(reader& read) : read_(read) {}
-
-  std::vector<std::string> signals(const std::string& workflow_id, bool are_outputs) {
-    std::vector<std::string> names;
-    if (const auto* entry = read_.entry(workflow_id))
-      for (const auto& link : entry->links)
-        if ((link.role == signal_role::announces) == are_outputs
-            && read_.from.shows_signal(link.signal))
-          names.push_back(link.signal);
-    return names;
-  }
-
-  std::vector<std::string> workflows(const std::string& signal, bool are_producers) {
-    std::vector<std::string> ids;
-    merged_scan scan{read_};
-    scan.add_all(rows::facet_prefix(facet::signal, signal));
-    for (auto row = scan.next(); row && ids.size() < linked_workflows_max; row = scan.next())
-      if (std::ranges::count(signals(row->id(), are_producers), signal) > 0)
-        ids.push_back(row->id());
-    incomplete_ = incomplete_ || scan.more() || ids.size() == linked_workflows_max;
-    return ids;
-  }
-
-  void add_consumers(const std::string& signal, std::vector<std::string>& ids) {
-    if (!visited_.insert(signal).second)
-      return;
-    for (auto& id : workflows(signal, false)) {
-      incomplete_ = incomplete_ || ids.size() >= linked_workflows_max;
-      if (ids.size() < linked_workflows_max && std::ranges::count(ids, id) == 0)
-        ids.push_back(std::move(id));
-    }
-  }
-
-  /// Appends all workflows downstream of those in `ids`, nearest first.
-  void add_downstream(std::vector<std::string>& ids) {
-    for (std::size_t i = 0; i < ids.size(); ++i)
-      for (const auto& producer : with_subworkflows(ids[i]))
-        for (const auto& signal : signals(producer, true))
-          add_consumers(signal, ids);
-  }
-
-  bool incomplete() const { return incomplete_; }
-
-private:
-  /// The workflow and those that it calls at any depth, except those of earlier results.
-  std::vector<std::string> with_subworkflows(const std::string& workflow_id) {
-    constexpr auto expanded_max = 5 * linked_workflows_max;
-    std::vector<std::string> found;
-    for (std::vector<std::string> open{workflow_id}; !open.empty();) {
-      const auto id = std::move(open.back());
-      open.pop_back();
-      incomplete_ = incomplete_ || expanded_.size() == expanded_max;
-      if (expanded_.size() == expanded_max || !read_.entry(id) || !expanded_.insert(id).second)
-        continue;
-      found.push_back(id);
-      const auto state = read_.workflow(id).value_or(workflow_state{});
-      const auto number = state.active_version != 0 ? state.active_version : state.latest_version;
-      if (const auto version = read_.row<model::workflow_version>(workflow_entity(id),
-                                                                  rows::version(id, number)))
-        add_called_workflows(version->workflow.steps, open);
-    }
-    return found;
-  }
-
-  reader& read_;
-  std::set<std::string> visited_;
-  std::set<std::string> expanded_;
-  bool incomplete_ = false;
+/// A value has the highest state among its parts.
+enum class part_state : std::uint8_t {
+  present,
+  running,
+  stale,
+  missing,
 };
 
-/// The first param that is a date, or else the first param.
-std::string default_partition_key(const model::signal_values& params) {
-  for (const auto& [name, value] : params)
-    if (model::day_of_key(model::key_text(value)))
-      return name;
-  return params.empty() ? std::string{} : params.begin()->first;
+constexpr std::array<std::string_view, 4> part_state_names{"present", "running", "stale",
+                                                           "missing"};
+
+/// One partition of a listed value, such as one region of a day.
+struct partition_part {
+  partition_params params{};
+  std::optional<partition_event> event{};
+  const key_state* producer = nullptr;
+
+  part_state state() const {
+    if (!event)
+      return part_state::missing;
+    if (!producer || !producer->is_stale())
+      return part_state::present;
+    return producer->is_running() ? part_state::running : part_state::stale;
+  }
+
+  /// Adds `failed_run` or `active_run`, unless another part has.
+  void put_runs(json::object& out) const {
+    if (!producer)
+      return;
+    const auto& record = producer->record;
+    if (!record.active.empty())
+      out.emplace("active_run", reasons::run_json(producer->name_of(record.active.back())));
+    else if (record.last && producer->has_failed())
+      out.emplace("failed_run", reasons::run_json(producer->name_of(*record.last)));
+  }
+};
+
+bool has_partition_params(const partition_event& event, const partition_params& params) {
+  return std::ranges::all_of(params, [&](const auto& required) {
+    const auto* value = event.params.find(required.first);
+    return value && model::key_text(*value) == required.second;
+  });
 }
 
-/// If all keys are dates, adds the days between them, or between the bounds of the range.
-void add_calendar_days(std::set<std::string>& keys, const partition_query& query) {
-  const auto is_date = [](const std::string& key) { return model::day_of_key(key).has_value(); };
-  if (keys.empty() || !std::ranges::all_of(keys, is_date))
-    return;
-  const auto first
-    = model::day_of_key(query.range.from).value_or(*model::day_of_key(*keys.begin()));
-  const auto last = model::day_of_key(query.range.to).value_or(*model::day_of_key(*keys.rbegin()));
-  for (auto day = std::max(first, last - static_cast<std::int64_t>(query.first)); day <= last;
-       ++day)
-    keys.insert(model::compact_date_of(day));
+/// `parts`: their number, and the first of those that need a run.
+json::object parts_json(const std::vector<partition_part>& parts) {
+  json::object out{{"total", parts.size()}};
+  for (std::size_t i = 0; i < part_state_names.size(); ++i)
+    out[part_state_names.at(i)] = std::ranges::count(parts, static_cast<part_state>(i),
+                                                     &partition_part::state);
+  json::array items;
+  for (const auto& part : parts) {
+    if (part.state() == part_state::present || items.size() == listed_parts_max)
+      continue;
+    json::object params;
+    for (const auto& [name, value] : part.params)
+      params[name] = text(value);
+    json::object item{{"params", std::move(params)},
+                      {"state", text(part_state_names.at(static_cast<std::size_t>(part.state())))}};
+    part.put_runs(item);
+    items.push_back(std::move(item));
+  }
+  out["items"] = std::move(items);
+  return out;
 }
 
-void put_partition_date(json::object& out, const std::string& key) {
-  if (const auto day = model::day_of_key(key))
-    out["date"] = text(model::iso_date_of(*day));
-}
+class partition_page {
+public:
+  partition_page(const shard_reader& from, const partition_query& query)
+    : read_(from),
+      query_(query),
+      scheme_(events_.scheme(query.signal)),
+      producer_ids_(links_.workflows(query.signal, true)),
+      producers_(read_, events_, query.signal, producer_ids_) {}
 
-json::object partition_json(reader& read, staleness& runs, const std::string& key,
-                            const std::optional<stored_signal>& event) {
-  json::object out{{"value", text(key)}, {"state", event ? "present" : "missing"}};
-  put_partition_date(out, key);
-  if (!event)
+  json_result make() {
+    const auto values = choose_param() ? listed_values() : no_events();
+    if (query_.params.contains(param_))
+      return bad_request(
+        fmt::format("[{}] is the key of the list; limit it with from and to", param_));
+    if (!values || read_.failed())
+      return read_.failed() ? read_.finish(json::object{}) : values.error();
+    json::array listed;
+    for (const auto& value : *values) {
+      if (listed.size() == query_.first
+          || (is_declared_ && !listed.empty() && events_.reads() > declared_page_reads_max))
+        break;
+      listed.push_back(value_json(value));
+    }
+    const auto has_more = values->size() > listed.size();
+    json::object page{{"signal", text(query_.signal)},
+                      {"key", text(param_)},
+                      {"partitions", std::move(listed)},
+                      {"has_more", has_more},
+                      {"incomplete", is_incomplete()}};
+    if (auto declaration = signal_declaration_json(read_, query_.signal, query_.now))
+      page["declaration"] = std::move(*declaration);
+    return read_.finish(std::move(page));
+  }
+
+private:
+  error no_events() const {
+    return {ec::not_found, fmt::format("signal [{}] has no events", query_.signal)};
+  }
+
+  bool is_incomplete() {
+    return events_.incomplete() || links_.incomplete() || keys_.incomplete()
+           || std::ranges::any_of(producer_ids_, [&](const std::string& id) {
+                return lacks_records(read_.workflow(id).value_or(workflow_state{}));
+              });
+  }
+
+  /// The declared period, or else the first param of the newest event that is a date, or else its
+  /// first param. False if nothing is known of the signal.
+  bool choose_param() {
+    const auto latest = events_.latest(query_.signal);
+    const auto& dimensions = scheme_.dimensions;
+    if (!latest && dimensions.empty())
+      return false;
+    param_ = query_.key;
+    if (param_.empty() && !dimensions.empty())
+      param_ = (scheme_.time_dimension() ? *scheme_.time_dimension() : dimensions.front()).param;
+    if (param_.empty() && !latest->params.empty()) {
+      const auto date = std::ranges::find_if(latest->params, [](const auto& param) {
+        return model::day_of_key(model::key_text(param.second)).has_value();
+      });
+      param_ = (date == latest->params.end() ? latest->params.begin() : date)->first;
+    }
+    calendar_ = value_calendar::declared(scheme_, param_);
+    is_declared_ = calendar_ || (!scheme_.time_dimension() && list_dimension());
+    return true;
+  }
+
+  const model::partition_dimension* list_dimension() const {
+    const auto found = std::ranges::find(scheme_.dimensions, param_,
+                                         &model::partition_dimension::param);
+    return found != scheme_.dimensions.end() && !found->period ? &*found : nullptr;
+  }
+
+  // -- values -------------------------------------------------------------------------------------
+
+  /// Those of the events, of the producers' keys, and of the producers' inputs.
+  std::set<std::string> known_values(const key_range& range, std::size_t count, bool with_inputs) {
+    const auto form = [this](const std::string& value) {
+      return is_declared_ && calendar_ ? calendar_->form_of(value) : std::optional{value};
+    };
+    std::set<std::string> values;
+    events_.add_values(query_.signal, param_, range, count, form, values);
+    if (!with_inputs)
+      return values;
+    producers_.add_values(param_, range, count, values);
+    std::set<std::string> inputs;
+    for (const auto& producer : producer_ids_)
+      for (auto& input : links_.signals(producer, false))
+        inputs.insert(std::move(input));
+    if (!calendar_ || !calendar_->skips_days())
+      for (const auto& input : inputs)
+        events_.add_values(input, param_, range, count, form, values);
+    return values;
+  }
+
+  /// Newest first, with one more than the page can have.
+  result<std::vector<std::string>> listed_values() {
+    const auto count = query_.first + 1;
+    std::set<std::string> known;
+    if (const auto* dimension = list_dimension()) {
+      known.insert(dimension->values.begin(), dimension->values.end());
+    } else if (calendar_) {
+      known = known_values(query_.range, count, true);
+      if (const auto due = due_period(read_, query_.signal, query_.now))
+        known.insert(calendar_->periods().key(*due));
+    } else {
+      const auto sample = known_values({}, calendar_sample_count, false);
+      if (sample.empty())
+        return bad_request(
+          fmt::format("signal [{}] has no partitions, because its events have no {}", query_.signal,
+                      param_.empty() ? "params" : "param [" + param_ + "]"));
+      calendar_ = value_calendar::inferred(sample, producers_.schedules());
+      known = known_values(query_.range, count, true);
+      if (calendar_ && !std::ranges::all_of(known, [this](const std::string& value) {
+            return calendar_->form_of(value) == value;
+          }))
+        calendar_.reset();
+      // Values after the range show that its last days are missing.
+      if (calendar_)
+        known.insert(sample.begin(), sample.end());
+    }
+    if (calendar_)
+      return calendar_->list(known, query_.range, count);
+    std::erase_if(known,
+                  [this](const std::string& value) { return !query_.range.contains(value); });
+    std::vector<std::string> values{known.begin(), known.end()};
+    std::sort(values.rbegin(), values.rend(), is_key_before);
+    return values;
+  }
+
+  // -- parts --------------------------------------------------------------------------------------
+
+  std::vector<partition_part> declared_parts(const partition_params& params,
+                                             const std::vector<partition_event>& events) {
+    std::vector<std::string> bound;
+    for (const auto& param : params)
+      bound.push_back(param.first);
+    const engine::rollup members{scheme_, bound, {}};
+    std::map<rollup_member, const partition_event*> newest;
+    for (const auto& event : events)
+      if (auto member = members.member_of(event.params))
+        newest.emplace(std::move(*member), &event);
+    std::vector<partition_part> parts;
+    for (const auto& member :
+         read_.take(members.members({})).value_or(std::vector<rollup_member>{})) {
+      auto& part = parts.emplace_back();
+      part.params = members.params_of(member);
+      if (const auto found = newest.find(member); found != newest.end()) {
+        part.event = *found->second;
+        part.producer = keys_.producer_of(*part.event);
+        continue;
+      }
+      auto whole = params;
+      for (const auto& [name, value] : part.params)
+        whole.set(name, value);
+      for (auto& key : producers_.find(whole))
+        if (!part.producer || !part.producer->has_failed())
+          part.producer = &keys_.of(key.workflow_id, std::move(key.record));
+    }
+    return parts;
+  }
+
+  /// Those that have an event, and those that a key of a producer has yet to announce.
+  std::vector<partition_part> observed_parts(const partition_params& params,
+                                             std::vector<partition_event> events) {
+    keys_.drop_replaced(query_.signal, events);
+    std::vector<partition_part> parts;
+    for (const auto& event : events) {
+      auto& part = parts.emplace_back();
+      part.event = event;
+      part.producer = keys_.producer_of(event);
+      for (const auto& [name, value] : event.params)
+        if (!params.contains(name))
+          part.params.append(name, model::key_text(value));
+    }
+    for (auto& key : producers_.find(params)) {
+      if (std::ranges::any_of(events, [&](const auto& event) {
+            return has_partition_params(event, key.params);
+          }))
+        continue;
+      for (const auto& param : params)
+        key.params.erase(param.first);
+      parts.push_back({.params = std::move(key.params),
+                       .producer = &keys_.of(key.workflow_id, std::move(key.record))});
+    }
+    if (parts.empty())
+      parts.emplace_back();
+    return parts;
+  }
+
+  json::object value_json(const std::string& value) {
+    auto params = query_.params;
+    params.set(param_, value);
+    auto events = find_period_events(events_, query_.signal, params, day_events_);
+    const auto parts = is_declared_ ? declared_parts(params, events)
+                                    : observed_parts(params, std::move(events));
+    auto state = part_state::present;
+    const partition_event* newest = nullptr;
+    json::array causes;
+    json::object out{{"value", text(value)}, {"state", nullptr}};
+    put_partition_date(out, value);
+    for (const auto& part : parts) {
+      state = std::max(state, part.state());
+      if (part.event && (!newest || part.event->time > newest->time))
+        newest = &*part.event;
+      if (part.event && part.producer && causes.size() < listed_parts_max)
+        causes.insert(causes.end(), part.producer->causes.begin(), part.producer->causes.end());
+      part.put_runs(out);
+    }
+    out["state"] = text(part_state_names.at(static_cast<std::size_t>(state)));
+    if (newest) {
+      out["time"] = newest->time;
+      out["seq_id"] = newest->seq_id;
+      if (const auto& run = newest->producer; run && read_.from.shows_workflow(run->workflow_id))
+        out["producer"] = reasons::run_json({run->workflow_id, run->instance_id, run->run_id});
+    }
+    if (!causes.empty())
+      out["causes"] = std::move(causes);
+    if (parts.size() > 1)
+      out["parts"] = parts_json(parts);
     return out;
-  out["time"] = announce_time(*event);
-  out["seq_id"] = event->what.seq_id;
-  if (const auto run = producer_of(*event); run && read.from.shows_workflow(run->workflow_id))
-    out["producer"] = reasons::run_json({run->workflow_id, run->instance_id, run->run_id});
-  if (const auto* job = runs.stale_producer(*event)) {
-    out["state"] = job->is_running() ? "running" : "stale";
-    out["causes"] = job->causes;
   }
-  return out;
-}
 
-json::object stale_run_json(reader& read, const partition_job& job) {
-  const auto& run = job.success->name;
-  auto out = reasons::run_json(run);
-  if (const auto* entry = read.entry(run.workflow_id))
-    out["owner"] = text(entry->owner);
-  const auto& key = job.key;
-  out["partition"] = text(key);
-  put_partition_date(out, key);
-  out["state"] = job.stale_producers.empty() ? "ready" : "waiting";
-  if (job.is_running())
-    out["state"] = "running";
-  out["causes"] = job.causes;
-  return out;
-}
-
-/// The workflows of the focus: the one that it names, or the producers of its signal.
-result<std::vector<std::string>> focused_workflows(reader& read, event_finder& events,
-                                                   link_walker& links,
-                                                   const stale_run_query& query) {
-  const auto name = query.focus.substr(query.focus.find(':') + 1);
-  if (query.focus.starts_with("workflow:")) {
-    if (!read.entry(name) && !read.failed())
-      return no_workflow(name);
-    return std::vector{name};
-  }
-  auto ids = links.workflows(name, true);
-  const auto latest = events.latest(name);
-  if (!latest && ids.empty() && links.workflows(name, false).empty() && !read.failed())
-    return error{ec::not_found, fmt::format("no signal is named [{}]", name)};
-  // Definitions do not name the signals that a step chooses at run time.
-  if (const auto run = latest ? producer_of(*latest) : std::nullopt;
-      run && std::ranges::count(ids, run->workflow_id) == 0)
-    ids.push_back(run->workflow_id);
-  if (query.downstream)
-    links.add_consumers(name, ids);
-  return ids;
-}
-
-/// Inserts the stale producers of the jobs, each before the first job that waits for it.
-// NOLINTNEXTLINE(misc-no-recursion): each job is visited once, and producers were evaluated first
-void add_with_producers(const partition_job* job, std::set<const partition_job*>& seen,
-                        std::vector<const partition_job*>& ordered) {
-  if (!seen.insert(job).second)
-    return;
-  for (const auto* producer : job->stale_producers)
-    add_with_producers(producer, seen, ordered);
-  ordered.push_back(job);
-}
+  reader read_;
+  const partition_query& query_;
+  event_finder events_{read_};
+  link_walker links_{read_};
+  key_states keys_{read_, events_, query_.now};
+  const model::partition_scheme& scheme_;
+  std::vector<std::string> producer_ids_;
+  producer_keys producers_;
+  std::string param_;
+  std::optional<value_calendar> calendar_;
+  bool is_declared_ = false; ///< the declaration says which parts each value has
+  hours_of_day day_events_;
+};
 
 } // namespace
 
-bool is_key_before(const std::string& left, const std::string& right) {
-  const auto rank = [](const std::string& key) {
-    return digits_at(key, 0) == key.size() ? key.size() : std::string::npos;
-  };
-  return rank(left) != rank(right) ? rank(left) < rank(right) : left < right;
-}
-
-bool key_range::contains(const std::string& key) const {
-  return (from.empty() || !is_key_before(key, from)) && (to.empty() || !is_key_before(to, key));
-}
-
 json_result partitions(const shard_reader& from, const partition_query& query) {
-  reader read{from};
-  event_finder events{read};
-  link_walker links{read};
-  const auto latest = events.latest(query.signal);
-  if (read.failed())
-    return read.finish(json::object{});
-  if (!latest)
-    return error{ec::not_found, fmt::format("signal [{}] has no events", query.signal)};
-  const auto param = query.key.empty()
-                       ? default_partition_key(latest->what.params.value_or(model::signal_values{}))
-                       : query.key;
-  std::set<std::string> keys;
-  events.add_keys(query.signal, param, keys);
-  if (keys.empty() && !read.failed())
-    return bad_request(fmt::format("signal [{}] has no partitions, because its events have no {}",
-                                   query.signal,
-                                   param.empty() ? "params" : "param [" + param + "]"));
-  // What the inputs of its producers have, the signal should have too.
-  for (const auto& producer : links.workflows(query.signal, true))
-    for (const auto& input : links.signals(producer, false))
-      events.add_keys(input, param, keys);
-  add_calendar_days(keys, query);
-  std::erase_if(keys, [&](const std::string& key) { return !query.range.contains(key); });
-  std::vector<std::string> ordered{keys.begin(), keys.end()};
-  std::sort(ordered.rbegin(), ordered.rend(), is_key_before);
-  ordered.resize(std::min(ordered.size(), query.first));
-  staleness runs{read, events, query.now};
-  json::array listed(ordered.size());
-  for (auto i = ordered.size(); i-- > 0;)
-    listed[i]
-      = partition_json(read, runs, ordered[i],
-                       events.newest({.signal = query.signal,
-                                      .params = {{param, model::signal_value{ordered[i]}}}}));
-  return read.finish(
-    json::object{{"signal", text(query.signal)},
-                 {"key", text(param)},
-                 {"partitions", std::move(listed)},
-                 {"has_more", keys.size() > ordered.size()},
-                 {"incomplete", events.incomplete() || links.incomplete() || runs.incomplete()}});
-}
-
-json_result stale_runs(const shard_reader& from, const stale_run_query& query) {
-  reader read{from};
-  event_finder events{read};
-  link_walker links{read};
-  auto ids = focused_workflows(read, events, links, query);
-  if (!ids)
-    return ids.error();
-  if (query.downstream)
-    links.add_downstream(*ids);
-  staleness runs{read, events, query.now};
-  std::set<const partition_job*> seen;
-  std::vector<const partition_job*> ordered;
-  for (const auto& id : *ids)
-    for (const auto* job : runs.stale_jobs(id)) {
-      if (!query.range.contains(job->key))
-        continue;
-      if (query.downstream)
-        add_with_producers(job, seen, ordered);
-      else
-        ordered.push_back(job);
-    }
-  json::array listed;
-  for (const auto* job : ordered)
-    listed.push_back(stale_run_json(read, *job));
-  return read.finish(
-    json::object{{"focus", text(query.focus)},
-                 {"runs", std::move(listed)},
-                 {"incomplete", events.incomplete() || links.incomplete() || runs.incomplete()}});
+  return partition_page{from, query}.make();
 }
 
 } // namespace tutti::engine::views::survey

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/views/partitions/key_range.hpp"
 #include "runtime/engine/views/views.hpp"
 
 #include <cstddef>
@@ -8,21 +9,11 @@
 /// Which partitions of a signal exist, and which runs have read partitions that were replaced.
 namespace tutti::engine::views::survey {
 
-/// Inclusive bounds of partition keys, as `model::key_text` gives them. Empty is no bound.
-struct key_range {
-  std::string from{};
-  std::string to{};
-
-  bool contains(const std::string& key) const;
-};
-
-/// Orders non-negative integers by value, before all other keys.
-bool is_key_before(const std::string& left, const std::string& right);
-
 struct partition_query {
   std::string signal{};
-  std::string key{}; ///< the param; empty = chosen from the newest event
+  std::string key{}; ///< the param; empty = chosen from the declaration or the newest event
   key_range range{};
+  ordered_map<std::string> params{}; ///< only partitions with the `key_text` of these values
   std::size_t first = 100;
   time_ms now = 0;
 };

@@ -1,9 +1,14 @@
 #include "runtime/engine/views/sources/sources.hpp"
 
+#include "runtime/base/base64.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/source/check.hpp"
 #include "runtime/engine/source/decode.hpp"
+#include "runtime/engine/source/findings.hpp"
+#include "runtime/engine/source/kept_messages.hpp"
 #include "runtime/engine/source/rules.hpp"
+#include "runtime/engine/views/size.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/sources/types.hpp"
 
@@ -83,20 +88,29 @@ boost::json::object source_json(const source_view& source, time_ms now) {
                           {"health", health_of(definition, progress, now)},
                           {"failure_count", progress.failure_count},
                           {"lag", progress.lag},
-                          {"unreadable_count", progress.unreadable_count}};
+                          {"unreadable_count", progress.unreadable_count},
+                          {"kept_count", progress.kept.count},
+                          {"rejected_count", progress.rejection_count}};
   for (const auto& [name, number] : {std::pair{"every_ms", definition.every_ms},
                                      {"timeout_ms", definition.timeout_ms},
                                      {"next_check_time", progress.next_check},
                                      {"last_success_time", progress.last_success},
-                                     {"last_event_time", progress.last_event}})
+                                     {"last_event_time", progress.last_event},
+                                     {"last_rejected_time", progress.last_rejection}})
     if (number != 0)
       out[name] = number;
   if (definition.every_ms != 0)
     out["from"] = definition.from_beginning ? "beginning" : "now";
   if (!definition.description.empty())
     out["description"] = definition.description;
-  if (!progress.error.empty())
-    out["error"] = progress.error;
+  if (const auto failure = failure_of(progress); failure.length > 0)
+    out["error"] = failure.cause;
+  if (progress.kept.is_under_review)
+    out["reviewing"] = true;
+  if (progress.start)
+    out["seek"] = boost::json::object{{"to", progress.start->to},
+                                      {"time", progress.start->time},
+                                      {"replaying", progress.replay_through != 0}};
   if (const auto problem = problem_of(source, now))
     out["message"] = problem->message;
   if (!progress.dataset_name.empty())
@@ -120,7 +134,7 @@ json_result source_details(const shard_reader& from, const std::string& signal, 
     out["cursor"] = *parsed;
   boost::json::array unreadable;
   const auto count = (*source)->status.unreadable_count;
-  for (auto number = count; number > 0 && count - number < unreadable_messages_kept; --number) {
+  for (auto number = count; number > 0 && count - number < unreadable_excerpts_max; --number) {
     const auto one = read_row<unreadable_message>(reader,
                                                   rows::source_unreadable(signal, number - 1));
     if (!one)
@@ -132,6 +146,37 @@ json_result source_details(const shard_reader& from, const std::string& signal, 
   return boost::json::value(std::move(out));
 }
 
+json_result kept_source_messages(const shard_reader& from, const std::string& signal,
+                                 std::int64_t after, std::size_t count) {
+  const auto source = find_source(from, signal);
+  if (!source || !*source)
+    return source ? source_not_found(signal) : source.error();
+  const auto& totals = (*source)->status.kept;
+  boost::json::object page_info{{"has_next_page", false}};
+  boost::json::array elements;
+  page_budget budget;
+  const auto add = [&](std::string_view key, const unreadable_message& one) {
+    if (elements.size() == count || budget.full()) {
+      page_info["has_next_page"] = true;
+      return false;
+    }
+    page_info["end_cursor"] = std::to_string(rows::last_number(key));
+    auto element = unreadable_json(one);
+    element["body_base64"] = to_base64(one.original ? one.original->body : one.body);
+    budget.add(elements.emplace_back(std::move(element)));
+    return true;
+  };
+  const auto first = std::min(after, totals.last_number) + 1;
+  if (const auto scanned = scan_rows<unreadable_message>(
+        from.of(signal_entity(signal)), rows::source_kept(signal, first),
+        rows::source_kept(signal, totals.last_number + 1), add);
+      !scanned)
+    return scanned.error();
+  return boost::json::value(boost::json::object{{"page_info", std::move(page_info)},
+                                                {"total_count", totals.count},
+                                                {"elements", std::move(elements)}});
+}
+
 std::optional<source_problem> problem_of(const source_view& source, time_ms now) {
   const auto& [definition, progress] = source;
   const auto health = health_of(definition, progress, now);
@@ -140,8 +185,14 @@ std::optional<source_problem> problem_of(const source_view& source, time_ms now)
                                       last_good_check_text(source.status)),
                           since};
   };
-  if (health == "failing")
-    return problem("is failing: " + progress.error, progress.failing_since);
+  if (progress.failure_count == 0 && is_full(progress.kept) && drops_when_full(source))
+    return problem(fmt::format("skips further unreadable messages, because it keeps the maximum "
+                               "({}): run 'tutti source decode' or 'tutti source discard'. With "
+                               "unreadable: keep, it stops instead",
+                               progress.kept.count),
+                   progress.last_unreadable);
+  if (const auto failure = failure_of(progress); failure.length > 0)
+    return problem("is failing: " + failure.cause, failure.since);
   if (health == "behind")
     return problem(fmt::format("is behind by {} or more", progress.lag), progress.behind_since);
   if (health == "overdue")
@@ -150,6 +201,11 @@ std::optional<source_problem> problem_of(const source_view& source, time_ms now)
                      : fmt::format("is overdue: no worker of type {} has reported a check",
                                    definition.type),
                    progress.next_check);
+  if (progress.kept.count > 0)
+    return problem(fmt::format("keeps unreadable messages ({}): fix its settings and run 'tutti "
+                               "source decode', or run 'tutti source discard'",
+                               progress.kept.count),
+                   progress.last_unreadable);
   if (progress.last_unreadable > std::max(definition.modify_time, now - unreadable_shown_ms))
     return problem(fmt::format("has skipped unreadable messages ({} in total)",
                                progress.unreadable_count),

@@ -27,6 +27,11 @@ boost::json::object source_json(const source_view& source, time_ms now);
 /// With the cursor and the unreadable messages.
 json_result source_details(const shard_reader& from, const std::string& signal, time_ms now);
 
+/// A page of the unreadable messages that the source keeps whole, oldest first, after the one with
+/// the number `after`.
+json_result kept_source_messages(const shard_reader& from, const std::string& signal,
+                                 std::int64_t after, std::size_t count);
+
 struct source_problem {
   std::string message{};
   time_ms since = 0;

@@ -3,11 +3,13 @@
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/breakpoint/state.hpp"
 #include "runtime/engine/census/pause.hpp"
+#include "runtime/engine/views/partitions/declared_signals.hpp"
 #include "runtime/engine/views/sinks/sinks.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/approvals.hpp"
 #include "runtime/engine/views/survey/failures.hpp"
 #include "runtime/engine/views/survey/forecast.hpp"
+#include "runtime/engine/views/survey/key_problems.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/workflow/retention_policy.hpp"
 
@@ -29,13 +31,15 @@ class attention_list {
 public:
   attention_list(const shard_reader& from, const query& asked) : read_(from), asked_(asked) {}
 
-  json_result make() {
+  json_result make(const json::array& platform) {
     add_cluster_pause();
+    add_platform_problems(platform);
     add_failures();
     for (const auto* result : {"failure", "success"})
       each_workflow(rows::facet_prefix(facet::failed_hook, result),
                     [&](auto& x, auto& at) { add_failed_hook(x, at); });
     add_sources();
+    add_late_signals();
     add_sinks();
     add_unfinished();
     add_approvals();
@@ -44,6 +48,8 @@ public:
     each_workflow(rows::facet_prefix(facet::paused), [&](auto& x, auto&) { add_paused(x); });
     each_workflow(rows::facet_prefix(facet::dropped_signals),
                   [&](auto& x, auto&) { add_dropped_signals(x); });
+    each_workflow(rows::facet_prefix(facet::key_problems),
+                  [&](auto& x, auto&) { add_key_problems(x); });
     each_workflow(rows::facet_prefix(facet::retention_grace),
                   [&](auto& x, auto&) { add_retention_grace(x); });
     json::object counts{{"attention", listed_.size()}, {"running", running_}, {"queued", queued_}};
@@ -103,6 +109,43 @@ private:
                      {"workflow_id", ""},
                      {"message", "the cluster is paused after a restore, so no work runs"},
                      {"command", "tutti cluster resume"}});
+  }
+
+  /// A signal has no workflow, tag or owner, so those filters leave it out.
+  void add_late_signals() {
+    constexpr std::size_t declarations_max = 1000;
+    const auto& filter = asked_.filter;
+    if (!filter.workflow.empty() || !filter.tag.empty() || !filter.owner.empty())
+      return;
+    const auto declarations = list_declarations(read_, {}, declarations_max);
+    incomplete_ = incomplete_ || declarations.size() == declarations_max;
+    for (const auto& declaration : declarations) {
+      const auto& signal = declaration.name;
+      const auto late = signal.find(filter.part) != std::string::npos
+                          ? lateness_of(read_, declaration, asked_.now)
+                          : std::nullopt;
+      if (!late)
+        continue;
+      listed_.emplace("late_signal", signal);
+      if (elements_.size() < asked_.first)
+        elements_.push_back(json::object{{"kind", "late_signal"},
+                                         {"workflow_id", ""},
+                                         {"subject", signal},
+                                         {"since", late->since},
+                                         {"message", late->message},
+                                         {"command", "tutti partitions " + shell_operand(signal)}});
+    }
+  }
+
+  /// Only for callers who may view the whole cluster.
+  void add_platform_problems(const json::array& problems) {
+    if (read_.from.visible || asked_.filter != workflow_filter{})
+      return;
+    for (const auto& problem : problems) {
+      listed_.emplace("platform", std::to_string(listed_.size()));
+      if (elements_.size() < asked_.first)
+        elements_.push_back(problem);
+    }
   }
 
   void add_failures() {
@@ -256,6 +299,9 @@ private:
           text_in(run, "reason") == wait_reason::worker_unassigned && since != 0
           && asked_.now - since > patience_ms)
         fill(add("no_worker", text_in(run, "workflow_id"), since), run);
+    for (const auto& run : told)
+      if (text_in(run, "reason") == wait_reason::blob_store)
+        fill(add("results_waiting", text_in(run, "workflow_id"), 0), run);
     for (std::size_t i = 0; i < all.size(); ++i)
       if (const auto since = late_since(all[i].summary, told[i]); since != 0)
         fill(add("late", all[i].name.workflow_id, since), told[i]);
@@ -374,6 +420,23 @@ private:
     fill(out, {{"step_id", text(latest.step_id)}});
   }
 
+  void add_key_problems(const workflow_state& state) {
+    const auto& id = state.workflow_id;
+    const auto& keys = state.keys;
+    const auto seen_until = std::max(keys.acknowledged_time, asked_.now - key_problems_shown_ms);
+    if (keys.missed_count > 0 && keys.missed_time > seen_until)
+      fill(add("missed_key", id, keys.missed_time),
+           {{"count", keys.missed_count},
+            {"message", text(reasons::number(keys.missed_count, "key has", "keys have")
+                             + " events that started no run")},
+            {"command", text("tutti why " + id)}});
+    if (!keys.gaps.empty() && keys.gaps.back().found_time > seen_until)
+      fill(add("gap", id, keys.gaps.back().found_time),
+           {{"count", keys.gaps.size()},
+            {"message", text(reasons::gap_text(keys.gaps.back()))},
+            {"command", text(reasons::gap_command(id, keys.gaps.back()))}});
+  }
+
   void add_retention_grace(const workflow_state& state) {
     const auto& grace = state.retention.grace;
     if (!grace || grace->instances == 0 || grace->until <= asked_.now)
@@ -399,8 +462,8 @@ private:
 
 } // namespace
 
-json_result attention(const shard_reader& from, const query& asked) {
-  return attention_list{from, asked}.make();
+json_result attention(const shard_reader& from, const query& asked, const json::array& platform) {
+  return attention_list{from, asked}.make(platform);
 }
 
 } // namespace tutti::engine::views::survey

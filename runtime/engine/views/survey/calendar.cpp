@@ -26,19 +26,25 @@ struct calendar_day {
 
   bool is_frequent() const { return scheduled > calendar_times_max; }
 
+  /// Runs without a key, such as subworkflows, decide only a day that has no keys.
+  bool has_keys() const { return runs.keys > 0; }
+
   std::int64_t missing() const {
-    return std::max<std::int64_t>((is_frequent() ? 1 : scheduled) - runs.total(), 0);
+    const auto served = has_keys() && !is_frequent() ? runs.scheduled_keys : runs.total();
+    return std::max<std::int64_t>((is_frequent() ? 1 : scheduled) - served, 0);
   }
 
   std::string_view state() const {
     if (runs.running + runs.queued > 0)
       return runs.running > 0 ? "running" : "queued";
     const auto recovered = runs.last_succeeded && !is_frequent() && runs.succeeded >= scheduled;
-    if (runs.failed > 0 && !recovered)
+    if (has_keys() ? runs.failed_keys > 0 : runs.failed > 0 && !recovered)
       return "failed";
     if (missing() > 0)
       return "missing";
-    if (runs.stopped > 0 && runs.succeeded < (is_frequent() ? 1 : std::max<time_ms>(scheduled, 1)))
+    const auto required = is_frequent() ? 1 : std::max<std::int64_t>(scheduled, 1);
+    if (has_keys() && !is_frequent() ? runs.stopped_keys > 0
+                                     : runs.stopped > 0 && runs.succeeded < required)
       return "stopped";
     if (runs.succeeded > 0)
       return "done";
@@ -96,23 +102,31 @@ public:
       days[i].scheduled = (*counts)[i];
   }
 
-  /// Earlier releases did not count their runs, so this finds them as a backfill would.
-  /// @returns false if the range has too many scheduled times for that
-  bool add_uncounted_runs(time_ms now) {
-    if (!has_uncounted_runs())
+  /// A key that ran under another schedule, or without one, may be a time of today's schedule.
+  /// @returns false if the range has too many scheduled times to find that out
+  bool add_unscheduled_keys(time_ms now) {
+    const auto is_in_doubt = [](const calendar_day& day) {
+      return !day.is_frequent() && day.has_keys() && day.missing() > 0
+             && day.runs.total() > day.runs.scheduled_keys;
+    };
+    const auto first = std::ranges::find_if(days, is_in_doubt);
+    if (first == days.end())
       return true;
-    const auto plan = plan_backfill(
-      read_.from,
-      {.workflow_id = state_.workflow_id, .from = day_text(first_), .to = day_text(last_)}, now);
+    const auto last = std::find_if(days.rbegin(), days.rend(), is_in_doubt);
+    const auto plan = plan_backfill(read_.from,
+                                    {.workflow_id = state_.workflow_id,
+                                     .from = day_text(first_ + (first - days.begin())),
+                                     .to = day_text(last_ - (last - days.rbegin()))},
+                                    now);
     if (!plan)
       return false;
-    std::map<std::int64_t, run_day> found;
+    std::map<std::int64_t, std::int64_t> served;
     for (const auto& slot : plan->slots)
       if (const auto day = parse_day(slot.time.label.substr(0, 10)); day && slot.served)
-        found[*day].add(slot.time.instance_id, slot.time.state);
-    for (const auto& [day, runs] : found)
-      if (day >= first_ && day <= last_ && runs.total() > day_at(day).runs.total())
-        day_at(day).runs = runs;
+        ++served[*day];
+    for (const auto& [day, count] : served)
+      if (day >= first_ && day <= last_ && is_in_doubt(day_at(day)))
+        day_at(day).runs.scheduled_keys = count;
     return true;
   }
 
@@ -120,14 +134,6 @@ public:
 
 private:
   calendar_day& day_at(std::int64_t day) { return days.at(static_cast<std::size_t>(day - first_)); }
-
-  bool has_uncounted_runs() {
-    const auto& retention = state_.retention;
-    const auto oldest = retention.kept_count > 0 ? retention.lowest_kept : retention.cursor + 1;
-    const auto run
-      = read_.run({state_.workflow_id, std::max(oldest, state_.deleted_instance_id + 1), 1});
-    return run && run->summary.run_ts == 0;
-  }
 
   reader& read_;
   const workflow_state& state_;
@@ -158,7 +164,9 @@ json_result calendar(const shard_reader& from, const std::string& workflow_id,
   calendar_reader range{read, *state, first_day, last_day};
   range.add_counted_runs();
   range.add_schedule(*definition, *zone, now);
-  const auto complete = range.add_uncounted_runs(now);
+  const auto complete = range.add_unscheduled_keys(now)
+                        && (state->keys.is_complete() || state->trial
+                            || state->latest_instance_id == state->deleted_instance_id);
   json::array days;
   for (const auto& day : range.days)
     days.push_back(calendar_day_json(first_day + std::ssize(days), day));

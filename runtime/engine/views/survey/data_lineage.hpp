@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/index/datasets.hpp"
+#include "runtime/engine/index/subworkflows.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 
@@ -8,7 +9,7 @@
 #include <string>
 #include <vector>
 
-/// The part of lineage that datasets and sources add.
+/// The part of lineage that datasets, sources and subworkflows add.
 namespace tutti::engine::views::survey {
 
 enum class node_kind : std::uint8_t {
@@ -34,7 +35,7 @@ struct lineage_node {
 struct data_edge {
   lineage_node from{};
   lineage_node to{};
-  std::string_view kind{}; ///< `reads`, `writes`, `watches` or `announces`
+  std::string_view kind{}; ///< `reads`, `writes`, `watches`, `announces` or `calls`
   std::string step_id{};
   time_ms time = 0;
 };
@@ -43,7 +44,7 @@ class data_lineage {
 public:
   explicit data_lineage(reader& read) : read_(read) {}
 
-  /// The edges in both directions that have a dataset or a source at one end.
+  /// The edges in both directions that have a dataset, a source or a subworkflow at one end.
   std::vector<data_edge> edges_of(const lineage_node& node);
 
   /// The datasets that have this name, or this namespace and name joined by a slash.
@@ -61,11 +62,14 @@ private:
   const dataset_links& links_of(const std::string& workflow_id);
   const std::vector<source_view>& sources();
   std::vector<data_edge> edges_by_dataset_name(const std::string& name);
+  void add_calls(const std::string& workflow_id, std::vector<data_edge>& edges);
+  const std::vector<subworkflow_call>& calls_of(const std::string& workflow_id);
   /// Adds the files that steps write to a watched directory.
   void add_watched_files(const source_view& source, std::vector<data_edge>& edges);
 
   reader& read_;
   std::map<std::string, dataset_links> links_;
+  std::map<std::string, std::vector<subworkflow_call>> calls_;
   std::optional<std::vector<source_view>> sources_;
   bool incomplete_ = false;
 };

@@ -5,6 +5,7 @@
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/views/iterations/iteration_rows.hpp"
 #include "runtime/engine/views/survey/cause_key.hpp"
+#include "runtime/engine/views/survey/same_work.hpp"
 
 #include <algorithm>
 #include <set>
@@ -24,7 +25,11 @@ bool is_open_failure(reader& read, const known_run& run) {
   if (!has_failed(summary.status) || summary.unblocked || summary.acknowledgement)
     return false;
   const auto state = read.workflow(run.name.workflow_id);
-  return state && summary.clearings == state->clearings && !read.was_restarted(run.name);
+  if (!state || summary.clearings != state->clearings || read.was_restarted(run.name))
+    return false;
+  // In strict order, the failure blocks the queue until a person acts.
+  return blocking_epoch(*state) != 0
+         || !read.take(find_repair(read.from, run)).value_or(std::nullopt);
 }
 
 /// Whether Tutti's own message for the failure names something that workflows can share.

@@ -70,6 +70,7 @@ public:
   /// Goes outwards level by level. A hop is two edges, such as from a signal to the next signal.
   void walk(const lineage_node& focus, std::int64_t hops, bool upstream = true) {
     add_node(focus, 0);
+    follows_callers_ = !upstream;
     if (upstream)
       open_.emplace_back(focus, -1);
     open_.emplace_back(focus, 1);
@@ -135,10 +136,19 @@ private:
   }
 
   void follow_data(const lineage_node& node, std::int64_t depth) {
-    for (const auto& edge : data_->edges_of(node))
-      if ((depth > 0 ? edge.from : edge.to).id() == node.id()
-          && visit(depth > 0 ? edge.to : edge.from, depth))
-        add_data_edge(edge);
+    for (const auto& edge : data_->edges_of(node)) {
+      const auto is_call = edge.kind == "calls";
+      if ((depth > 0 ? edge.from : edge.to).id() == node.id()) {
+        const auto& next = depth > 0 ? edge.to : edge.from;
+        if (is_call && !node_ids_.contains(next.id()))
+          only_called_.insert(next.name);
+        if (visit(next, depth))
+          add_data_edge(edge);
+      } else if (is_call && follows_callers_ && !only_called_.contains(node.name)) {
+        // A caller waits for a subworkflow whose input is late, but not for its other callers.
+        visit(edge.from, depth);
+      }
+    }
   }
 
   void add_data_edge(const data_edge& edge) {
@@ -255,7 +265,7 @@ private:
                                const trigger_state& trigger) {
     constexpr std::size_t keys_max = 10;
     const auto& rows = read_.from.of(triggers_entity(edge.workflow_id));
-    for (const auto& [key, missing] :
+    for (const auto& [key, missing, progress] :
          read_.take(incomplete_keys(edge.workflow_id, trigger, rows, keys_max))
            .value_or(std::vector<incomplete_key>{}))
       if (!out.contains("missing") && std::ranges::count(missing, edge.link.signal) > 0)
@@ -308,6 +318,8 @@ private:
   std::set<std::tuple<std::string, std::string, std::string>> data_edge_ids_;
   std::map<std::string, signal_facts> facts_;
   std::set<std::string> node_ids_;
+  std::set<std::string> only_called_; ///< the workflows that the walk has reached by a call
+  bool follows_callers_ = false;
   std::set<std::tuple<std::string, std::string, signal_role>> edge_ids_;
   json::array nodes_;
   json::array edges_;

@@ -2,6 +2,8 @@
 
 #include "runtime/engine/views/views.hpp"
 
+#include <boost/json/array.hpp>
+
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -66,7 +68,9 @@ result<workflow_page> match_workflows(const shard_reader& from, const query& ask
 json_result find_workflows(const shard_reader& from, const query& asked, std::size_t run_count);
 
 /// What needs a person, worst first. Failures count from `since` on, or while they are the last.
-json_result attention(const shard_reader& from, const query& asked);
+/// `platform` has the items that rows do not know. Only those who may view all workflows get them.
+json_result attention(const shard_reader& from, const query& asked,
+                      const boost::json::array& platform = {});
 
 /// The failures that need attention, grouped by their error message across workflows.
 json_result failure_causes(const shard_reader& from, const query& request);

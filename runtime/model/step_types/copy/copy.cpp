@@ -77,8 +77,8 @@ status check_mode(const param_map& settings, const param_map& target) {
 
 /// The host repeats these checks, since a job template or an expression may supply entries.
 status validate(const step& definition) {
-  if (auto checked = check_data_step(definition); !checked || !definition.params)
-    return checked;
+  if (!definition.params)
+    return unit{};
   const auto settings = map_entry(*definition.params, "copy");
   const auto source = map_entry(settings, "from");
   if (auto checked = check_query("copy.from", definition); !checked || definition.sub_type)
@@ -271,7 +271,8 @@ descriptor describe() {
                      "orders}, mode: append}",
           .validate = validate,
           .make_command = make_command,
-          .graceful_stop_ms = 30'000};
+          .graceful_stop_ms = 30'000,
+          .pod = pod_support::executor};
 }
 
 } // namespace tutti::model::step_types::copy

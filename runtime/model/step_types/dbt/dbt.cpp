@@ -26,8 +26,6 @@ status check_combination(const value_map& settings, bool partial) {
 }
 
 status validate(const step& definition) {
-  if (auto checked = check_data_step(definition); !checked)
-    return checked;
   const auto settings = literal_settings(definition, "dbt");
   return settings ? check_combination(*settings, definition.sub_type.has_value()) : status{unit{}};
 }
@@ -123,6 +121,7 @@ descriptor describe() {
           .validate = validate,
           .make_command = make_command,
           .graceful_stop_ms = 30'000,
+          .pod = pod_support::executor,
           .protocol_of_values = protocol_of_values};
 }
 

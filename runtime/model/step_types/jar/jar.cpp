@@ -114,6 +114,7 @@ descriptor describe() {
     .validate = validate,
     .make_command = make_command,
     .graceful_stop_ms = 30'000,
+    .pod = pod_support::optional_executor,
   };
 }
 

@@ -33,6 +33,12 @@ const param_spec& kubernetes_param() {
        .type = param_type::map,
        .help = "`{exec: {command: [...]}}`, a command that runs before the container is stopped",
        .in_form = false},
+      {.name = "executor",
+       .type = param_type::boolean,
+       .help
+       = "For Jar and Notebook steps: whether the pod runs an "
+         "[executor](../guide/pods.md#jar-and-notebook-steps). Default: if the step has a bundle",
+       .in_form = false},
       {.name = "pod", .type = param_type::map, .help = "Other pod fields", .in_form = false},
     }};
   return spec;
@@ -49,7 +55,8 @@ descriptor describe() {
           .map = "kubernetes",
           .params = {kubernetes_param()},
           .merged_defaults = kubernetes_defaults(),
-          .secrets_path = {"kubernetes", "env"}};
+          .secrets_path = {"kubernetes", "env"},
+          .pod = pod_support::plain};
 }
 
 } // namespace kubernetes

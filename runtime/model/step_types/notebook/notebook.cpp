@@ -44,6 +44,7 @@ descriptor describe() {
             .help = "Whether to clone submodules",
             .in_form = false}}}},
     .merged_defaults = notebook_defaults(),
+    .pod = pod_support::optional_executor,
     .prefers_pod = true,
   };
 }

@@ -59,9 +59,6 @@ status validate(const step& definition) {
 }
 
 result<process_command> make_command(const command_inputs& inputs) {
-  if (inputs.in_pod)
-    return bad_request(
-      "a Python step cannot run in a Kubernetes pod; use `container` for an image");
   if (auto checked = check_function(text_setting(inputs.settings, "function")); !checked)
     return checked.error();
   if (text_setting(inputs.settings, "function") == connection_test_function)
@@ -116,7 +113,8 @@ descriptor describe() {
                               "or else the server option `python`"}},
           .example = "python: {function: 'etl:load', args: {limit: 10}}",
           .validate = validate,
-          .make_command = make_command};
+          .make_command = make_command,
+          .pod = pod_support::executor};
 }
 
 } // namespace tutti::model::step_types::python

@@ -62,6 +62,7 @@ descriptor describe() {
                 "line, or `/bin/sh`",
         .in_form = false}},
     .validate = validate,
+    .pod = pod_support::executor,
   };
 }
 

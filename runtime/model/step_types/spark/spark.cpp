@@ -44,8 +44,6 @@ status check_combination(const value_map& settings, bool partial) {
 }
 
 status validate(const step& definition) {
-  if (auto checked = check_data_step(definition); !checked)
-    return checked;
   if (auto checked = check_query("spark", definition); !checked)
     return checked;
   const auto settings = literal_settings(definition, "spark");
@@ -113,7 +111,8 @@ descriptor describe() {
     = R"(spark: {connection: cluster, app: /srv/score.py, args: ["${RUN_DATE}"], memory: 4g})",
     .validate = validate,
     .make_command = make_command,
-    .graceful_stop_ms = 30'000};
+    .graceful_stop_ms = 30'000,
+    .pod = pod_support::executor};
 }
 
 } // namespace tutti::model::step_types::spark

@@ -26,8 +26,6 @@ status check_expectation(const value_map& settings, bool partial) {
 }
 
 status validate(const step& definition) {
-  if (auto checked = check_data_step(definition); !checked)
-    return checked;
   if (auto checked = check_query("sql", definition); !checked)
     return checked;
   const auto settings = literal_settings(definition, "sql");
@@ -99,7 +97,8 @@ descriptor describe() {
           = "sql: {connection: dwh, query: 'select id from orders where day = :RUN_DATE_ISO'}",
           .validate = validate,
           .make_command = make_command,
-          .graceful_stop_ms = 30'000};
+          .graceful_stop_ms = 30'000,
+          .pod = pod_support::executor};
 }
 
 } // namespace tutti::model::step_types::sql

@@ -26,6 +26,7 @@ _EXPORTS = {
     "Run": "client.sync_client",
     "RunFailed": "errors",
     "RunStatus": "client.responses",
+    "SignalEvent": "_api.events",
     "Source": "_api.source",
     "SourceCheck": "_api.source",
     "SourceEvent": "_api.source",
@@ -45,6 +46,7 @@ _EXPORTS = {
     "data_interval": "_api.control",
     "dbt": "steps.dbt",
     "each": "_api.control",
+    "events": "_api.events",
     "http": "steps.http",
     "is_none": "_api.control",
     "jar": "steps.jar",
@@ -77,6 +79,8 @@ if TYPE_CHECKING:
     from tutti._api.control import repeat as repeat
     from tutti._api.control import run_date as run_date
     from tutti._api.control import run_time as run_time
+    from tutti._api.events import SignalEvent as SignalEvent
+    from tutti._api.events import events as events
     from tutti._api.job import Job as Job
     from tutti._api.options import StepOptions as StepOptions
     from tutti._api.signals import announce as announce

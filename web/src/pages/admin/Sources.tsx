@@ -14,6 +14,7 @@ import { Button } from '../../ui/actions';
 import { ErrorNote } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { Health, Intro, RecordList, RemoveButton } from './parts';
+import { canSeek, KeptMessages, SeekForm } from './sourceActions';
 import { YamlForm, type YamlDraft } from './YamlForm';
 
 const EXAMPLE = `source:
@@ -117,6 +118,7 @@ export function Sources() {
     everyMs: 5000,
   });
   const [form, setForm] = useState<YamlDraft>();
+  const [seeking, setSeeking] = useState<Source>();
   const create = () => setForm({ title: 'New source', initial: EXAMPLE });
   return (
     <>
@@ -144,7 +146,17 @@ export function Sources() {
           Health: (source) => (
             <>
               <Health health={source.health} problem={source.error ?? source.message} />
-              {source.unreadable_count > 0 && <UnreadableMessages source={source} />}
+              {source.kept_count ? (
+                <KeptMessages source={source} />
+              ) : (
+                source.unreadable_count > 0 && <UnreadableMessages source={source} />
+              )}
+              {source.last_rejected_time && (
+                <p className="note">
+                  {plural(source.rejected_count ?? 0, 'rejected request')}, the last{' '}
+                  <Time at={source.last_rejected_time} format={relative} />
+                </p>
+              )}
             </>
           ),
           'Last event': ({ last_event_time: time }) =>
@@ -165,10 +177,19 @@ export function Sources() {
             >
               Edit
             </Button>
+            {canSeek(source) && (
+              <Button
+                className="small"
+                requires={['edit', `signal:${source.signal}`]}
+                onClick={() => setSeeking(source)}
+              >
+                Seek…
+              </Button>
+            )}
             <RemoveButton
               verb="Delete"
               subject={`the source ${source.signal}`}
-              effect="It sends no more events, and its cursor is lost."
+              effect="It sends no more events, and its cursor and kept messages are lost."
               requires={['edit', `signal:${source.signal}`]}
               remove={() =>
                 request('DELETE', `/sources/${segment(source.signal)}`, {
@@ -179,6 +200,7 @@ export function Sources() {
           </>
         )}
       />
+      {seeking && <SeekForm source={seeking} onClose={() => setSeeking(undefined)} />}
       {form && (
         <YamlForm
           {...form}

@@ -22,6 +22,19 @@ function stepsText({ run_step_count: runs, kept_step_count: kept = 0, run_steps 
   return `Runs ${run_steps.join(', ') || 'no step'}${more}, and keeps ${plural(kept, 'result')}`;
 }
 
+const KEYS_NAMED_MAX = 10;
+
+function keysText({ keys = [], key_count: total = 0 }: BulkItem) {
+  const named = keys.slice(0, KEYS_NAMED_MAX).map(({ date, partition, run_ts, params, state }) => {
+    const time = run_ts ? `${new Date(run_ts).toISOString().slice(0, 16)}Z` : (date ?? partition);
+    const others = Object.values(params).filter((value) => value !== partition);
+    return `${[time, ...others].join(' ')} (${state})`;
+  });
+  return (
+    named.join(', ') + (total > named.length ? ` and ${count(total - named.length)} more` : '')
+  );
+}
+
 function Item({ item, isPlan }: { item: BulkItem; isPlan?: boolean }) {
   const { workflow_id, workflow_instance_id, workflow_version_id: version } = item;
   const { previous_version_id: previous = version } = item;
@@ -42,13 +55,14 @@ function Item({ item, isPlan }: { item: BulkItem; isPlan?: boolean }) {
           {!(steps && item.state === 'pending') && <p>{item.message}</p>}
           {steps && <p>{steps}</p>}
         </div>
-        {version && (
+        {version && run && (
           <span className={previous === version ? 'note' : 'badge wait'}>
             version {version}
             {previous !== version && `, was ${previous}`}
           </span>
         )}
       </div>
+      {!!item.key_count && <p className="note">{keysText(item)}</p>}
       <Warnings texts={item.warnings} />
     </>
   );

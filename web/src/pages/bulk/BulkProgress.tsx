@@ -20,8 +20,10 @@ export const bulkHref = (id?: number) => `/runs${queryString({ tab: 'bulk', id }
 export const verbOf = (action: BulkActionKind) => action.charAt(0) + action.slice(1).toLowerCase();
 
 /** "Restart 3 runs". */
-export const bulkTitle = ({ action, item_count }: Pick<BulkAction, 'action' | 'item_count'>) =>
-  `${verbOf(action)} ${plural(item_count, ['PAUSE', 'RESUME'].includes(action) ? 'workflow' : 'run')}`;
+export const bulkTitle = (bulk: Pick<BulkAction, 'action' | 'item_count' | 'focus'>) =>
+  bulk.focus
+    ? `Rerun from ${bulk.focus.replace(':', ' ')}`
+    : `${verbOf(bulk.action)} ${plural(bulk.item_count, ['PAUSE', 'RESUME'].includes(bulk.action) ? 'workflow' : 'run')}`;
 
 const statesOf = ({ counts }: BulkAction) =>
   Object.entries(ITEM_STATES)

@@ -19,7 +19,7 @@ interface BulkRequest {
   onStored?: () => void;
 }
 
-function ProgressDialog({ id, onClose }: { id: number; onClose: () => void }) {
+export function ProgressDialog({ id, onClose }: { id: number; onClose: () => void }) {
   const title = `Bulk action ${id}`;
   const closeForLink = ({ target }: MouseEvent) => (target as Element).closest('a') && onClose();
   return (

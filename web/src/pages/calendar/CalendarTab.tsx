@@ -6,6 +6,7 @@ import type { Workflow } from '../../api/types';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
+import { reviewRerun } from '../bulk/reviewRerun';
 import { BackfillDialog } from './BackfillDialog';
 import { Backfills } from './Backfills';
 import { addDays, addMonths, today, type DateRange } from './dates';
@@ -48,6 +49,9 @@ export function CalendarTab({ id, workflow }: { id: string; workflow?: Workflow 
               <a className="btn small" href={hrefWith({ month: addMonths(month, MONTHS_SHOWN) })}>
                 Later
               </a>
+              <button className="btn small" onClick={() => reviewRerun(`workflow:${id}`, shown)}>
+                Rerun…
+              </button>
               <button
                 className="btn small primary"
                 onClick={() => setRange({ from: addDays(today(), -7), to: addDays(today(), -1) })}

@@ -44,10 +44,10 @@ export function AddExecutors() {
 }
 
 function ExecutorRow({ executor }: { executor: Executor }) {
-  const { id, name, state, node, version, labels, slots, running } = executor;
-  const isActive = state === 'active';
+  const { id, name, state, node, version, labels, slots, running, problem } = executor;
+  const isActive = state !== 'draining';
   const action = isActive ? 'drain' : 'uncordon';
-  const kind = isActive ? 'ok' : running ? 'run' : 'pause';
+  const kind = problem ? 'fail' : isActive ? 'ok' : running ? 'run' : 'pause';
   const run = async () => {
     await request('POST', `/executors/${segment(id)}/${action}`);
     return `${name} ${isActive ? 'finishes its steps and gets no new ones' : 'accepts steps again'}`;
@@ -58,9 +58,9 @@ function ExecutorRow({ executor }: { executor: Executor }) {
         <b className="strong">{name}</b> <span className="soft">at n{node}</span>
       </td>
       <td>
-        <span className={`st ${kind}`}>
+        <span className={`st ${kind}`} title={problem}>
           <i className={`g ${kind}`} />
-          {{ ok: 'Active', run: 'Draining', pause: 'Drained' }[kind]}
+          {{ ok: 'Active', run: 'Draining', pause: 'Drained', fail: 'Unhealthy' }[kind]}
         </span>
       </td>
       <td>

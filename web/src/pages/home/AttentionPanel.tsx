@@ -21,8 +21,8 @@ interface Row {
   render: (gone: boolean) => ReactNode;
 }
 
-const concernKey = ({ kind, workflow_id, workflow_instance_id, source, sink }: AttentionEntry) =>
-  `${kind} ${source ?? sink ?? workflow_id} ${workflow_instance_id}`;
+const concernKey = (entry: AttentionEntry) =>
+  `${entry.kind} ${entry.subject ?? entry.source ?? entry.sink ?? entry.workflow_id} ${entry.workflow_instance_id}`;
 
 export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) {
   const { all, owner } = useUrlQuery();

@@ -1,6 +1,6 @@
 import type { AttentionEntry } from '../../api/types';
 import { duration, plural, relative } from '../../lib/format';
-import { queryString, runHref, workflowHref } from '../../lib/links';
+import { queryString, runHref, signalHref, workflowHref } from '../../lib/links';
 import type { Kind } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
 import { CommandLine } from '../../ui/actions';
@@ -21,6 +21,12 @@ function verdict(concern: AttentionEntry): [Kind, string] {
       ];
     case 'dropped_signal':
       return ['wait', 'Signal dropped'];
+    case 'late_signal':
+      return ['wait', 'Signal late'];
+    case 'missed_key':
+      return ['wait', 'Events missed'];
+    case 'gap':
+      return ['wait', 'Gap in the schedule'];
     case 'retention':
       return ['wait', 'Retention shortened'];
     case 'late':
@@ -31,6 +37,16 @@ function verdict(concern: AttentionEntry): [Kind, string] {
       return ['fail', 'Source problem'];
     case 'sink':
       return ['fail', 'Sink problem'];
+    case 'member':
+    case 'link':
+    case 'blob_store':
+      return ['fail', 'Cluster problem'];
+    case 'executor':
+      return ['fail', 'Executor problem'];
+    case 'backup':
+      return ['fail', 'Backup problem'];
+    case 'results_waiting':
+      return ['wait', 'Waiting for the blob store'];
     case 'no_worker':
       return ['wait', 'No worker'];
     case 'breakpoint':
@@ -82,6 +98,8 @@ export function ConcernRow({ concern, gone }: { concern: AttentionEntry; gone: b
   let href = run ? runHref(run) : workflowHref(workflow_id);
   if (!workflow_id) href = source ? '/admin/sources' : '/admin/sinks';
   if (concern.kind === 'cluster_paused') [name, href] = ['Cluster', '/cluster'];
+  if (concern.subject) [name, href] = [concern.subject, '/cluster'];
+  if (concern.kind === 'late_signal') href = signalHref(name);
   return (
     <AttentionRow
       name={name}

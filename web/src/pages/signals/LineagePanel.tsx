@@ -58,7 +58,7 @@ export function LineagePanel({ lineage }: { lineage: Lineage }) {
           from,
           to,
           className: !disabled && [from, to].includes(focus) ? 'hot' : '',
-          label: ['reads', 'writes'].includes(kind)
+          label: ['reads', 'writes', 'calls'].includes(kind)
             ? step_id?.replace(/^(.{7}).{2,}/, '$1…')
             : last_time
               ? shortTime(last_time)
@@ -81,7 +81,7 @@ export function LineagePanel({ lineage }: { lineage: Lineage }) {
       ) : (
         <Empty title="Nothing is linked to it">
           Links come from <code>announce</code>, <code>wait_for</code> and <code>start_on</code> in
-          workflows, from sources, and from the tables that steps read and write.
+          workflows, from subworkflows and sources, and from the tables that steps read and write.
         </Empty>
       )}
     </Panel>

@@ -8,7 +8,9 @@ import { Time } from '../../ui/Time';
 import { Announce } from './Announce';
 import { Dependants } from './Dependants';
 import { EventsPanel } from './EventsPanel';
+import { paramsText } from './lineage';
 import { LineagePanel } from './LineagePanel';
+import { PartitionsPanel } from './PartitionsPanel';
 import { SignalList } from './SignalList';
 import './signals.css';
 
@@ -63,6 +65,7 @@ function LineagePage({ focus }: { focus: string }) {
         {(lineage) => (
           <>
             <LineagePanel lineage={lineage} />
+            {isSignal && paramsText(own?.last_event) && <PartitionsPanel signal={name} />}
             <div className={lineage.events && 'cols'}>
               {own && lineage.events && <EventsPanel signal={own} events={lineage.events} />}
               <Dependants lineage={lineage} />

@@ -3,7 +3,7 @@ import { clock, date } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { statusOf } from '../../lib/status';
 
-export const paramsText = (event?: SignalEvent) =>
+export const paramsText = (event?: Pick<SignalEvent, 'params'>) =>
   Object.entries(event?.params ?? {})
     .map(([name, value]) => `${name}=${valueText(value)}`)
     .join(' ');

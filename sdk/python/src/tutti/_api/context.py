@@ -6,10 +6,13 @@ import os
 import sys
 from collections.abc import Mapping
 from contextvars import ContextVar
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tutti._api.active import active_tracer
 from tutti.errors import TuttiError
+
+if TYPE_CHECKING:
+    from tutti._api.events import SignalEvent
 
 _IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".svg")
 
@@ -90,6 +93,9 @@ class Context:
 
     def _store_external_id(self, value: str) -> None:
         pass
+
+    def _read_events(self, signal: str | None) -> list[SignalEvent]:
+        return []
 
 
 def _file_name(title: str) -> str:

@@ -51,6 +51,7 @@ class StepOptions(TypedDict, total=False):
     memory_mb: int
     labels: Mapping[str, str] | Sequence[str]
     image: str
+    kubernetes: Mapping[str, Any]
     run_as: str
     sandbox: Mapping[str, Any]
     warm: bool

@@ -17,7 +17,7 @@ class SourceCheck:
     cursor: Any = None
     signal: str = ""
     owner: str = ""
-    since: dt.datetime | None = None  # when the source was created, or None with `from: beginning`
+    since: dt.datetime | None = None  # when the source was created or moved to `now`; None if it reads from the beginning
     is_test: bool = False
     lag: int = 0  # may be set to the number of facts that are still waiting
 

@@ -108,7 +108,8 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         working_dir: Default: a new, empty directory.
         memory_mb: Memory to reserve on the node.
         labels: Labels that the node or the worker must have.
-        image: A container image to run in.
+        image: A container image to run in, with Podman on a node.
+        kubernetes: Runs the step in a pod, such as `{"image": "trainer:1", "memory": "8Gi", "gpu": 1}`.
         run_as: The account to run as.
         sandbox: Resource limits, such as `{"network": False}`.
         warm: False starts a new interpreter instead of forking one that has imported the libraries. Default: True.

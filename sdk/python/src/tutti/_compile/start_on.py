@@ -27,5 +27,6 @@ def _signal_params(params: Mapping[str, Any] | Sequence[str]) -> dict[str, Any]:
 def key_arguments(triggers: list[Trigger]) -> set[str]:
     """The arguments of the workflow that the triggers set."""
     values = [value for signals in triggers for params in signals.values() for value in params.values()]
+    values = [value.get("within") if isinstance(value, Mapping) else value for value in values]
     names = {value[1:].strip("{}") for value in values if isinstance(value, str) and value.startswith("$") and not value.startswith("$$")}
     return {name for name in names if not name.startswith(("RUN_", "TARGET_RUN_"))}

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tutti._api.options import Duration
+from tutti._compile.pod_settings import pod_param
 from tutti._values.annotations import schema_of_value
 from tutti._values.params import literal_param
 from tutti._values.schema import STR, list_of
@@ -79,6 +80,7 @@ _PROCESS_PARAMS: dict[str, Callable[[Any], dict[str, Any]]] = {
     "working_dir": lambda path: {"working_dir": str(path)},
     "sandbox": lambda limits: {"sandbox": limits},
 }
+NODE_OPTIONS = frozenset({"image", "sandbox", "labels", "memory_mb"})
 _WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "Approval", "subworkflow"})
 
 
@@ -98,7 +100,7 @@ def applies(option: str, step_type: str) -> bool:
         return step_type == "Python"
     if step_type == "Approval" and option in (*_RETRY_OPTIONS, "secrets"):
         return False
-    if option in _PROCESS_PARAMS:
+    if option in _PROCESS_PARAMS or option == "kubernetes":
         return step_type not in _WITHOUT_PROCESS or (option, step_type) == ("labels", "Worker")
     return step_type != "subworkflow" or option not in (*_RETRY_OPTIONS, "secrets")
 
@@ -117,6 +119,12 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
             if name in params:
                 raise ValueError("the option priority sets the parameter priority, which the step already has")
             step[name] = value
+        elif name == "kubernetes":
+            if name in params:
+                raise ValueError("the option kubernetes sets the parameter kubernetes, which the step already has")
+            if others := sorted(options.keys() & NODE_OPTIONS):
+                raise ValueError(f"the option {others[0]} does not apply to a step in a pod; use the entries of kubernetes instead")
+            params[name] = pod_param(value)
         elif name in _PROCESS_PARAMS or name == "params":
             settings = value if name == "params" else {"worker_labels": value} if step_type == "Worker" else _PROCESS_PARAMS[name](value)
             if taken := settings.keys() & params.keys():

@@ -15,7 +15,7 @@ from tutti._compile.forms import State, TableOf
 from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, state_code
 from tutti._compile.sel import render
-from tutti._compile.step_options import applies, apply_step_options, duration_json
+from tutti._compile.step_options import NODE_OPTIONS, applies, apply_step_options, duration_json
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
@@ -118,6 +118,11 @@ class StepWriter:
         defaults = {name: value for name, value in self._defaults.items() if step_type != "subworkflow" and applies(name, step_type)}
         if node.kind in ("evaluate", "split"):
             defaults = {name: value for name, value in defaults.items() if name not in ("tags", "failure_mode", "memory_mb")}
+        # A step's own choice of a pod or a node replaces the defaults for the other.
+        if "kubernetes" in node.options:
+            defaults = {name: value for name, value in defaults.items() if name not in NODE_OPTIONS}
+        elif node.options.keys() & NODE_OPTIONS:
+            defaults.pop("kubernetes", None)
         options = defaults | node.options
         apply_step_options(step, step_type, options)
         if options.get("warm") is False:
@@ -208,7 +213,8 @@ class StepWriter:
         if node.kind == "wait_for":
             match = {name: {"param": param, "operator": "="} for name, param in params.items()}
             limit = {name: duration_json(value) for name, value in node.options.items()}
-            return {"type": "NoOp", "signal_dependencies": [{"name": escape(node.target), "match_params": match}], **limit}
+            dependency = {"name": escape(node.target), "match_params": match, **({"any_date_format": True} if match else {})}
+            return {"type": "NoOp", "signal_dependencies": [dependency], **limit}
         if node.kind == "announce":
             return {"type": "NoOp", "signal_outputs": [{"name": escape(node.target), "params": params}]}
         if node.kind == "next" and node.parent:

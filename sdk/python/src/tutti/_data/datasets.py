@@ -9,7 +9,7 @@ from typing import NamedTuple
 from tutti._data.binding import Bindings
 from tutti._data.drivers.base import Database
 from tutti._data.scanner import Statement
-from tutti._data.table_names import Name, tables_of
+from tutti._data.table_names import Name, lineage_of
 
 # The server keeps no more of each list.
 _DATASETS_MAX = 200
@@ -31,7 +31,7 @@ def table(database: Database, name: str) -> Dataset:
 
 def of_statements(database: Database, statements: Sequence[Statement], bindings: Bindings) -> tuple[list[Dataset], list[Dataset]]:
     """What they read, and what they write. May run a query, like `table`."""
-    reads, writes = tables_of(statements, lambda name: bindings[name])
+    reads, writes = lineage_of(statements, lambda name: bindings[name])
     datasets = _qualify(database, reads + writes)
     return datasets[:len(reads)], datasets[len(reads):]
 

@@ -39,6 +39,35 @@ def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object])
     return Tables(*([name for name in dict.fromkeys(names) if name not in temporary] for names in (reads, writes)))
 
 
+def lineage_of(statements: Sequence[Statement], resolve: Callable[[str], object]) -> Tables:
+    """Like `tables_of`, but it follows renames, and leaves out the tables that the statements create and then rename or drop."""
+    reads, writes = tables_of(statements, resolve)
+    created: set[Name] = set()
+    transient: set[Name] = set()
+    renamed: list[Name] = []
+    for statement in statements:
+        if statement.keyword not in ("create", "drop", "alter", "rename"):
+            continue
+        reader = _Reader(statement, resolve)
+        if statement.keyword == "create":
+            created.update(reader.writes)
+            transient.difference_update(reader.writes)
+        elif statement.keyword == "drop":
+            transient |= created.intersection(reader.all_names())
+        for old, new in reader.renames() if statement.keyword in ("alter", "rename") else ():
+            if old in created:
+                transient.add(old)
+            else:
+                renamed.append(old)
+            created.add(new)
+            transient.discard(new)
+            writes.append(new)
+    # A table that is moved aside for its replacement is no input.
+    reads += [name for name in renamed if name not in created]
+    writes = [name for name in writes if name not in renamed or name in created]
+    return Tables(*([name for name in dict.fromkeys(names) if name not in transient] for names in (reads, writes)))
+
+
 def names_in(statement: Statement, resolve: Callable[[str], object]) -> list[Name]:
     """All that could be the name of a table, including keywords and columns."""
     return list(dict.fromkeys(_Reader(statement, resolve).all_names()))
@@ -59,10 +88,20 @@ class _Reader:
         self.writes: list[Name] = []
         # For each open parenthesis: "" in an expression, "query" in a query, or the clause that lists tables.
         self._scopes = ["query"]
+        self._common = [self._common_table(index) for index in range(len(self._tokens)) if self._defines_query(index)]
         for index in range(len(self._tokens)):
             self._visit(index, statement.keyword)
-        common = {(name,) for index, token in enumerate(self._tokens) if (name := _identifier(token)) and self._defines_query(index)}
-        self.reads = [name for name in self.reads if name not in common]
+
+    def renames(self) -> list[tuple[Name, Name]]:
+        """Of `ALTER TABLE a RENAME TO b`, which keeps the schema, and of `RENAME TABLE a TO b, c TO d`."""
+        names: list[Name] = []
+        is_alter = self._word(0) == "alter"
+        for index in range(len(self._tokens)):
+            word = self._word(index)
+            starts_old = (word in ("table", "view") and index <= 2) or (word == "," and not is_alter)
+            if (starts_old and len(names) % 2 == 0) or (word == "to" and len(names) % 2 and (not is_alter or self._word(index - 1) == "rename")):
+                self._add(names, index + 1)
+        return [(old, old[:-1] + new if is_alter and len(new) == 1 else new) for old, new in zip(names[::2], names[1::2], strict=False)]
 
     def all_names(self) -> list[Name]:
         names: list[Name] = []
@@ -86,7 +125,9 @@ class _Reader:
             self._add(self.writes, index + 1)
             self._scopes[-1] = "truncate" if keyword == "truncate" else "query"
         elif word == "join" or (word == "," and scope == "from") or self._starts_sources(index, keyword):
-            self._add(self.reads, index + 1, is_source=True)
+            found: list[Name] = []
+            self._add(found, index + 1, is_source=True)
+            self.reads += [name for name in found if not any(name == common and index in scope for common, scope in self._common)]
             self._scopes[-1] = "from"
         elif word in _QUERY_STARTS or (word in _CLAUSES_AFTER_FROM and scope == "from"):
             self._scopes[-1] = "query"
@@ -117,6 +158,27 @@ class _Reader:
                 index += 1
             index += 1
         return self._word(index) == "as" and self._word(index + 1) in ("(", "materialized", "not")
+
+    def _common_table(self, index: int) -> tuple[Name, range]:
+        """The name that WITH defines here, and the tokens in which it hides a table."""
+        start = index
+        while self._word(start) not in ("as", ""):
+            start += 1
+        while self._word(start) not in ("(", ""):
+            start += 1
+        end = self._closing(start + 1)
+        # In its own query, it is the table unless the query is recursive. Some databases do without the keyword.
+        union = next((at for at in range(start, end) if self._word(at) == "union"), end)
+        return (_identifier(self._tokens[index]) or "",), range(union, self._closing(end + 1))
+
+    def _closing(self, start: int) -> int:
+        """The index of the first parenthesis that closes one from before `start`, or the end."""
+        depth = 0
+        for index in range(start, len(self._tokens)):
+            depth += (self._word(index) == "(") - (self._word(index) == ")")
+            if depth < 0:
+                return index
+        return len(self._tokens)
 
     def _add(self, names: list[Name], index: int, *, is_source: bool = False) -> None:
         while self._word(index) in _MODIFIERS:

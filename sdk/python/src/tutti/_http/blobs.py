@@ -9,7 +9,7 @@ from typing import BinaryIO
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Backoff, Operation, Request, api_path, error_of
 from tutti._values.store import BlobRef, BlobStore
-from tutti.errors import TuttiError
+from tutti.errors import ConnectionFailed, TuttiError
 
 _PIECE_BYTES = 1 << 20
 _RESTARTS_MAX = 5
@@ -39,7 +39,7 @@ def upload(api: Api, scope: BlobRef, file: BinaryIO) -> Operation[BlobRef]:
             return ref
         restarts += progress["offset"] <= offset
         offset = progress["offset"]
-    raise TuttiError(f"the server lost an upload {restarts} times. All pieces of an upload must reach the same node")
+    raise ConnectionFailed(f"the server lost an upload {restarts} times; try again")
 
 
 def download(api: Api, ref: BlobRef, file: BinaryIO) -> Operation[None]:

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import os
 import time
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tutti._api.context import Context
+
+if TYPE_CHECKING:
+    from tutti._api.events import SignalEvent
 
 # A job gets only the built-in parameters that its definition refers to, so each step has one parameter that joins these with slashes.
 CONTEXT_PARAM = "tutti_context"
@@ -38,3 +41,8 @@ class StepContext(Context):
             file.write(value + "\n")
         while os.path.exists(path):  # The node removes the file when the ID is committed.
             time.sleep(0.02)
+
+    def _read_events(self, signal: str | None) -> list[SignalEvent]:
+        from tutti._runtime.server import StepServer
+
+        return StepServer().events(self.workflow_id, self.instance_id, signal)

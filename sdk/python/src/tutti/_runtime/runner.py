@@ -178,7 +178,7 @@ def main(params: dict[str, Any]) -> None:
     _extend_import_path()
     set_process_context(StepContext(params))
     show_log_records()
-    inputs, server, entries = settings.get("args") or {}, StepServer(), work_entries()
+    inputs, server, entries = settings.get("args") or {}, StepServer(for_results=True), work_entries()
     # Without a plan, the readers of the result can be steps of any type.
     codec = Codec(server, trust=bool(plan), for_steps=bool(plan) and not plan.get("as_text"), joins=not plan.get("whole_blobs"),
                   secrets=secrets_of_step())

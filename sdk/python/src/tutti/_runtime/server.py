@@ -2,26 +2,48 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import os
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from tutti._values.store import BlobRef, BlobStore
-from tutti.errors import TuttiError
+from tutti.errors import ApiError, ConnectionFailed, TuttiError
 
 if TYPE_CHECKING:
+    from tutti._api.events import SignalEvent
     from tutti._http.connection import Connection
     from tutti._http.protocol import Api
 
 # Long enough for a node to restart, or a cluster to elect new leaders.
 _RETRY_SECONDS = 300
+# For a value that the step can leave to its node instead.
+_SHORT_RETRY_SECONDS = 5
 _PAGE_SIZE = 1000
 
 
+def _is_outage(error: TuttiError) -> bool:
+    return isinstance(error, ConnectionFailed) or (isinstance(error, ApiError) and error.status in (408, 429, 502, 503, 504))
+
+
+@contextlib.contextmanager
+def _blaming_the_platform() -> Iterator[None]:
+    try:
+        yield
+    except TuttiError as error:
+        error.tutti_platform = _is_outage(error)  # type: ignore[attr-defined]
+        raise
+
+
 class StepServer(BlobStore):
-    def __init__(self) -> None:
+    """With `for_results`, a blob that the server does not take is left to the node, which stores it before the step succeeds."""
+
+    def __init__(self, *, for_results: bool = False) -> None:
         super().__init__(os.environ.get("TUTTI_WORK_DIR"))
+        parts = os.environ.get("TUTTI_ATTACHMENTS"), os.environ.get("TUTTI_PENDING_BLOBS")
+        self._pending_directory = os.path.join(*map(str, parts)) if for_results and all(parts) else ""
+        self._pending: dict[str, str] = {}
 
     @functools.cached_property
     def _link(self) -> tuple[Connection, Api]:
@@ -30,26 +52,70 @@ class StepServer(BlobStore):
         from tutti._http.settings import load_settings
 
         if not os.environ.get("TUTTI_SERVER"):
-            raise TuttiError("the step needs its server for large values and the results of loops, but has no network access to it")
+            raise TuttiError("the step needs its server for large values, signal events and the results of loops, but has no network access to it")
         environment = {name: value for name, value in os.environ.items() if name.startswith("TUTTI_") and name != "TUTTI_CONTEXT"}
         return Connection(load_settings(environment=environment)), Api(_RETRY_SECONDS)
 
     @functools.cached_property
-    def _blobs(self) -> BlobStore:
-        from tutti._http.blobs import ServerStore
-
-        connection, api = self._link
+    def _scope(self) -> BlobRef:
         workflow_id, _, instance_id = os.environ["TUTTI_BLOB_SCOPE"].partition("/")
-        return ServerStore(connection, api, workflow_id, int(instance_id), self._parent)
+        return {"workflow_id": workflow_id, "instance_id": int(instance_id)}
+
+    def _open_store(self, retry_seconds: float) -> BlobStore:
+        from tutti._http.blobs import ServerStore
+        from tutti._http.protocol import Api
+
+        return ServerStore(self._link[0], Api(retry_seconds), self._scope["workflow_id"], self._scope["instance_id"], self._parent)
+
+    @functools.cached_property
+    def _blobs(self) -> BlobStore:
+        return self._open_store(_RETRY_SECONDS)
 
     def put(self, path: str) -> BlobRef:
-        return self._blobs.put(path)
+        if not self._pending_directory:
+            with _blaming_the_platform():
+                return self._blobs.put(path)
+        if not self._pending:
+            try:
+                return self._open_store(_SHORT_RETRY_SECONDS).put(path)
+            except TuttiError as error:
+                if not _is_outage(error):
+                    raise
+        return self._leave_to_node(path)
+
+    def _leave_to_node(self, path: str) -> BlobRef:
+        import hashlib
+        import shutil
+
+        digest = hashlib.sha256()
+        with open(path, "rb") as file:
+            while piece := file.read(1 << 20):
+                digest.update(piece)
+            ref: BlobRef = self._scope | {"sha256": digest.hexdigest(), "size": file.tell()}
+        os.makedirs(self._pending_directory, exist_ok=True)
+        target = self._pending[ref["sha256"]] = os.path.join(self._pending_directory, ref["sha256"])
+        # A copy, because the path can be a link to a file that the step may still change.
+        shutil.copyfile(path, target)
+        os.remove(path)
+        return ref
 
     def get(self, ref: BlobRef, name: str = "blob") -> str:
-        return self._blobs.get(ref, name)
+        if path := self._pending.get(ref["sha256"]):
+            return super().get({"path": path}, name)
+        with _blaming_the_platform():
+            return self._blobs.get(ref, name)
 
     def read_range(self, ref: BlobRef, offset: int, size: int) -> bytes:
-        return self._blobs.read_range(ref, offset, size)
+        if ref["sha256"] in self._pending:
+            return super().read_range(ref, offset, size)
+        with _blaming_the_platform():
+            return self._blobs.read_range(ref, offset, size)
+
+    def events(self, workflow_id: str, instance_id: int, signal: str | None) -> list[SignalEvent]:
+        from tutti._http.events import read_events
+
+        connection, api = self._link
+        return connection.run(read_events(api, workflow_id, instance_id, signal))
 
     def iterations(self, run: list[Any], loop: str, steps: list[str], outputs: list[str]) -> Iterator[dict[str, Any]]:
         """The iterations of a loop in order, with some outputs of some steps. `run` is the workflow ID, the instance and the run."""
@@ -60,7 +126,8 @@ class StepServer(BlobStore):
         while True:
             path = api_path("workflows", run[0], "instances", run[1], "runs", run[2], "steps", loop, "iterations", "outputs",
                             step=",".join(steps) or None, names=",".join(outputs) or "value", first=_PAGE_SIZE, cursor=cursor)
-            page = connection.run(api.call("GET", path))
+            with _blaming_the_platform():
+                page = connection.run(api.call("GET", path))
             yield from page["elements"]
             if not page["page_info"]["has_next_page"]:
                 return

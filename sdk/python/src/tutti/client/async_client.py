@@ -11,9 +11,10 @@ from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
-from tutti.client import _bulk, _deployments, _plans, _trials, _workflows
+from tutti.client import _bulk, _deployments, _partitions, _plans, _trials, _workflows
 from tutti.client._bulk import BulkKind, BulkTarget
 from tutti.client._display import live_display
+from tutti.client._partitions import Bound, Dimension, KeyState
 from tutti.client._runs import RunOperations, find_run
 from tutti.client.plans import ActionPlan, PushPlan
 from tutti.client.responses import ProbeResult, Reason, RunStatus, StepStatus
@@ -187,6 +188,24 @@ class AsyncClient:
 
     async def signal(self, name: str, /, **params: int | str | dt.date) -> bool:
         return await self._connection.run(_workflows.send_signal(self._api, name, params))
+
+    async def declare_signal(self, name: str, *, partitions: Mapping[str, Dimension] | None = None, timezone: str | None = None,
+                             freshness: dt.timedelta | str | None = None) -> dict[str, Any]:
+        return await self._connection.run(_partitions.declare(self._api, name, partitions, timezone, freshness))
+
+    async def list_partitions(self, signal: str, *, start: Bound = None, end: Bound = None, params: Mapping[str, int | str] | None = None,
+                              limit: int = 100) -> dict[str, Any]:
+        return await self._connection.run(_partitions.read_page(self._api, signal, start, end, params, limit))
+
+    async def plan_rerun(self, focus: str, *, start: Bound = None, end: Bound = None,
+                         states: Iterable[KeyState] = ("missing", "failed", "stale"), history: bool = False) -> dict[str, Any]:
+        return await self._connection.run(_bulk.post(self._api, _partitions.rerun_body(focus, start, end, states, history), dry_run=True))
+
+    async def start_rerun(self, focus: str, *, start: Bound = None, end: Bound = None,
+                          states: Iterable[KeyState] = ("missing", "failed", "stale"), history: bool = False, plan_id: str | None = None,
+                          request_id: str | None = None) -> dict[str, Any]:
+        body = _partitions.rerun_body(focus, start, end, states, history, request_id)
+        return await self._connection.run(_bulk.post(self._api, body, plan_id=plan_id))
 
     async def plan_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None) -> dict[str, Any]:
         return await self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version), dry_run=True))

@@ -10,9 +10,10 @@ from tutti._api.workflow import Workflow
 from tutti._http.connection import Connection
 from tutti._http.protocol import Api, Request
 from tutti._http.settings import load_settings
-from tutti.client import _bulk, _deployments, _plans, _trials, _workflows
+from tutti.client import _bulk, _deployments, _partitions, _plans, _trials, _workflows
 from tutti.client._bulk import BulkKind, BulkTarget
 from tutti.client._display import live_display, progress_html
+from tutti.client._partitions import Bound, Dimension, KeyState
 from tutti.client._runs import RunOperations, find_run
 from tutti.client.plans import ActionPlan, PushPlan
 from tutti.client.responses import ProbeResult, Reason, RunStatus, StepStatus
@@ -375,6 +376,69 @@ class Client:
             BadRequest: The name or a value is invalid.
         """
         return self._connection.run(_workflows.send_signal(self._api, name, params))
+
+    def declare_signal(self, name: str, *, partitions: Mapping[str, Dimension] | None = None, timezone: str | None = None,
+                       freshness: dt.timedelta | str | None = None) -> dict[str, Any]:
+        """Declares the partitions of a signal and how fresh it must be, in place of an earlier declaration. Returns the declaration.
+
+        Args:
+            name: The name of the signal.
+            partitions: By param, a period or a list of values, such as `{"hour": "hourly", "region": ["eu", "us"]}`. Default: none.
+            timezone: Of the periods. Default: UTC.
+            freshness: How long after its end a period may be incomplete, such as "2h". Default: the signal is never late.
+
+        Raises:
+            BadRequest: The declaration is invalid.
+        """
+        return self._connection.run(_partitions.declare(self._api, name, partitions, timezone, freshness))
+
+    def list_partitions(self, signal: str, *, start: Bound = None, end: Bound = None, params: Mapping[str, int | str] | None = None,
+                        limit: int = 100) -> dict[str, Any]:
+        """Returns the newest `partitions` of a signal, each with its `value` and `state`, and `has_more` if there are older ones.
+
+        Args:
+            signal: The name of the signal.
+            start, end: The first and the last date or value. Default: no bound.
+            params: Only partitions with these values of other params, such as `{"region": "eu"}`. Default: all.
+            limit: At most so many, up to 1,000. Default: 100.
+
+        Raises:
+            NotFound: The signal has no events and no declared partitions.
+        """
+        return self._connection.run(_partitions.read_page(self._api, signal, start, end, params, limit))
+
+    def plan_rerun(self, focus: str, *, start: Bound = None, end: Bound = None,
+                   states: Iterable[KeyState] = ("missing", "failed", "stale"), history: bool = False) -> dict[str, Any]:
+        """Returns what `start_rerun` would do, and changes nothing: a `summary`, `items` with the `keys` of each workflow, and a `plan_id`.
+
+        Args:
+            focus: A signal, or "workflow:ID". The workflows downstream are included.
+            start, end: The first and the last date or value. Default: no bound.
+            states: Which keys to run. Default: all three kinds.
+            history: Keys from before the first `start_on`, and scheduled times without a run, count as missing. Default: they do not.
+
+        Raises:
+            NotFound: The signal or the workflow does not exist.
+            PermissionDenied: You have the role `run` on none of the workflows.
+        """
+        return self._connection.run(_bulk.post(self._api, _partitions.rerun_body(focus, start, end, states, history), dry_run=True))
+
+    def start_rerun(self, focus: str, *, start: Bound = None, end: Bound = None,
+                    states: Iterable[KeyState] = ("missing", "failed", "stale"), history: bool = False, plan_id: str | None = None,
+                    request_id: str | None = None) -> dict[str, Any]:
+        """Stores a bulk action that runs the missing, failed and stale keys in dependency order. Follow it with `wait_for_bulk_action`.
+
+        Args:
+            focus, start, end, states, history: As for `plan_rerun`.
+            plan_id: From `plan_rerun`. Default: the action is not compared with a plan.
+            request_id: Any string. Calls with the same one return the same action. Default: each call creates an action.
+
+        Raises:
+            PermissionDenied: You have the role `run` on none of the workflows.
+            StateChanged: The plan is outdated.
+        """
+        body = _partitions.rerun_body(focus, start, end, states, history, request_id)
+        return self._connection.run(_bulk.post(self._api, body, plan_id=plan_id))
 
     def plan_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None) -> dict[str, Any]:
         """Returns what `start_bulk_action` would do, and changes nothing: a `summary`, the `items` and a `plan_id`.

@@ -9,8 +9,10 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Protocol
 
 from tutti._api.context import Context, job_context
+from tutti._api.events import SignalEvent
 from tutti._http.blobs import ServerStore
 from tutti._http.connection import Connection
+from tutti._http.events import read_events
 from tutti._http.protocol import Api
 from tutti._http.settings import Settings
 from tutti._trace.frames import is_package_file
@@ -32,7 +34,7 @@ class Channel(Protocol):
 
 
 class JobContext(Context):
-    def __init__(self, job: dict[str, Any], channel: Channel) -> None:
+    def __init__(self, job: dict[str, Any], channel: Channel, settings: Settings) -> None:
         super().__init__()
         self.workflow_id = job["defining_workflow_id"]
         self.instance_id = job["defining_instance_id"]
@@ -44,6 +46,8 @@ class JobContext(Context):
         self.fence = job["fence"]
         self._external_id = job.get("external_id", "")
         self._channel = channel
+        # Blobs and events are read with the step's own token, if there is one.
+        self.connection = Connection(settings._replace(token=self.secrets.get("TUTTI_TOKEN", settings.token)))
 
     @property
     def stopping(self) -> bool:
@@ -51,6 +55,9 @@ class JobContext(Context):
 
     def log(self, message: object) -> None:
         self._channel.update({"log": str(message).splitlines()})
+
+    def _read_events(self, signal: str | None) -> list[SignalEvent]:
+        return self.connection.run(read_events(Api(_BLOB_RETRY_SECONDS), self.workflow_id, self.instance_id, signal))
 
     def progress(self, fraction: float, message: str = "") -> None:
         if not 0 <= fraction <= 1:
@@ -82,9 +89,8 @@ def _failure(error: BaseException, context: JobContext) -> Report:
 def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Settings, channel: Channel,
             run_coroutine: Callable[[Coroutine[Any, Any, Any]], Any]) -> Report:
     """Returns the final report."""
-    context = JobContext(job, channel)
-    # Blobs are read and written with the step's own token, if there is one.
-    connection = Connection(settings._replace(token=context.secrets.get("TUTTI_TOKEN", settings.token)))
+    context = JobContext(job, channel, settings)
+    connection = context.connection
     store = ServerStore(connection, Api(_BLOB_RETRY_SECONDS), context.workflow_id, context.instance_id)
     # The worker is not told which secrets are masked. No step trusts its result.
     secrets = [value for name, value in context.secrets.items() if name == "TUTTI_TOKEN" or not name.startswith("TUTTI_")]

@@ -103,7 +103,7 @@ public final class Tutti {
       restarts += next <= offset ? 1 : 0;
       offset = next;
     }
-    throw new TuttiException("the server lost an upload repeatedly. All pieces of an upload must reach the same node");
+    throw new TuttiException("the server lost an upload repeatedly; try again");
   }
 
   /** The default version of a workflow that is already on the server. Sends no request. */

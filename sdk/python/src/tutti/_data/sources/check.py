@@ -6,15 +6,18 @@ import base64
 import dataclasses
 import datetime as dt
 import hashlib
+import shlex
 from collections.abc import Iterable, Mapping
 from typing import Any
 
 from tutti._data.connection import Connection
+from tutti._data.errors import DataError
 from tutti._data.results import to_text
+from tutti._data.sources.backlog import Backlog
 
-# A check stops collecting when it has this much, and asks to be run again.
+# A check commits this much directly, and asks to be run again.
 FINDINGS_BYTES_MAX = 1 << 20
-_MESSAGE_BYTES_MAX = 256 << 10
+_MESSAGE_BYTES_MAX = 1 << 20
 _UNREADABLE_BYTES_KEPT = 4096
 
 Param = int | str
@@ -25,11 +28,15 @@ class Check:
     settings: dict[str, Any]
     cursor: Any = None
     from_beginning: bool = False
-    create_time: int = 0  # of the source, in milliseconds
+    create_time: int = 0  # of the source or its last seek, in milliseconds
     timeout: float = 60
     limit: int = 1000
     is_test: bool = False
     connection: Connection | None = None
+    # The large parts of the cursor. None while the cluster has a member of release 0.3, which must be able to read the cursor.
+    pages: Mapping[str, str] | None = None
+    position: str | None = None  # of the last seek, unless that was to the beginning or to now
+    signal: str = "SIGNAL"
 
     def connection_of_kind(self, kind: str) -> Connection:
         assert self.connection is not None, "a push requires the connection"
@@ -37,54 +44,101 @@ class Check:
             raise self.connection.error(f"the source needs a connection of the kind {kind}, but this one is {self.connection.kind}")
         return self.connection
 
+    def start_ms(self, other_forms: str = "") -> int:
+        """The time from which a source without a cursor reads. `other_forms` of a position are for the error."""
+        if self.position is None:
+            return 0 if self.from_beginning else self.create_time
+        if (time := parse_time(self.position)) is None:
+            raise DataError(f"expected {other_forms}a time such as 2026-01-05T06:00:00Z, found {self.position!r:.100}")
+        return max(0, round(time.replace(tzinfo=time.tzinfo or dt.timezone.utc).timestamp() * 1000))
+
+    def seek_command(self, position: object) -> str:
+        return f"tutti source seek {shlex.quote(self.signal)} --to {shlex.quote(str(position))}"
+
 
 class Findings:
-    """The server commits all of it, or nothing."""
+    """The server commits all of it, or nothing. With `has_backlog`, it takes far more events than one commit sends."""
 
-    def __init__(self, check: Check, namespace: str, name: str) -> None:
+    def __init__(self, check: Check, namespace: str, name: str, *, has_backlog: bool = False) -> None:
         self.cursor: Any = check.cursor
-        self.lag = 0
+        self.lag = 0  # the facts that were not added
         self.more = False
+        self.is_recurrence = False  # The events are new even if their IDs are known.
         self.events: list[dict[str, Any]] = []
         self.messages: list[dict[str, Any]] = []
         self.unreadable: list[dict[str, Any]] = []
-        self._dataset = {"namespace": namespace, "name": name}
-        self._limit = check.limit
+        self.dataset = {"namespace": namespace, "name": name}
+        self._check = check
         self._bytes = 0
+        self._pages: dict[str, str | None] = {}
+        self._backlog = Backlog(check.limit) if has_backlog and check.pages is not None and not check.is_test else None
 
     def __len__(self) -> int:
         return len(self.events) + len(self.messages) + len(self.unreadable)
 
     def is_full(self) -> bool:
-        return len(self) >= self._limit or self._bytes >= FINDINGS_BYTES_MAX
+        return self._is_commit_full() and (self._backlog is None or self._backlog.is_full())
+
+    def _is_commit_full(self) -> bool:
+        return len(self) >= self._check.limit or self._bytes >= FINDINGS_BYTES_MAX
 
     def add_event(self, identity: str, params: Mapping[str, Param], payload: Mapping[str, Any] | None = None) -> None:
         event = {"id": identity, "params": dict(params), "payload": payload}
         text = to_text(event)
-        if len(text) > _MESSAGE_BYTES_MAX:
-            self._add_unreadable(identity, f"the event has more than {_MESSAGE_BYTES_MAX} bytes", text)
-        elif _as_utf8(text) != text:
+        if _as_utf8(text) != text:
             self._add_unreadable(identity, "the event is not valid UTF-8", text)
+        elif len(text.encode()) > _MESSAGE_BYTES_MAX:
+            self._add_unreadable(identity, f"the event has more than {_MESSAGE_BYTES_MAX} bytes", text)
         else:
-            self.events.append(event)
-            self._bytes += len(text.encode())
+            self._add("events", event, text)
 
-    def add_message(self, identity: str, body: bytes, headers: Mapping[str, str]) -> None:
-        """The server decodes it, as it does the body of a webhook."""
+    def add_message(self, identity: str, body: bytes, headers: Mapping[str, str], receipt: str = "") -> None:
+        """The server decodes it, as it does the body of a webhook. If that succeeds, it adds `receipt` to `handles` in the cursor."""
         size = len(body) + sum(len(name) + len(value) for name, value in headers.items())
         if size > _MESSAGE_BYTES_MAX:
             self._add_unreadable(identity, f"the message has more than {_MESSAGE_BYTES_MAX} bytes", body.decode(errors="replace"))
         else:
-            self.messages.append({"id": identity, "body": base64.b64encode(body).decode(), "headers": dict(headers)})
+            self.messages.append({"id": identity, "body": base64.b64encode(body).decode(), "headers": dict(headers), "receipt": receipt})
             self._bytes += size
 
     def _add_unreadable(self, identity: str, error: str, body: str) -> None:
-        self.unreadable.append({"id": _as_utf8(identity), "error": error, "body": _as_utf8(body[:_UNREADABLE_BYTES_KEPT])})
-        self._bytes += _UNREADABLE_BYTES_KEPT
+        entry = {"id": _as_utf8(identity[:_UNREADABLE_BYTES_KEPT]), "error": error, "body": _as_utf8(body[:_UNREADABLE_BYTES_KEPT])}
+        self._add("unreadable", entry, to_text(entry))
+
+    def _add(self, kind: str, entry: dict[str, Any], text: str) -> None:
+        if self._backlog is not None and self._is_commit_full():
+            self._backlog.add(kind, text)
+        else:
+            (self.events if kind == "events" else self.unreadable).append(entry)
+            self._bytes += len(text.encode())
+
+    def set_pages(self, prefix: str, texts: Mapping[str, str]) -> None:
+        """Replaces the pages whose names start with `prefix`. Only those that differ are reported."""
+        assert self._check.pages is not None, "the cluster stores pages"
+        before = pages_with_prefix(self._check, prefix)
+        self._pages |= {prefix + name: texts.get(name) for name in before.keys() | texts.keys() if before.get(name) != texts.get(name)}
 
     def report(self) -> dict[str, Any]:
-        return {"events": self.events, "messages": self.messages, "unreadable": self.unreadable, "cursor": self.cursor,
-                "lag": self.lag, "more": self.more or self.lag > 0, "dataset": self._dataset}
+        lag = self.lag + (self._backlog.count if self._backlog else 0)
+        report = {"events": self.events, "messages": self.messages, "unreadable": self.unreadable, "cursor": self.cursor,
+                  "lag": lag, "more": self.more or lag > 0, "dataset": self.dataset}
+        if self._check.pages is not None:
+            backlog = self._backlog.pages(self.lag, is_recurrence=self.is_recurrence) if self._backlog else {}
+            report |= {"pages": self._pages | backlog, "recurrence": self.is_recurrence}
+        return report
+
+
+def pages_with_prefix(check: Check, prefix: str) -> dict[str, str]:
+    """By the rest of their names, in order."""
+    return {name.removeprefix(prefix): text for name, text in sorted((check.pages or {}).items()) if name.startswith(prefix)}
+
+
+def parse_time(text: str) -> dt.datetime | None:
+    """An ISO date or time with dashes."""
+    try:
+        return dt.datetime.fromisoformat(text.replace("Z", "+00:00")) if text[4:5] == text[7:8] == "-" else None
+    except ValueError:
+        return None
 
 
 def _as_utf8(text: str) -> str:

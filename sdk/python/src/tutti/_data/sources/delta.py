@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import json
 import os
 from typing import Any
@@ -67,13 +66,12 @@ class _Log:
 
 def run(check: Check) -> Findings:
     log = _Log(check)
-    findings = Findings(check, *log.dataset)
+    findings = Findings(check, *log.dataset, has_backlog=True)
     position = Position(**check.cursor) if check.cursor else _first_position(check, log)
-    findings.cursor = dataclasses.asdict(position)
+    findings.cursor = position.to_cursor()
     changed: list[dict[str, Any] | None] = [None]
     target = position.target
-    # The commit is gone or different if the log was cleaned up or the table was replaced.
-    if position.snapshot is not None and log.mark(position.snapshot) == position.mark:
+    if position.snapshot is not None and _leads_on(log, position):
         target, changed = _read_commits(log, position.snapshot, position.target)
         if target == position.snapshot:
             return findings
@@ -89,15 +87,30 @@ def run(check: Check) -> Findings:
     return findings
 
 
+def _leads_on(log: _Log, position: Position) -> bool:
+    """Whether this is still the table of the position, and its log has all commits since."""
+    assert position.snapshot is not None
+    if (commit := log.commit(position.snapshot)) is not None:
+        return bool(digest([commit]) == position.mark)
+    # A checkpoint lets the cleanup delete a commit that is older than the retention, even if the next one is new.
+    table = log.table()
+    return table.metadata().id == position.table and (table.version() == position.snapshot or log.commit(position.snapshot + 1) is not None)
+
+
 def _actions(commit: str) -> list[dict[str, Any]]:
     return [json.loads(line) for line in commit.split("\n") if line.strip()]
 
 
 def _first_position(check: Check, log: _Log) -> Position:
     table = log.table()
+    if check.position is not None and check.position.isdecimal():
+        if int(check.position) > table.version():
+            raise DataError(f"the table has no version {check.position}; its newest is {table.version()}")
+        return Position(table.metadata().id, int(check.position), log.mark(int(check.position)))
+    start_ms = check.start_ms("a version or ")
     version = -1 if check.from_beginning else table.version()
     while version >= 0 and (commit := log.commit(version)):
-        if all(action.get("commitInfo", {}).get("timestamp", 0) <= check.create_time for action in _actions(commit)):
+        if all(action.get("commitInfo", {}).get("timestamp", 0) <= start_ms for action in _actions(commit)):
             return Position(table.metadata().id, version, digest([commit]))
         version -= 1
     return Position(table.metadata().id)

@@ -1,130 +1,117 @@
 """New and changed files in a directory or a bucket.
 
-A file may appear with a time in the past, so the newest time is not a safe cursor. The cursor divides the `lookback` into slots, and has for
-each the number and a digest of the files that were reported. If a slot's digest differs, all its files are reported again, and the server
-drops the repeats by their IDs.
+In a directory, times say little: `chmod` changes them, and moving a directory does not. So the source remembers the ID of each file that it has
+seen, and only its first listing goes by time. A bucket, a source with `lookback` and a very large directory have a time window instead.
+
+The cursor has the `selection` that it belongs to, and the time from which the source reads (`start`). `seen` says whether the IDs are in the
+pages; without them, `floor` and `slots` are the time window.
 """
 
 from __future__ import annotations
 
-import collections
+import itertools
 import os
-import stat
 import time
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Callable, Iterator
+from typing import Any
 
-from tutti._data import database_file, s3
+from tutti._data import s3
 from tutti._data.errors import DataError
-from tutti._data.sources.check import Check, Findings, Param, digest
-from tutti._data.sources.pattern import Pattern
+from tutti._data.sources import time_window
+from tutti._data.sources.check import Check, Findings, digest
+from tutti._data.sources.listing import File, Selection, list_bucket, list_directory
+from tutti._data.sources.seen import SEEN_MAX, load_seen, store_seen
 
 _DEFAULT_LOOKBACK_MS = 24 * 3600 * 1000
 _DEFAULT_SETTLE_MS = 5000
-_SLOTS = 256
 _FILES_MAX = 1_000_000
+# So many files that are gone stay in the pages, in case they come back.
+_VANISHED_KEPT = 50_000
 # The kernel dates files by a clock that is up to one tick behind.
 _TICK_MS = 10
 
 
-class File(NamedTuple):
-    time_ms: int
-    identity: str
-    params: dict[str, Param]
-
-
 def run(check: Check) -> Findings:
-    pattern = Pattern(check.settings.get("pattern", "**"))
+    selection = Selection(check.settings.get("pattern", "**"), check.settings.get("exclude", []))
     now_ms = time.time_ns() // 1_000_000
     if check.connection is None:
         root = os.path.normpath(check.settings["path"])
-        now_ms -= check.settings.get("settle_ms", _DEFAULT_SETTLE_MS)
-        files: Iterator[File] = (file for file in _list_directory(root, pattern) if file.time_ms <= now_ms)
-        findings, start_ms = Findings(check, "file", root), check.create_time - _TICK_MS
+        findings = Findings(check, "file", root, has_backlog=True)
+        report_new_files(check, list_directory(root, selection), findings, max(0, check.start_ms() - _TICK_MS),
+                         now_ms - check.settings.get("settle_ms", _DEFAULT_SETTLE_MS))
     else:
         bucket, prefix = s3.locate_directory(check.connection_of_kind("s3"), check.settings.get("path", ""))
-        files = _list_bucket(check, bucket, prefix, pattern)
+        findings = Findings(check, f"s3://{bucket}", prefix.rstrip("/") or "/", has_backlog=True)
         # S3 dates objects to the second.
-        findings, start_ms = Findings(check, f"s3://{bucket}", prefix.rstrip("/") or "/"), check.create_time // 1000 * 1000
-    findings.cursor = check.cursor or {"floor": 0 if check.from_beginning else start_ms, "slots": {}}
-    report_new_files(files, findings, now_ms, check.settings.get("lookback_ms", _DEFAULT_LOOKBACK_MS))
+        report_new_files(check, list_bucket(check, bucket, prefix, selection), findings, check.start_ms() // 1000 * 1000, now_ms)
     return findings
 
 
-def report_new_files(files: Iterator[File], findings: Findings, now_ms: int, lookback_ms: int) -> None:
-    """`now_ms` is from before the listing."""
-    width = max(lookback_ms // _SLOTS, 1000)
-    floor, before = findings.cursor["floor"], findings.cursor["slots"]
-    slots = collections.defaultdict(list)
-    for count, file in enumerate(file for file in files if file.time_ms >= floor):
-        if count == _FILES_MAX:
-            raise DataError(f"more than {_FILES_MAX:,} files are new or within the lookback; narrow the path or the pattern")
-        slots[file.time_ms // width * width].append(file)
-    new_floor = (now_ms - lookback_ms) // width * width
-    after = {}
-    for start, members in sorted(slots.items()):
-        members.sort(key=lambda file: file[:2])
-        count, expected = before.get(str(start), (0, ""))
-        if digest(file.identity for file in members[:count]) != expected:
-            count = 0
-        while count < len(members) and not findings.is_full():
-            findings.add_event(members[count].identity, members[count].params)
-            count += 1
-        if count < len(members):
-            findings.lag += len(members) - count
-            new_floor = min(new_floor, start)
-        if count:
-            after[start] = [count, digest(file.identity for file in members[:count])]
-    findings.cursor = {"floor": max(floor, new_floor), "slots": {str(start): entry for start, entry in after.items() if start >= new_floor}}
+def report_new_files(check: Check, listing: Iterator[File], findings: Findings, start_ms: int, now_ms: int) -> None:
+    """`now_ms` is from before the listing. In a directory, later files have not settled."""
+    selection = [*findings.dataset.values(), check.settings.get("pattern", "**"), check.settings.get("exclude", [])]
+    cursor: dict[str, Any] = {"selection": selection, "start": start_ms, "floor": start_ms, "slots": {}} | (check.cursor or {})
+    if cursor["selection"] != selection:
+        cursor |= {"floor": cursor["start"], "slots": {}}
+        if cursor.get("seen") is False:
+            del cursor["seen"]
+    lookback_ms = check.settings.get("lookback_ms", _DEFAULT_LOOKBACK_MS)
+    seen = load_seen(check)
+    is_unseen = _unseen_test(cursor, selection, seen) if cursor.get("seen") else None
+
+    may_remember = check.pages is not None and check.connection is None and "lookback_ms" not in check.settings
+    files = list(itertools.islice(listing, SEEN_MAX + 1)) if may_remember and cursor.get("seen", True) else []
+    remembers = may_remember and cursor.get("seen", True) and len(files) <= SEEN_MAX
+    if not remembers:
+        floor = max(cursor["floor"], now_ms - 2 * lookback_ms) if is_unseen else cursor["floor"]
+        files = _limited(file for file in itertools.chain(files, listing) if file.time_ms >= floor or (is_unseen and is_unseen(file)))
+
+    new = sorted(filter(is_unseen, files), key=lambda file: file[:2]) if is_unseen else time_window.unreported(files, cursor, lookback_ms)
+    left = _report(new, findings, None if check.connection else now_ms)
+
+    findings.cursor = {"selection": selection, "start": cursor["start"]}
+    if remembers:
+        findings.cursor["seen"] = True
+    else:
+        findings.cursor |= time_window.advance(files, left, cursor["floor"], now_ms, lookback_ms) | ({"seen": False} if may_remember else {})
+    if check.pages is not None:
+        store_seen(findings, _seen_after(seen, files, left) if remembers else ())
 
 
-def _list_directory(root: str, pattern: Pattern) -> Iterator[File]:
-    database_file.check_persistent(os.path.join(root, "*"), "path")
-    if not os.path.isdir(root):
-        raise DataError(f"the directory {root} does not exist on this node")
-    directories = [pattern.prefix[:pattern.prefix.rfind("/") + 1]]
-    while directories:
-        directory = directories.pop()
-        for entry in _entries(os.path.join(root, directory)):
-            key = directory + entry.name
-            if entry.name.startswith(".") and not pattern.names_hidden_files:
-                continue
-            # A symbolic link to a directory could lead in a circle unless the depth is limited.
-            if entry.is_dir(follow_symlinks=pattern.depth is not None):
-                if pattern.depth is None or key.count("/") < pattern.depth:
-                    directories.append(f"{key}/")
-            elif (captures := pattern.match(key)) is not None and (status := _regular_file_status(entry)):
-                etag = f"{status.st_size}-{status.st_mtime_ns}"
-                # A rename keeps the modification time, but not the change time.
-                yield File(status.st_ctime_ns // 1_000_000, f"{entry.path} {etag}",
-                           {"key": key, "path": entry.path, "size": status.st_size, "etag": etag, **captures})
+def _unseen_test(cursor: dict[str, Any], selection: list[Any], seen: dict[str, None]) -> Callable[[File], bool]:
+    """Files that only a changed selection has brought in go by time, as those of the first listing do."""
+    if cursor["selection"] == selection:
+        return lambda file: digest([file.identity]) not in seen
+    earlier = Selection(*cursor["selection"][2:]) if cursor["selection"][:2] == selection[:2] else None
+    return lambda file: digest([file.identity]) not in seen and (
+        file.time_ms >= cursor["start"] or (earlier is not None and earlier.match(str(file.params["key"])) is not None))
 
 
-def _entries(directory: str) -> list[os.DirEntry[str]]:
-    try:
-        return list(os.scandir(directory))
-    except (FileNotFoundError, NotADirectoryError):
-        return []
-    except OSError as error:
-        raise DataError(f"cannot list {directory} as user {os.getuid()}: {error.strerror}") from None
+def _limited(files: Iterator[File]) -> list[File]:
+    taken = list(itertools.islice(files, _FILES_MAX + 1))
+    if len(taken) > _FILES_MAX:
+        raise DataError(f"more than {_FILES_MAX:,} files are new or within the lookback; narrow the path or the pattern")
+    return taken
 
 
-def _regular_file_status(entry: os.DirEntry[str]) -> os.stat_result | None:
-    try:
-        status = entry.stat()
-    except FileNotFoundError:
-        return None
-    return status if stat.S_ISREG(status.st_mode) else None
+def _report(new: list[File], findings: Findings, settled_ms: int | None) -> list[File]:
+    """Returns the files that are left."""
+    left = []
+    for file in new:
+        if settled_ms is not None and file.time_ms > settled_ms:
+            left.append(file)
+        elif findings.is_full():
+            left.append(file)
+            findings.lag += 1
+        else:
+            findings.add_event(file.identity, file.params)
+    return left
 
 
-def _list_bucket(check: Check, bucket: str, prefix: str, pattern: Pattern) -> Iterator[File]:
-    connection = check.connection_of_kind("s3")
-    with s3.translated_errors(connection, f"list s3://{bucket}/{prefix}"):
-        for page in s3.client(connection).get_paginator("list_objects_v2").paginate(Bucket=bucket, Prefix=prefix + pattern.prefix):
-            for item in page.get("Contents", ()):
-                key = item["Key"]
-                if not key.endswith("/") and (captures := pattern.match(key.removeprefix(prefix))) is not None:
-                    path, etag, time_ms = f"s3://{bucket}/{key}", item["ETag"].strip('"'), int(item["LastModified"].timestamp() * 1000)
-                    # A marker such as _SUCCESS has the same ETag each time it is written.
-                    yield File(time_ms, f"{path} {etag} {time_ms}",
-                               {"bucket": bucket, "key": key, "path": path, "size": item["Size"], "etag": etag, **captures})
+def _seen_after(seen: dict[str, None], files: list[File], left: list[File]) -> dict[str, None]:
+    waiting = {file.identity for file in left}
+    present = dict.fromkeys(digest([file.identity]) for file in files if file.identity not in waiting)
+    both = seen | present
+    # An empty directory may be a file system that is not mounted.
+    is_wasteful = files and len(both) - len(present) > max(len(present), _VANISHED_KEPT)
+    return present if is_wasteful or len(both) > SEEN_MAX else both

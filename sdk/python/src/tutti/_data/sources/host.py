@@ -14,11 +14,12 @@ from typing import Any
 from tutti._data import connection
 from tutti._data.connection import Connection
 from tutti._data.errors import DataError
+from tutti._data.sources import backlog
 from tutti._data.sources.check import Check, Findings
 
 _THREADS_MAX = 8
-# The server accepts 8 MiB.
-_REPORTS_BYTES_MAX = 7 << 20
+# The server accepts 16 MiB.
+_REPORTS_BYTES_MAX = 15 << 20
 
 Report = dict[str, Any]
 
@@ -31,11 +32,15 @@ def warm_up() -> None:
 def main(params: dict[str, Any]) -> None:
     """A report is null if its check has to be run again, for lack of time or space."""
     target = connection.load() if "TUTTI_CONNECTION" in os.environ else None
-    run = importlib.import_module(f"{__package__}.{params['checks'][0]['type']}").run
-    reports = _run_all(run, [_check_of(request, target) for request in params["checks"]])
+    checks = [_check_of(request, target) for request in params["checks"]]
+    module = f"{__package__}.{params['checks'][0]['type']}"
+    # Importing a driver can take a second, which a backlog does not need and the timeout does not cover.
+    if not all(any(name.startswith(backlog.PREFIX) for name in check.pages or ()) for check in checks):
+        importlib.import_module(module)
+    reports = _run_all(lambda check: importlib.import_module(module).run(check), checks)
     texts, size = [], 0
     for report in reports:
-        text = json.dumps(report, ensure_ascii=False).encode(errors="replace")
+        text = json.dumps(report, ensure_ascii=False, separators=(",", ":")).encode(errors="replace")
         size += len(text)
         texts.append(text if size <= _REPORTS_BYTES_MAX else b"null")
     with open(os.environ["TUTTI_OUTPUT"], "wb") as file:
@@ -43,9 +48,14 @@ def main(params: dict[str, Any]) -> None:
     os._exit(0)  # A driver that hangs must not keep the process.
 
 
+def report_of(run: Callable[[Check], Findings], check: Check) -> Report:
+    return backlog.report_first_page(check.pages or {}) or run(check).report()
+
+
 def _check_of(request: dict[str, Any], target: Connection | None) -> Check:
     return Check(request["settings"], request["cursor"], request["from"] == "beginning", request["create_time"],
-                 request["timeout_ms"] / 1000, request["limit"], request["test"], target)
+                 request["timeout_ms"] / 1000, request["limit"], request["test"], target, request.get("pages"), request.get("position"),
+                 request["signal"])
 
 
 def _run_all(run: Callable[[Check], Findings], checks: list[Check]) -> list[Report | None]:
@@ -76,7 +86,7 @@ def _run_all(run: Callable[[Check], Findings], checks: list[Check]) -> list[Repo
 def _run_one(run: Callable[[Check], Findings], check: Check) -> Report:
     started = time.monotonic()
     try:
-        return run(check).report() | {"duration_ms": round((time.monotonic() - started) * 1000)}
+        return report_of(run, check) | {"duration_ms": round((time.monotonic() - started) * 1000)}
     except DataError as error:
         return {"error": str(error)}
     except Exception as error:  # One source must not fail the others.

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import dataclasses
 import json
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from tutti._data.drivers import require
 from tutti._data.errors import DataError
 from tutti._data.sources.check import Check, Findings
+from tutti._data.sources.iceberg_states import PartitionStates
 from tutti._data.sources.tables import Partition, Position, report_change
 
 _catalog = require("pyiceberg.catalog", "iceberg")
@@ -25,25 +25,32 @@ def run(check: Check) -> Findings:
     location = urllib.parse.urlsplit(table.location())
     is_remote = bool(location.netloc)
     findings = Findings(check, f"{location.scheme}://{location.netloc}" if is_remote else "file",
-                        location.path.lstrip("/") if is_remote else location.path)
+                        location.path.lstrip("/") if is_remote else location.path, has_backlog=True)
     position = Position(**check.cursor) if check.cursor else _first_position(check, table)
-    findings.cursor = dataclasses.asdict(position)
+    findings.cursor = position.to_cursor()
     target = table.snapshot_by_id(position.target) or table.current_snapshot()
-    if target is None or target.snapshot_id == position.snapshot:
+    if target is None:
         return findings
     uuid = str(table.metadata.table_uuid)
-    changes = _snapshots_since(table, target, position) if uuid == position.table else None
-    if changes is None:
-        partitions = _partitions(table, target, only_changed=False)
-    else:
-        # A `replace` compacts files and changes no data.
-        partitions = (partition for snapshot in changes if not snapshot.summary or snapshot.summary.operation.value != "replace"
-                      for partition in _partitions(table, snapshot, only_changed=True))
-    report_change(check, findings, position, target=target.snapshot_id, mark=target.sequence_number, partitions=partitions,
-                  is_reset=changes is None and position.snapshot is not None)
+    states = PartitionStates(check, table, position.snapshot if uuid == position.table else None, _entries)
+    if target.snapshot_id != position.snapshot:
+        changes = _snapshots_since(table, target, position) if uuid == position.table else None
+        report_change(check, findings, position, target=target.snapshot_id, mark=target.sequence_number,
+                      partitions=_changed_partitions(table, target, changes, states), is_reset=changes is None and position.snapshot is not None)
     if not findings.lag:
         findings.cursor["table"] = uuid
+        states.store(findings, target)
     return findings
+
+
+def _changed_partitions(table: Any, target: Any, changes: list[Any] | None, states: PartitionStates) -> Iterable[Partition]:
+    if changes is not None:
+        # A `replace` compacts files and changes no data.
+        return (partition for snapshot in changes if not snapshot.summary or snapshot.summary.operation.value != "replace"
+                for partition, _ in _entries(table, snapshot.manifests(table.io), snapshot.snapshot_id))
+    if (different := states.different_partitions(target)) is not None:
+        return different
+    return (partition for partition, _ in _entries(table, target.manifests(table.io)))
 
 
 def _load_table(check: Check) -> Any:
@@ -60,9 +67,14 @@ def _load_table(check: Check) -> Any:
 
 def _first_position(check: Check, table: Any) -> Position:
     uuid = str(table.metadata.table_uuid)
+    if check.position is not None and check.position.lstrip("-").isdecimal():
+        if (snapshot := table.snapshot_by_id(int(check.position))) is None:
+            raise DataError(f"the table has no snapshot {check.position}")
+        return Position(uuid, snapshot.snapshot_id, snapshot.sequence_number)
+    start_ms = check.start_ms("a snapshot ID or ")
     history = () if check.from_beginning else _snapshots.ancestors_of(table.current_snapshot(), table.metadata)
     for snapshot in history:
-        if snapshot.timestamp_ms <= check.create_time:
+        if snapshot.timestamp_ms <= start_ms:
             return Position(uuid, snapshot.snapshot_id, snapshot.sequence_number)
     return Position(uuid)
 
@@ -81,17 +93,18 @@ def _snapshots_since(table: Any, target: Any, position: Position) -> list[Any] |
     return None
 
 
-def _partitions(table: Any, snapshot: Any, *, only_changed: bool) -> Iterator[Partition]:
+def _entries(table: Any, manifests: Iterable[Any], changed_by: int | None = None) -> Iterator[tuple[Partition, str]]:
+    """The partition and path of the files that are live, or else of those that the snapshot `changed_by` has added or deleted."""
     source_types = {field_id: schema.find_type(field_id) for schema in table.schemas().values() for field_id in schema.field_ids}
-    for manifest in snapshot.manifests(table.io):
-        if only_changed and manifest.added_snapshot_id != snapshot.snapshot_id:
+    for manifest in manifests:
+        if changed_by not in (None, manifest.added_snapshot_id):
             continue
         fields = table.specs()[manifest.partition_spec_id].fields
-        for entry in manifest.fetch_manifest_entry(table.io, discard_deleted=not only_changed):
-            if not only_changed or (entry.status != _EXISTING and entry.snapshot_id == snapshot.snapshot_id):
+        for entry in manifest.fetch_manifest_entry(table.io, discard_deleted=changed_by is None):
+            if changed_by is None or (entry.status != _EXISTING and entry.snapshot_id == changed_by):
                 values = entry.data_file.partition
                 yield {field.name: _param(field, source_types[field.source_id], values[index])
-                       for index, field in enumerate(fields) if values[index] is not None}
+                       for index, field in enumerate(fields) if values[index] is not None}, entry.data_file.file_path
 
 
 def _param(field: Any, source_type: Any, value: Any) -> int | str:

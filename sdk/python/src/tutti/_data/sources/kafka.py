@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 import time
 from typing import Any
 
@@ -11,6 +12,7 @@ from tutti._data.errors import DataError
 from tutti._data.sources.check import Check, Findings
 
 _kafka = require("confluent_kafka", "kafka")
+_admin = require("confluent_kafka.admin", "kafka")
 
 _REQUIRED = {"enable.auto.commit": False, "enable.auto.offset.store": False, "auto.offset.reset": "error", "enable.partition.eof": True}
 _DEFAULTS = {"group.id": "tutti", "isolation.level": "read_committed", "fetch.wait.max.ms": 50, "queued.max.messages.kbytes": 4096}
@@ -26,27 +28,34 @@ def run(check: Check) -> Findings:
     try:
         settings = _DEFAULTS | connection.options | _REQUIRED | {"bootstrap.servers": servers, "error_cb": causes.append}
         with contextlib.closing(_kafka.Consumer(settings)) as consumer:
-            _read(check, consumer, topic, findings)
+            _read(check, consumer, connection.options | {"bootstrap.servers": servers}, findings)
     except _kafka.KafkaException as error:
         # Closing the consumer has delivered the cause of a timeout, such as a failed login.
         raise connection.error(f"cannot read the topic {topic}: {'; '.join(cause.str() for cause in [error.args[0], *causes[:1]])}") from None
     return findings
 
 
-def _read(check: Check, consumer: Any, topic: str, findings: Findings) -> None:
-    timeout = min(10, check.timeout / 3)
-    metadata = consumer.list_topics(topic, timeout).topics[topic]
-    if metadata.error:
-        raise _kafka.KafkaException(metadata.error)
-    ranges = {number: consumer.get_watermark_offsets(_kafka.TopicPartition(topic, number), timeout) for number in metadata.partitions}
-    offsets = {number: low for number, (low, _) in ranges.items()}
-    if check.cursor and check.cursor["topic"] == topic:
-        offsets |= {int(number): offset for number, offset in check.cursor["offsets"].items()}
-    elif not check.from_beginning:
-        for found in consumer.offsets_for_times([_kafka.TopicPartition(topic, number, check.create_time) for number in ranges], timeout):
-            high = ranges[found.partition][1]
-            offsets[found.partition] = min(found.offset, high) if found.offset >= 0 else high
-    _check_ranges(topic, offsets, ranges)
+def _read(check: Check, consumer: Any, client_settings: dict[str, Any], findings: Findings) -> None:
+    topic, timeout = check.settings["topic"], min(10, check.timeout / 3)
+    cluster = consumer.list_topics(topic, timeout)
+    if cluster.topics[topic].error:
+        raise _kafka.KafkaException(cluster.topics[topic].error)
+    cursor = check.cursor if check.cursor and check.cursor["topic"] == topic else {}
+    # The request goes to the controller, and would time out where the brokers name none.
+    has_id = bool(cursor.get("topic_id"))
+    topic_id = _topic_id(client_settings, topic, timeout, is_required=has_id) if has_id or cluster.controller_id in cluster.brokers else None
+    ranges = {number: consumer.get_watermark_offsets(_kafka.TopicPartition(topic, number), timeout) for number in cluster.topics[topic].partitions}
+    if cursor.get("cluster_id") not in (None, cluster.cluster_id):
+        raise DataError(f"the connection leads to another Kafka cluster, in which the offsets of the source mean nothing. Run "
+                        f"'{check.seek_command('now')}', or seek to beginning or to a time")
+    if not cursor:
+        offsets = _first_offsets(check, consumer, ranges, timeout)
+    else:
+        # All messages of a new partition, or of a topic that was created again, are new.
+        offsets = dict.fromkeys(ranges, 0)
+        if cursor.get("topic_id") in (None, topic_id):
+            offsets |= {int(number): offset for number, offset in cursor["offsets"].items()}
+    _check_ranges(check, offsets, ranges)
     unread = {number for number, (_, high) in ranges.items() if offsets[number] < high}
     consumer.assign([_kafka.TopicPartition(topic, number, offsets[number]) for number in unread])
     deadline = time.monotonic() + timeout
@@ -64,15 +73,46 @@ def _read(check: Check, consumer: Any, topic: str, findings: Findings) -> None:
         else:
             raise _kafka.KafkaException(message.error())
     findings.lag = sum(max(0, ranges[number][1] - offsets[number]) for number in unread)
-    findings.cursor = {"topic": topic, "offsets": {str(number): offsets[number] for number in sorted(offsets)}}
+    findings.cursor = {"topic": topic, "offsets": {str(number): offsets[number] for number in sorted(offsets)}, "topic_id": topic_id,
+                       "cluster_id": cluster.cluster_id}
 
 
-def _check_ranges(topic: str, offsets: dict[int, int], ranges: dict[int, tuple[int, int]]) -> None:
+def _topic_id(client_settings: dict[str, Any], topic: str, timeout: float, *, is_required: bool) -> str | None:
+    """None if the brokers have no topic IDs, as before Kafka 2.8."""
+    client = _admin.AdminClient(client_settings | {"log_level": 0})
+    try:
+        found = client.describe_topics(_kafka.TopicCollection([topic]), request_timeout=timeout)[topic].result().topic_id
+    except _kafka.KafkaException:
+        if is_required:
+            raise
+        return None
+    return str(found) if found.get_most_significant_bits() or found.get_least_significant_bits() else None
+
+
+def _first_offsets(check: Check, consumer: Any, ranges: dict[int, tuple[int, int]], timeout: float) -> dict[int, int]:
+    topic = check.settings["topic"]
+    if check.from_beginning:
+        return {number: low for number, (low, _) in ranges.items()}
+    start_ms = check.create_time
+    # A cursor of another topic means that the position was for that one.
+    if check.position is not None and check.cursor is None:
+        if re.fullmatch(r"\d+:\d+(,\d+:\d+)*", check.position):
+            offsets = {int(number): int(offset) for number, offset in (pair.split(":") for pair in check.position.split(","))}
+            if offsets.keys() != ranges.keys():
+                raise DataError(f"expected an offset for each partition of {topic}: {', '.join(map(str, sorted(ranges)))}")
+            return offsets
+        start_ms = check.start_ms("offsets such as 0:120,1:97, or ")
+    found = consumer.offsets_for_times([_kafka.TopicPartition(topic, number, start_ms) for number in ranges], timeout)
+    return {one.partition: ranges[one.partition][1] if one.offset < 0 else min(one.offset, ranges[one.partition][1]) for one in found}
+
+
+def _check_ranges(check: Check, offsets: dict[int, int], ranges: dict[int, tuple[int, int]]) -> None:
     for number, offset in offsets.items():
         low, high = ranges.get(number, (0, 0))
         if not low <= offset <= high:
-            raise DataError(f"partition {number} of {topic} has the offsets {low} to {high}, but the source is at {offset}, so messages "
-                            "may be lost. To continue, delete the source and push it again")
+            retained = ",".join(f"{one}:{offsets[one] if first <= offsets[one] <= end else first}" for one, (first, end) in sorted(ranges.items()))
+            raise DataError(f"partition {number} of {check.settings['topic']} has the offsets {low} to {high}, but the source is at {offset}, "
+                            f"so messages may be lost. To continue with those that Kafka still has, run '{check.seek_command(retained)}'")
 
 
 def _add_message(findings: Findings, message: Any) -> None:

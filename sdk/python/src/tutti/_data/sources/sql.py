@@ -1,43 +1,69 @@
 """New rows in the result of a query.
 
-The cursor has digests of the rows that the last check has returned and that were reported. With a cursor column, it also has the value up to
-which all rows were reported.
+The source remembers digests of the rows that the last check has returned and that were reported. With a cursor column, the cursor also has the
+value up to which all rows were reported, and what it needs to notice that the query now reads other data.
 """
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import datetime as dt
-import decimal
 import heapq
+import itertools
+import re
 import threading
-from collections.abc import Iterator
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
 
-from tutti._data import binding, drivers, scanner
+from tutti._data import drivers
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
-from tutti._data.results import to_text
-from tutti._data.sources.check import Check, Findings, Param, digest, to_param
+from tutti._data.sources.check import Check, Findings, digest, parse_time
+from tutti._data.sources.query import Query, Row, is_after, is_in_future, to_json
+from tutti._data.sources.seen import SEEN_MAX, load_seen, store_seen
 
-_REMEMBERED_ROWS_MAX = 20_000
+# Without pages, the digests have to fit into the cursor.
+_INLINE_DIGESTS_MAX = 20_000
+_COMMITS_PER_QUERY = 10
 
 
-class Row(NamedTuple):
-    position: Any  # the value of the cursor column, or 0
-    digest: str
-    params: dict[str, Param]
+@dataclasses.dataclass
+class Cursor:
+    """Release 0.3 has only the first three fields."""
+
+    column: str | None
+    value: Any
+    known: str = ""
+    columns: list[str] | None = None
+    query: str | None = None  # a digest
+    database: str | None = None
+    tables: list[str] | None = None
+    anchor: list[Any] | None = None  # an earlier value, and the digest of a row at `value`
+    is_caught_up: bool = False  # All rows of this query were known at some time, so any other row has appeared since.
 
 
 def run(check: Check) -> Findings:
     assert check.connection is not None, "a push requires the connection"
     with drivers.connect(check.connection, read_only=True) as database, _cancelled_after(check.timeout, database):
-        findings = Findings(check, database.namespace, check.settings.get("dataset", ""))
+        findings = Findings(check, database.namespace, check.settings.get("dataset", ""), has_backlog=True)
         database.begin(read_only=True)
-        cursor = check.cursor
-        if cursor is None or cursor["column"] != check.settings.get("cursor"):
-            cursor = _first_cursor(check, database)
-        findings.cursor = _report_new_rows(check, database, cursor, findings)
+        query = Query(check.settings, database)
+        if check.cursor is None:
+            cursor, before = _first_cursor(check, query)
+        else:
+            cursor = Cursor(**check.cursor)
+            before = load_seen(check) | dict.fromkeys(cursor.known.split())
+            _check_cursor(check, query, cursor, database.namespace)
+        text = digest([check.settings["query"]])
+        cursor.is_caught_up &= cursor.query == text
+        findings.is_recurrence = cursor.is_caught_up and check.settings.get("returning_rows") == "send"
+        known = _report_new_rows(check, query, cursor, before, findings)
+    if check.pages is not None:
+        store_seen(findings, [name for name in before if name in known] + [name for name in known if name not in before])
+    findings.cursor = dataclasses.asdict(dataclasses.replace(
+        cursor, known=" ".join(sorted(known)) if check.pages is None else "", columns=query.columns, query=text, database=database.namespace,
+        tables=query.tables, is_caught_up=cursor.is_caught_up or not findings.lag))
     return findings
 
 
@@ -52,91 +78,133 @@ def _cancelled_after(seconds: float, database: Database) -> Iterator[None]:
         timer.cancel()
 
 
-def _first_cursor(check: Check, database: Database) -> dict[str, Any]:
-    value, known = check.settings.get("start"), set[str]()
-    if not check.from_beginning:
-        newest = max((row.position for row in _query(check, database, value)), default=None)
-        if newest is not None:
-            value = _to_json(newest)
-            for row in _query(check, database, value):
-                if row.position <= newest:
-                    _remember(known, row)
-    return {"column": check.settings.get("cursor"), "value": value, "known": " ".join(known)}
+def _first_cursor(check: Check, query: Query) -> tuple[Cursor, dict[str, None]]:
+    """Also returns the digests of the rows that are skipped although the query returns them."""
+    cursor = Cursor(query.column, check.settings.get("start"))
+    known: dict[str, None] = {}
+    if check.from_beginning:
+        return cursor, known
+    if check.position is not None:
+        cursor.value = _parse_position(check)
+    while check.position is None and query.column:
+        past = (row for row in query.rows(cursor.value, looks_back=False) if not is_in_future(row.position))
+        if not _advance(cursor, max(past, key=lambda row: row.position, default=None)) or not query.has_inner_limit:
+            break
+    for row in query.rows(cursor.value):
+        if not query.column or not is_after(row.position, cursor.value) or (check.position is None and is_in_future(row.position)):
+            _remember(check, known, row)
+    return cursor, known
 
 
-def _report_new_rows(check: Check, database: Database, cursor: dict[str, Any], findings: Findings) -> dict[str, Any]:
-    before, known = set(cursor["known"].split()), set[str]()
-    positions = []
+def _parse_position(check: Check) -> Any:
+    text, start = str(check.position), check.settings.get("start")
+    if start is None:
+        raise DataError("a query without a cursor column can seek only to beginning or now")
+    if isinstance(start, int):
+        if not re.fullmatch(r"-?\d+(\.\d+)?", text):
+            raise DataError(f"expected a number, as in start, found {text!r:.100}")
+        return float(text) if "." in text else int(text)
+    if parse_time(start) and not parse_time(text):
+        raise DataError(f"expected a date or time, as in start, found {text!r:.100}")
+    return text
+
+
+def _advance(cursor: Cursor, row: Row | None) -> bool:
+    if row is None or to_json(row.position) == cursor.value or not is_after(row.position, cursor.value):
+        return False
+    cursor.anchor, cursor.value = [cursor.value, row.digest], to_json(row.position)
+    return True
+
+
+def _check_cursor(check: Check, query: Query, cursor: Cursor, namespace: str) -> None:
+    """Fails unless the value of the cursor means the same for this query and database."""
+    if cursor.column != query.column:
+        raise DataError(f"the cursor column has changed from {cursor.column or 'none'} to {query.column or 'none'}, so the source cannot tell "
+                        f"which rows it has sent. Run '{check.seek_command('now')}', or seek to beginning or to a value")
+    if not query.column or cursor.value == check.settings.get("start"):
+        return
+    if is_in_future(cursor.value, dt.timedelta(days=366)):
+        raise DataError(f"the cursor is at {cursor.value}, in the future, so new rows are missed. Run '{check.seek_command('VALUE')}' with the "
+                        f"{cursor.column} of the last row that was sent")
+    has_other_tables = cursor.tables and query.tables and set(cursor.tables).isdisjoint(query.tables)
+    if cursor.database in (None, namespace) and not has_other_tables:
+        return
+    if not cursor.anchor or not sum(row.digest_of(cursor.columns or ()) == cursor.anchor[1] for row in query.rows(cursor.anchor[0])):
+        raise DataError(f"the query reads another database or table, and the last row that was sent is not found there. To continue after "
+                        f"it, run '{check.seek_command(cursor.value)}'; or seek to beginning or now")
+
+
+def _known_test(check: Check, query: Query, cursor: Cursor, before: dict[str, None]) -> Callable[[Row], bool]:
+    def is_known(row: Row) -> bool:
+        if cursor.columns is None or cursor.columns == query.columns:
+            return row.digest in before
+        if set(cursor.columns) <= set(query.columns):
+            return row.digest_of(cursor.columns) in before
+        if before and not (query.column and is_after(row.position, cursor.value)):
+            missing = min(set(cursor.columns) - set(query.columns))
+            raise DataError(f"the query no longer returns the column {missing}, so the source cannot tell which rows it has sent. Restore the "
+                            f"column, or run '{check.seek_command(cursor.value if query.column else 'now')}'")
+        return False
+
+    return is_known
+
+
+def _complete_rows(query: Query, value: Any, is_known: Callable[[Row], bool]) -> tuple[Iterable[Row], Row | None]:
+    """The rows, and one of those with the lowest value that may be incomplete.
+
+    A LIMIT may cut rows with one value apart, or be used up by rows that were sent. It is doubled until it gets beyond both."""
+    size = query.page_size
+    while size is not None and size <= SEEN_MAX:
+        rows = list(query.rows(value, size))
+        if len(rows) < size:
+            return rows, None
+        if any(first.position > second.position for first, second in itertools.pairwise(rows)):
+            break
+        if any(row.position < rows[-1].position and is_after(row.position, value) and not is_known(row) for row in rows):
+            return [row for row in rows if row.position < rows[-1].position or is_known(row)], rows[-1]
+        size *= 2
+    if query.column and query.has_inner_limit:
+        return (row for looks_back in (True, False) for row in query.rows(value, looks_back=looks_back)), None
+    return query.rows(value), None
+
+
+def _report_new_rows(check: Check, query: Query, cursor: Cursor, before: dict[str, None], findings: Findings) -> dict[str, None]:
+    """Advances `cursor`, and returns the digests to remember."""
+    is_known = _known_test(check, query, cursor, before)
+    rows, first_left = _complete_rows(query, cursor.value, is_known)
+    known: dict[str, None] = {}
+    reported: list[Row] = []
 
     def new_rows() -> Iterator[Row]:
-        for row in _query(check, database, cursor["value"]):
-            if row.digest not in before:
+        for row in rows:
+            if not is_known(row):
                 findings.lag += 1
                 yield row
             elif row.digest not in known:
-                _remember(known, row)
-                positions.append(row.position)
+                _remember(check, known, row)
+                reported.append(row._replace(params={}))
 
-    first_left = None
-    for row in heapq.nsmallest(check.limit + 1, new_rows(), key=lambda row: row.position):
-        if findings.is_full():
+    count = check.limit * (1 if check.pages is None else _COMMITS_PER_QUERY)
+    for index, row in enumerate(heapq.nsmallest(count + 1, new_rows(), key=lambda row: row.position)):
+        if index == count or findings.is_full():
             first_left = row
             break
-        findings.add_event(row.digest, row.params)
+        if row.digest not in known:
+            findings.add_event(row.digest, row.params)
+            _remember(check, known, row)
+            reported.append(row)
         findings.lag -= 1
-        _remember(known, row)
-        positions.append(row.position)
-    # A query with `>` would not return the other rows of the same value again.
-    complete = [position for position in positions if first_left is None or position < first_left.position]
-    value = _to_json(max(complete)) if complete and len(findings) else cursor["value"]
-    return {"column": cursor["column"], "value": value, "known": " ".join(sorted(known))}
+    if cursor.columns not in (None, query.columns):
+        cursor.anchor = None
+    # A query with `>` would not return the other rows of the same value again. After a row from the future, it would return none.
+    complete = (row for row in reported if (first_left is None or row.position < first_left.position) and not is_in_future(row.position))
+    has_advanced = query.column and _advance(cursor, max(complete, key=lambda row: row.position, default=None))
+    findings.more = first_left is not None or bool(has_advanced and query.has_inner_limit)
+    return known
 
 
-def _remember(known: set[str], row: Row) -> None:
-    known.add(row.digest)
-    if len(known) > _REMEMBERED_ROWS_MAX:
-        raise DataError(f"the query returns more than {_REMEMBERED_ROWS_MAX:,} rows again and again; set cursor to a column that grows, "
+def _remember(check: Check, known: dict[str, None], row: Row) -> None:
+    known[row.digest] = None
+    if len(known) > (limit := _INLINE_DIGESTS_MAX if check.pages is None else SEEN_MAX):
+        raise DataError(f"the query returns more than {limit:,} rows again and again; set cursor to a column that grows, "
                         "filter by :cursor, or shorten lookback")
-
-
-def _query(check: Check, database: Database, value: Any) -> Iterator[Row]:
-    column = check.settings.get("cursor")
-    statements = scanner.split(check.settings["query"], database.dialect)
-    if len(statements) != 1 or not statements[0].is_read_only:
-        raise DataError("query must be one statement that only reads")
-    if column and "cursor" not in statements[0].names:
-        raise DataError(f"the query does not use :cursor; add a condition such as WHERE {column} > :cursor")
-    result = database.run(statements[0], binding.Bindings({"cursor": _look_back(value, check.settings)} if column else {}))
-    names = [each.name for each in result.columns]
-    if len(set(names)) < len(names):
-        raise DataError(f"the columns of the query need different names, but they are {', '.join(names)}")
-    if column and column not in names:
-        raise DataError(f"the query does not return the cursor column {column}; its columns are {', '.join(names)}")
-    for values in result.rows:
-        position = values[names.index(column)] if column else 0
-        if position is None:
-            raise DataError(f"the cursor column {column} is NULL in a row")
-        params = {name: to_param(item) for name, item in zip(names, values, strict=True) if item is not None}
-        yield Row(position, digest(map(repr, params.items())), params)
-
-
-def _to_json(position: Any) -> Any:
-    # Some databases return all integers as NUMERIC.
-    if isinstance(position, decimal.Decimal) and position.is_finite() and position == int(position) and abs(position) < 2**63:
-        return int(position)
-    return position if isinstance(position, int | float) else to_text(position)
-
-
-def _look_back(value: Any, settings: dict[str, Any]) -> Any:
-    if "lookback" in settings:
-        if not isinstance(value, int | float):
-            raise DataError(f"lookback is a number, but the cursor is {value!r}; write a duration such as 10min")
-        return value - settings["lookback"]
-    if "lookback_ms" not in settings:
-        return value
-    try:
-        moment = dt.datetime.fromisoformat(value.replace("Z", "+00:00")) - dt.timedelta(milliseconds=settings["lookback_ms"])
-    except (AttributeError, ValueError):
-        raise DataError(f"lookback is a duration, but the cursor {value!r} is not an ISO date or time") from None
-    # SQLite compares times as strings, so the form is kept.
-    return moment.isoformat(value[10]) if len(value) > 10 else moment.date().isoformat()

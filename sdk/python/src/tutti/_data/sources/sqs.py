@@ -1,8 +1,13 @@
-"""Messages of an SQS queue. The cursor has their receipt handles, so the next check deletes them, which is after the commit."""
+"""Messages of an SQS queue.
+
+The server puts the receipt handles of the messages that it could decode into the cursor. So the next check deletes only those, and after their
+commit. `left` counts down the messages that were waiting, so that unreadable ones, which come again and again, cannot keep the source busy.
+"""
 
 from __future__ import annotations
 
 import urllib.parse
+from typing import Any
 
 from tutti._data import s3
 from tutti._data.sources.check import Check, Findings
@@ -19,25 +24,42 @@ def run(check: Check) -> Findings:
         url = queue if "://" in queue else client.get_queue_url(QueueName=queue)["QueueUrl"]
         location = urllib.parse.urlsplit(url)
         findings = Findings(check, f"sqs://{location.netloc}", location.path.strip("/"))
-        committed = check.cursor["handles"] if check.cursor and check.cursor["queue"] == url else []
-        for start in range(0, len(committed), _BATCH):
+        cursor = check.cursor if check.cursor and check.cursor["queue"] == url else {"handles": []}
+        for start in range(0, len(cursor["handles"]), _BATCH):
             # A message that is not deleted comes again, and is dropped by its ID.
             client.delete_message_batch(QueueUrl=url, Entries=[{"Id": str(number), "ReceiptHandle": handle}
-                                                               for number, handle in enumerate(committed[start:start + _BATCH])])
-        attributes = client.get_queue_attributes(QueueUrl=url, AttributeNames=["ApproximateNumberOfMessages"])["Attributes"]
+                                                               for number, handle in enumerate(cursor["handles"][start:start + _BATCH])])
+        attributes = client.get_queue_attributes(QueueUrl=url, AttributeNames=["ApproximateNumberOfMessages", "RedrivePolicy"])["Attributes"]
         waiting = int(attributes["ApproximateNumberOfMessages"])
-        handles: list[str] = []
-        while not findings.is_full() and len(handles) < _MESSAGES_MAX:
-            # Without a wait, SQS samples only some of its servers.
-            messages = client.receive_message(QueueUrl=url, MaxNumberOfMessages=_BATCH, WaitTimeSeconds=int(waiting > len(handles)),
-                                              **({"VisibilityTimeout": 0} if check.is_test else {})).get("Messages", [])
-            for message in messages:
-                if not findings.is_full():
-                    findings.add_message(message["MessageId"], message["Body"].encode(), {})
-                    handles.append(message["ReceiptHandle"])
-            if not messages or check.is_test:
-                break
-    findings.cursor = {"queue": url, "handles": handles}
-    findings.more = bool(handles)
-    findings.lag = max(0, waiting - len(handles)) if handles else 0
+        if check.is_test:
+            # Each receipt counts towards the dead-letter queue.
+            if not attributes.get("RedrivePolicy"):
+                _peek(client, url, waiting, findings)
+            findings.lag = max(0, waiting - len(findings))
+            return findings
+        count = _receive(client, url, waiting, findings)
+    left = max(0, (cursor.get("left") or waiting) - count) if count else 0
+    findings.cursor = {"queue": url, "handles": [], "left": left}
+    findings.lag = max(0, waiting - count) if left else 0
     return findings
+
+
+def _peek(client: Any, url: str, waiting: int, findings: Findings) -> None:
+    response = client.receive_message(QueueUrl=url, MaxNumberOfMessages=_BATCH, WaitTimeSeconds=int(waiting > 0), VisibilityTimeout=0)
+    for message in response.get("Messages", []):
+        findings.add_message(message["MessageId"], message["Body"].encode(), {})
+
+
+def _receive(client: Any, url: str, waiting: int, findings: Findings) -> int:
+    received: set[str] = set()
+    while not findings.is_full() and len(received) < _MESSAGES_MAX:
+        # Without a wait, SQS samples only some of its servers.
+        response = client.receive_message(QueueUrl=url, MaxNumberOfMessages=_BATCH, WaitTimeSeconds=int(waiting > len(received)))
+        messages = [message for message in response.get("Messages", []) if message["MessageId"] not in received]
+        if not messages:
+            break
+        for message in messages:
+            if not findings.is_full():
+                findings.add_message(message["MessageId"], message["Body"].encode(), {}, message["ReceiptHandle"])
+                received.add(message["MessageId"])
+    return len(received)

@@ -72,6 +72,7 @@ def group(state: Any, name: str | None = None) -> None:
 @click.option("--workflow-timeout", type=int, help="The timeout of a run, in seconds.")
 @click.option("--python", help="The path of the Python program on the nodes.")
 @click.option("--secret", "secrets", multiple=True, help="VARIABLE=NAME: pass a Tutti secret to all steps. Can be repeated.")
+@click.option("--pods", "use_pods", is_flag=True, help="Run the steps that have @kubernetes in pods, instead of on the nodes.")
 @click.option("--ignore-attribute", "ignored_attributes", multiple=True,
               help="Deploy although @kubernetes or @batch sets this attribute, such as image. Can be repeated.")
 @click.option("--finish-signal/--no-finish-signal", default=True, help="Send the signal that @trigger_on_finish waits for.")

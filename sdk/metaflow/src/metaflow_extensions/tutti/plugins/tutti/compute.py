@@ -1,4 +1,4 @@
-"""Translates `@resources`, `@kubernetes` and `@batch`. Every task is a process on a node, so the last two count as `@resources`."""
+"""Translates `@resources`, `@kubernetes` and `@batch`. For a task that is a process on a node, the last two count as `@resources`."""
 
 from __future__ import annotations
 
@@ -19,22 +19,23 @@ def _decorators(node: Any, *names: str) -> list[Any]:
     return [decorator for decorator in node.decorators if decorator.name in names]
 
 
-def _written_attributes(decorator: Any) -> dict[str, Any]:
+def written_attributes(decorator: Any) -> dict[str, Any]:
     """Without Metaflow's defaults."""
     return {name: value for name, value in decorator.attributes.items() if value and name in decorator._user_defined_attributes}
 
 
 def _requests(node: Any, name: str) -> list[int]:
-    written = map(_written_attributes, _decorators(node, "resources", *REMOTE_DECORATORS))
+    written = map(written_attributes, _decorators(node, "resources", *REMOTE_DECORATORS))
     return [int(float(attributes[name])) for attributes in written if name in attributes]
 
 
 def check_remote_attributes(node: Any, ignored: Collection[str]) -> None:
     for decorator in _decorators(node, *REMOTE_DECORATORS):
-        if names := sorted(set(_written_attributes(decorator)) - _HARMLESS - set(ignored)):
+        if names := sorted(set(written_attributes(decorator)) - _HARMLESS - set(ignored)):
             options = " ".join(f"--ignore-attribute {name}" for name in names)
             raise MetaflowException(f"The step *{node.name}* sets *{', '.join(names)}* in *@{decorator.name}*, but on Tutti it runs as a process "
-                                    f"on a node. If the nodes provide what the step needs, deploy with: {options}")
+                                    f"on a node. If the nodes provide what the step needs, deploy with: {options}"
+                                    + (". To run it in a pod, deploy with --pods" if decorator.name == "kubernetes" else ""))
 
 
 def skip_client_checks(flow: Any) -> None:

@@ -16,7 +16,7 @@ from metaflow.plugins.aws.step_functions.production_token import new_token
 
 from tutti._http.settings import load_settings
 
-from . import bundle, compute, parameters, triggers
+from . import bundle, compute, parameters, pods, triggers
 from .definition import GraphTranslator, hook_steps
 from .deployment import TAG
 from .steps import Json, StepFactory, check_supported
@@ -35,6 +35,7 @@ class Options:
     workflow_timeout: int | None
     python: str | None
     secrets: tuple[str, ...]
+    use_pods: bool
     ignored_attributes: tuple[str, ...]
     finish_signal: bool
 
@@ -74,17 +75,27 @@ def _shared_secrets(options: Options) -> dict[str, str]:
     return dict(entry.split("=", 1) for entry in options.secrets)
 
 
+def _runs_in_pod(node: Any, options: Options) -> bool:
+    return options.use_pods and pods.pod_decorator(node) is not None
+
+
 def _check(state: Any, options: Options) -> None:
     if state.environment.TYPE not in ("local", "conda", "pypi"):
         raise MetaflowException(f"*--environment={state.environment.TYPE}* is not supported on Tutti. Lock the dependencies with uv instead.")
     for node in state.graph:
         check_supported(node)
-        compute.check_remote_attributes(node, options.ignored_attributes)
+        check_attributes = pods.check_attributes if _runs_in_pod(node, options) else compute.check_remote_attributes
+        check_attributes(node, options.ignored_attributes)
+    if options.use_pods and not any(_runs_in_pod(node, options) for node in state.graph):
+        raise MetaflowException("--pods has no effect, because no step has *@kubernetes*. To add it to all steps, use --with kubernetes.")
 
 
-def _warnings(state: Any, events: list[Json], secrets: dict[str, str]) -> Iterator[str]:
+def _warnings(state: Any, events: list[Json], secrets: dict[str, str], options: Options) -> Iterator[str]:
     for node in state.graph:
-        yield from compute.warnings(node)
+        if not _runs_in_pod(node, options):
+            yield from compute.warnings(node)
+    if options.use_pods and state.metadata.TYPE == "local":
+        yield "Local metadata is lost with a pod, so Metaflow's client will not list the tasks that ran in pods. Use a metadata service."
     for name in bundle.withheld_variables():
         if name not in secrets:
             yield f"Steps do not get your setting *{name}*. If they need it, store it as a secret and add --secret {name}=NAME."
@@ -97,7 +108,7 @@ def build_push(state: Any, previous: Json, options: Options) -> tuple[Json, byte
     """The definition and its bundle. `previous` is what the last deployment stored, or empty."""
     _check(state, options)
     schedules, events, secrets = triggers.schedules(state.flow), triggers.events(state.flow), _shared_secrets(options)
-    for warning in _warnings(state, events, secrets):
+    for warning in _warnings(state, events, secrets, options):
         state.echo(warning, indent=True)
     defaults = parameters.default_values(state.flow, is_scheduled=bool(schedules))
     token = _production_token(state.workflow_id, previous.get("production_token"), options)
@@ -109,7 +120,8 @@ def build_push(state: Any, previous: Json, options: Options) -> tuple[Json, byte
                 "namespace": f"production:{token}" if options.user_namespace is None else options.user_namespace}
     lock = bundle.project_lock()
     code = bundle.build(state, settings, token, lock)
-    factory = StepFactory(code.sha256, _interpreter(state, options, lock is not None), _conda_interpreters(state), secrets)
+    pod_steps = {node.name: pods.pod_params(node, options.ignored_attributes) for node in state.graph if _runs_in_pod(node, options)}
+    factory = StepFactory(code.sha256, _interpreter(state, options, lock is not None), _conda_interpreters(state), secrets, pod_steps)
     steps = GraphTranslator(state.graph, factory, options.max_workers, options.finish_signal).steps(list(defaults), events)
     workflow = {"tutti": 1, "id": state.workflow_id, "description": state.graph.doc[:1000] or None, "tags": [{"name": TAG}],
                 "timeout": options.workflow_timeout, "schedule": schedules,

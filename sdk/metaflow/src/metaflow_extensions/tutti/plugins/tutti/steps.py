@@ -70,13 +70,10 @@ def _secret_ids(node: Any) -> list[str]:
     return ids
 
 
-def _process_params(node: Any) -> Json:
-    params = resource_params(node)
+def _environment_params(node: Any) -> Json:
     variables = {name: str(value).replace("$", "$$") for decorator in node.decorators if decorator.name == "environment"
                  for name, value in decorator.attributes["vars"].items()}
-    if variables:
-        params["env"] = {"type": "STRING_MAP", "value": variables}
-    return params
+    return {"env": {"type": "STRING_MAP", "value": variables}} if variables else {}
 
 
 @dataclasses.dataclass
@@ -85,6 +82,7 @@ class StepFactory:
     interpreter: str | None
     step_interpreters: dict[str, str]
     secrets: dict[str, str]  # For all steps: the name of a secret by the name of its variable.
+    pods: dict[str, Json]  # The parameters of the steps that run in pods, by their names.
 
     def call(self, step_id: str, function: str, arguments: Json, retry: Json) -> Json:
         """A step that calls a function of the bootstrap module."""
@@ -104,7 +102,9 @@ class StepFactory:
         if retry_counts(node)[1]:
             arguments["error_retries"] = expression("params.getFromStep('MAESTRO_STEP_ERROR_RETRIES')", "LONG")
         step = self.call(node.name, "run_task", arguments, _retry(node))
-        step["params"] |= _process_params(node)
+        if node.name in self.pods:
+            step["params"].pop("interpreter", None)
+        step["params"] |= (self.pods.get(node.name) or resource_params(node)) | _environment_params(node)
         for secret_id in _secret_ids(node):
             step.setdefault("secrets", {})[secret_variable(secret_id)] = {"secret": secret_id}
         return step | {"timeout": get_run_time_limit_for_task(node.decorators) + _TIMEOUT_MARGIN_SECONDS}

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <boost/json/array.hpp>
+
+#include <chrono>
+#include <mutex>
+
+namespace tutti::backup {
+
+class backup_service;
+
+} // namespace tutti::backup
+
+namespace tutti::actors {
+
+class node;
+
+/// What is wrong with the cluster itself, as items of `GET /attention`. Thread-safe.
+class platform_problems {
+public:
+  platform_problems(node& owner, backup::backup_service& backups)
+    : node_(owner),
+      backups_(backups) {}
+
+  /// One caller at a time asks the other nodes, at most once a second. The others get the last
+  /// list.
+  boost::json::array current();
+
+private:
+  void add_members(boost::json::array& out) const;
+  void add_executors(boost::json::array& out) const;
+  void add_backup(boost::json::array& out) const;
+
+  node& node_;
+  backup::backup_service& backups_;
+  std::mutex mutex_;
+  boost::json::array latest_;
+  bool is_refreshing_ = false;
+  std::chrono::steady_clock::time_point next_refresh_{};
+};
+
+} // namespace tutti::actors

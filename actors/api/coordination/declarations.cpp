@@ -1,0 +1,101 @@
+#include "actors/api/coordination/declarations.hpp"
+
+#include "actors/api/security/permissions.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/http/filters.hpp"
+#include "runtime/dsl/signals/declaration_reader.hpp"
+#include "runtime/engine/views/partitions/declared_signals.hpp"
+
+namespace tutti::http {
+
+namespace {
+
+engine::views::json_result list_signal_declarations(const api_deps& deps, const request& req) {
+  filter_reader filters{req, deps.now()};
+  const auto cursor = filters.text("cursor");
+  const auto size = static_cast<std::size_t>(filters.number("first", 50, 1, 200));
+  if (auto valid = filters.check(); !valid)
+    return valid.error();
+  auto rows = deps.rows;
+  rows.visible = visibility_for(req.rights);
+  engine::views::survey::reader read{rows};
+  const auto found = list_declarations(read, cursor, size + 1);
+  boost::json::array elements;
+  std::string end_cursor;
+  for (std::size_t i = 0; i < std::min(found.size(), size); ++i) {
+    elements.emplace_back(declaration_json(read, found[i], deps.now()));
+    end_cursor = found[i].name;
+  }
+  return read.finish(
+    engine::views::survey::page_of(std::move(elements), end_cursor, found.size() > size));
+}
+
+engine::views::json_result show_signal_declaration(const api_deps& deps,
+                                                   const std::string& signal) {
+  engine::views::survey::reader read{deps.rows};
+  auto found = signal_declaration_json(read, signal, deps.now());
+  if (!found && !read.failed())
+    return error{ec::not_found, "signal [" + signal + "] has no declaration"};
+  return read.finish(std::move(found).value_or(boost::json::object{}));
+}
+
+void push_signal_declaration(const deps_ptr& deps, const request& req, const responder& to) {
+  auto declaration = dsl::read_signal_declaration(req.body);
+  if (!declaration)
+    return reply(to, declaration.error());
+  const auto signal = declaration->name;
+  if (const auto allowed = req.rights ? req.rights->require(
+                             {{access::role::edit, access::resource::signal, signal}, ""})
+                                      : status{unit{}};
+      !allowed)
+    return reply(to, allowed.error());
+  declaration->author = req.user.empty() ? "unknown" : req.user;
+  deps->ask(engine::signal_entity(signal),
+            engine::make_message(engine::declare_signal{.declaration = std::move(*declaration)}),
+            [deps, to, signal](const result<engine::answer>& stored) {
+              if (!stored)
+                return reply(to, stored.error());
+              // A read may wait for another node, which the thread of a response must not.
+              deps->later(std::chrono::milliseconds{0}, [deps, to, signal] {
+                const auto session = deps->read_session();
+                reply(to, show_signal_declaration(*deps, signal));
+              });
+            });
+}
+
+void delete_signal_declaration(const api_deps& deps, const request& req, const responder& to) {
+  const auto& signal = *find_value(req.path_vars, "signalName");
+  if (const auto stored = show_signal_declaration(deps, signal); !stored)
+    return reply(to, stored);
+  deps.ask(engine::signal_entity(signal), engine::make_message(engine::declare_signal{}),
+           [to, signal](const result<engine::answer>& deleted) {
+             to(deleted ? json_response(boost::json::object{{"name", signal}, {"deleted", true}})
+                        : to_response(deleted.error()));
+           });
+}
+
+} // namespace
+
+void add_declaration_routes(route_table& to, const deps_ptr& deps) {
+  const std::string all = "/api/v3/signal-declarations";
+  const auto one = all + "/{signalName}";
+  constexpr auto resource = access::resource::signal;
+  to.add(needs::filtered(resource),
+         {"GET", all, [deps](const request& req, const responder& answer) {
+            reply(answer, list_signal_declarations(*deps, req));
+          }});
+  to.add(needs::in_handler(access::role::edit, resource),
+         {"POST", all, [deps](const request& req, const responder& answer) {
+            push_signal_declaration(deps, req, answer);
+          }});
+  add_read(to, needs::named(access::role::view, resource, "signalName"), one,
+           [deps](param_reader& read) {
+             return show_signal_declaration(*deps, read.required_text("signalName"));
+           });
+  to.add(needs::named(access::role::edit, resource, "signalName"),
+         {"DELETE", one, [deps](const request& req, const responder& answer) {
+            delete_signal_declaration(*deps, req, answer);
+          }});
+}
+
+} // namespace tutti::http

@@ -1,0 +1,162 @@
+#include "actors/executors/blobs/owned_store.hpp"
+
+#include "actors/shard/records/cluster_id.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/base/reason.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/engine/blob/reasons.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <fmt/format.h>
+
+namespace tutti::blobs {
+
+namespace {
+
+constexpr auto store_claim_table = "blob-store";
+constexpr auto store_claim_key = "claim";
+/// After this time, another location may replace one whose marker was never written.
+constexpr std::int64_t store_claim_timeout_ms = 30'000;
+
+/// Says that the cluster has a blob store. It precedes the marker, so that two members with
+/// different locations do not both mark theirs. Stored: append members only.
+struct store_claim {
+  std::string location{};
+  std::int64_t time_ms = 0;
+  bool is_marked = false;
+
+  template <class Self = store_claim>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "location", &Self::location), field(2, "time_ms", &Self::time_ms),
+                      field(3, "is_marked", &Self::is_marked));
+  }
+};
+
+} // namespace
+
+std::string owner_in_marker(std::string_view content) {
+  return std::string{trimmed(content, " \t\r\n\xEF\xBB\xBF")};
+}
+
+std::string foreign_store_message(std::string_view location) {
+  return fmt::format("the blob store {} belongs to another node or cluster; choose another "
+                     "location. If its owner is gone permanently, delete the file {} there",
+                     location, owner_marker);
+}
+
+owned_store::owned_store(std::unique_ptr<markable_store> store, owner_deps deps)
+  : store_(std::move(store)),
+    deps_(std::move(deps)) {}
+
+status owned_store::verify() {
+  if (is_verified_ || !deps_.is_enabled())
+    return unit{};
+  const auto checks_before = finished_checks_.load();
+  const std::lock_guard guard{check_lock_};
+  // Callers that waited for a check share its result, or an outage would delay each in turn.
+  if (is_verified_ || finished_checks_ != checks_before)
+    return last_check_;
+  last_check_ = check_owner();
+  ++finished_checks_;
+  if (last_check_) {
+    const std::lock_guard rejection_guard{rejection_lock_};
+    rejection_.reset();
+    is_verified_ = true;
+  } else if (last_check_.error().code != ec::disk_full) {
+    last_check_ = with_reason({ec::unavailable, last_check_.error().message},
+                              error_reason::blob_store_unavailable);
+  }
+  return last_check_;
+}
+
+status owned_store::check_owner() {
+  // Before the marker is read: a claim that is marked then proves that the marker was there.
+  const auto stored = deps_.records->get(store_claim_table, store_claim_key);
+  if (!stored)
+    return stored.error();
+  const auto claim = *stored ? model::decode<store_claim>((*stored)->value) : store_claim{};
+  const auto marker = claim ? store_->read_marker() : claim.error();
+  const auto id = marker ? actors::cluster_id(*deps_.records, deps_.make_uuid()) : marker.error();
+  if (!id)
+    return id.error();
+  const auto owner = owner_in_marker(*marker);
+  if (owner == *id)
+    return claim->is_marked ? unit{} : record_claim(true);
+  if (!owner.empty())
+    return reject(foreign_store_message(deps_.location));
+  if (deps_.in_cluster && claim->is_marked)
+    return reject(fmt::format(
+      "{} is not the blob store of this cluster, which was set up at {}: it has no file {}. "
+      "Correct the option blob-store or the mount. To use this location, move that file there with "
+      "the blobs, or create it with the content {}",
+      deps_.location, claim->location, owner_marker, *id));
+  if (deps_.in_cluster && *stored && claim->location != deps_.location
+      && deps_.now_ms() - claim->time_ms < store_claim_timeout_ms)
+    return error{ec::unavailable, "another member is setting up the blob store " + claim->location};
+  if (!*stored || claim->location != deps_.location) {
+    auto ok = record_claim(false, *stored ? (*stored)->version : 0);
+    // Members usually start together, and find each other's claim for the same location.
+    if (!ok)
+      return ok.error().code == ec::conflict ? check_owner() : ok;
+  }
+  const auto ok = store_->write_marker(*id + '\n');
+  return ok ? record_claim(true) : ok;
+}
+
+status owned_store::record_claim(bool is_marked, std::optional<std::int64_t> version) {
+  const store_claim claim{deps_.location, deps_.now_ms(), is_marked};
+  const auto written = deps_.records->write_and_wait(
+    {{store_claim_table, store_claim_key, model::encode(claim), version}});
+  return written ? status{unit{}} : written.error();
+}
+
+error owned_store::reject(std::string message) {
+  const std::lock_guard guard{rejection_lock_};
+  if (!rejection_ || rejection_->message != message)
+    log::error("blob-store-rejected", {{"why", message}});
+  rejection_ = with_reason({ec::unavailable, std::move(message)},
+                           error_reason::blob_store_unavailable);
+  return *rejection_;
+}
+
+std::optional<error> owned_store::rejection() const {
+  const std::lock_guard guard{rejection_lock_};
+  return rejection_;
+}
+
+/// Objects are named by their digest, so any store may be read. But one that is missing in the
+/// wrong store is not lost.
+template <class T>
+result<T> owned_store::unless_rejected(result<T> outcome) {
+  if (!outcome && outcome.error().code == ec::not_found)
+    if (auto ok = verify(); !ok)
+      return ok.error();
+  return outcome;
+}
+
+result<std::int64_t> owned_store::size_of(const std::string& key) {
+  return unless_rejected(store_->size_of(key));
+}
+
+result<std::string> owned_store::read(const std::string& key, std::int64_t offset,
+                                      std::int64_t length) {
+  return unless_rejected(store_->read(key, offset, length));
+}
+
+status owned_store::put(const std::string& key, const std::filesystem::path& file,
+                        std::int64_t size, const std::string& sha256) {
+  const auto ok = verify();
+  return ok ? store_->put(key, file, size, sha256) : ok;
+}
+
+result<bool> owned_store::erase_some(const std::string& directory) {
+  const auto ok = verify();
+  return ok ? store_->erase_some(directory) : ok.error();
+}
+
+void owned_store::stop() {
+  store_->stop();
+}
+
+} // namespace tutti::blobs

@@ -1,0 +1,68 @@
+#pragma once
+
+#include "actors/executors/blobs/object_store.hpp"
+#include "actors/shard/records/record_store.hpp"
+
+#include <atomic>
+#include <mutex>
+
+namespace tutti::blobs {
+
+struct owner_deps {
+  std::string location{}; ///< the option `blob-store`
+  bool in_cluster = false;
+  std::shared_ptr<actors::record_store> records{};
+  /// False while some member runs an older release.
+  std::function<bool()> is_enabled{};
+  std::function<std::string()> make_uuid{};
+  std::function<std::int64_t()> now_ms{};
+};
+
+/// A store that is changed only after it has proved to be that of this cluster
+/// (docs/develop/decisions/0071-parallel-backups-and-store-identity.md).
+class owned_store final : public object_store {
+public:
+  owned_store(std::unique_ptr<markable_store> store, owner_deps deps);
+
+  /// Compares the store's marker with the cluster's ID, and marks the store if the cluster has none
+  /// yet. After a success it returns immediately.
+  status verify();
+
+  bool is_verified() const { return is_verified_; }
+
+  /// Why the store is known not to be that of this cluster. It does not block.
+  std::optional<error> rejection() const;
+
+  status put(const std::string& key, const std::filesystem::path& file, std::int64_t size,
+             const std::string& sha256) override;
+  result<std::int64_t> size_of(const std::string& key) override;
+  result<std::string> read(const std::string& key, std::int64_t offset,
+                           std::int64_t length) override;
+  result<bool> erase_some(const std::string& directory) override;
+  void stop() override;
+
+private:
+  status check_owner();
+  status record_claim(bool is_marked, std::optional<std::int64_t> version = {});
+  error reject(std::string message);
+
+  template <class T>
+  result<T> unless_rejected(result<T> outcome);
+
+  std::unique_ptr<markable_store> store_;
+  owner_deps deps_;
+  std::atomic<bool> is_verified_{false};
+  std::atomic<std::uint64_t> finished_checks_{0};
+  std::mutex check_lock_;
+  status last_check_ = unit{};
+  mutable std::mutex rejection_lock_;
+  std::optional<error> rejection_;
+};
+
+/// The ID in the content of a marker, which an operator may have written with an editor.
+std::string owner_in_marker(std::string_view content);
+
+/// Why a store with the marker of another cluster cannot be used, and what to do.
+std::string foreign_store_message(std::string_view location);
+
+} // namespace tutti::blobs

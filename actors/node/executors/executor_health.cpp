@@ -1,0 +1,50 @@
+#include "actors/node/executors/executor_health.hpp"
+
+#include "actors/executors/process/unique_fd.hpp"
+
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <system_error>
+
+namespace tutti::actors {
+
+std::string find_disk_problem(const std::filesystem::path& data, std::int64_t reserve_bytes) {
+  constexpr std::uint64_t reserved_inodes = 256;
+  constexpr std::uint64_t small_disk_share = 10;
+  struct statvfs disk = {};
+  if (::statvfs(data.c_str(), &disk) != 0)
+    return find_write_problem(data);
+  if ((disk.f_flag & ST_RDONLY) != 0)
+    return fmt::format("the file system of {} is read-only", data.native());
+  if (reserve_bytes == 0)
+    return {};
+  const std::uint64_t free_bytes = (::geteuid() == 0 ? disk.f_bfree : disk.f_bavail)
+                                   * disk.f_frsize;
+  const auto needed_bytes = std::min<std::uint64_t>(
+    static_cast<std::uint64_t>(reserve_bytes), disk.f_blocks * disk.f_frsize / small_disk_share);
+  if (free_bytes < needed_bytes)
+    return fmt::format("disk full: {} KB free in {}, {} KB needed (option reserve-disk-bytes)",
+                       free_bytes >> 10U, data.native(), needed_bytes >> 10U);
+  if (disk.f_favail < std::min<std::uint64_t>(reserved_inodes, disk.f_files / small_disk_share))
+    return fmt::format("disk full: {} inodes free in {}", disk.f_favail, data.native());
+  return {};
+}
+
+std::string find_write_problem(const std::filesystem::path& data) {
+  const auto path = data / "write-test";
+  const worker::unique_fd file{
+    ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600)};
+  const auto failure = file && ::write(file.get(), "1", 1) == 1 ? 0 : errno;
+  ::unlink(path.c_str());
+  if (failure == 0)
+    return {};
+  return fmt::format("cannot write to {}: {}", data.native(),
+                     std::generic_category().message(failure));
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,31 @@
+#pragma once
+
+#include "actors/executors/pool/pod_token.hpp"
+#include "runtime/engine/job/pod_grant.hpp"
+
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace tutti::actors {
+
+/// What `tuttid --role pod` gets from process 1 of its container.
+struct pod_context {
+  /// Without contact to a member for this long, the executor exits, and so frees the pod's
+  /// resources.
+  static constexpr std::chrono::hours contact_timeout{1};
+
+  pod_token token{};
+  engine::pod_grant grant{};
+  /// Of the image, the manifest and the cluster's admission webhooks.
+  std::vector<std::pair<std::string, std::string>> variables{};
+
+  /// Also restricts host lookups to the C library that was copied into the pod.
+  static result<pod_context> open();
+
+  /// Ends with the directory that has `tutti`.
+  std::string search_path() const;
+};
+
+} // namespace tutti::actors

@@ -1,0 +1,18 @@
+#pragma once
+
+/// What the manifest of an executor pod and the programs in it agree on. Members and the image of
+/// the init container may be of different releases, so none of it may change.
+namespace tutti::pod_layout {
+
+/// An `emptyDir` volume. The init container fills `bin` and `lib`; the executor uses `data`.
+inline constexpr char directory[] = "/tutti-executor";
+/// `tutti-step --pod-install DIRECTORY` is the init container.
+inline constexpr char install_flag[] = "--pod-install";
+/// `tutti-step --pod-init OPTION...` is process 1 of the step's container.
+inline constexpr char init_flag[] = "--pod-init";
+inline constexpr char token_variable[] = "TUTTI_POD_TOKEN";
+/// The executor gets the container's variables with this prefix, so that they configure neither
+/// `tuttid` nor its libraries.
+inline constexpr char variable_prefix[] = "TUTTI_POD_ENV_";
+
+} // namespace tutti::pod_layout

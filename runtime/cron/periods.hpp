@@ -1,0 +1,50 @@
+#pragma once
+
+#include "runtime/cron/zone.hpp"
+#include "runtime/model/signals/windows.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tutti::cron {
+
+/// The hours, days, weeks or months of a time zone. A period is known by its first epoch second.
+class period_calendar {
+public:
+  period_calendar(model::period_unit unit, const zone& where) : unit_(unit), zone_(where) {}
+
+  model::period_unit unit() const { return unit_; }
+
+  /// The period that has the instant.
+  std::int64_t start_of(std::int64_t epoch_s) const;
+
+  std::int64_t next(std::int64_t start_s) const;
+
+  std::int64_t previous(std::int64_t start_s) const { return start_of(start_s - 1); }
+
+  /// The first instant of a local day.
+  std::int64_t start_of_day(std::int64_t day) const;
+
+  /// `2026-01-05T07`, with an offset if the hour repeats; `20260105`; `2026-W02`; `2026-01`.
+  std::string key(std::int64_t start_s) const;
+
+  /// Reads a result of `key`, an ISO date, and hours such as `2026-01-05-07`, `2026010507` or
+  /// `2026-01-05T07:00:00+01:00`. An error continues the sentence "the value ...".
+  result<std::int64_t> parse(std::string_view value) const;
+
+  /// The keys of the periods that start on these days, in order.
+  std::vector<std::string> keys_in(const model::day_window& days) const;
+
+private:
+  /// The instants at which the clock shows a local time: none, one or two.
+  std::vector<std::int64_t> instants_of(std::int64_t local_s) const;
+  result<std::int64_t> parse_hour(std::string_view value) const;
+
+  model::period_unit unit_;
+  zone zone_;
+};
+
+} // namespace tutti::cron

@@ -1,0 +1,233 @@
+#include "runtime/engine/bulk/rerun_planner.hpp"
+
+#include "runtime/engine/bulk/assess.hpp"
+#include "runtime/engine/bulk/reasons.hpp"
+#include "runtime/engine/bulk/rerun_sweep.hpp"
+#include "runtime/engine/views/partitions/signal_links.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace tutti::engine {
+
+namespace {
+
+/// A plan counts keys until it has read this much. The action has no such limit.
+constexpr std::size_t rerun_plan_reads_max = 400'000;
+constexpr std::size_t listed_keys_max = 100;
+
+boost::json::object planned_key_json(const swept_key& key) {
+  const auto& state = *key.state;
+  boost::json::object out;
+  views::survey::put_key(out, state.record.key, state.record.day);
+  out["state"] = to_string(key.need);
+  if (const auto& run = key.need == key_need::stale ? state.record.success : state.record.last)
+    out["run"] = views::reasons::run_json(state.name_of(*run));
+  out["running"] = state.is_running();
+  out["causes"] = state.causes;
+  return out;
+}
+
+class rerun_planner {
+public:
+  rerun_planner(const planning_context& context, const bulk_request& request)
+    : read_(*context.rows),
+      now_(context.around.now),
+      request_(request) {}
+
+  result<bulk_plan> plan(const bulk_permissions& permissions) {
+    const auto ids = links_.focused(request_.spec.focus, request_.is_downstream, events_);
+    if (!ids)
+      return ids.error();
+    for (const auto& id : *ids)
+      add(id, request_.scope);
+    // Counting the keys of one workflow can widen the scope of another.
+    for (auto next = uncounted(); next != nodes_.end(); next = uncounted())
+      count_keys(next->first, next->second);
+    for (const auto& id : order_)
+      for (const auto& consumer : links_.consumers_of(id))
+        if (const auto found = nodes_.find(consumer); found != nodes_.end())
+          found->second.producers.insert(id);
+    plan_.spec = request_.spec;
+    for (const auto& id : order_)
+      place(id);
+    if (auto allowed = check_permissions(permissions); !allowed)
+      return allowed.error();
+    plan_.is_incomplete = links_.incomplete() || events_.incomplete() || keys_.incomplete();
+    plan_.id = plan_id();
+    return read_.finish(std::move(plan_));
+  }
+
+private:
+  struct node {
+    rerun_scope scope{};
+    bool is_counted = false;
+    planned_keys keys{};
+    std::set<std::string> producers{};
+    bool is_placed = false;
+    std::optional<std::int64_t> index{};
+  };
+
+  std::map<std::string, node>::iterator uncounted() {
+    return std::ranges::find_if(nodes_, [](const auto& entry) { return !entry.second.is_counted; });
+  }
+
+  void add(const std::string& id, rerun_scope scope) {
+    nodes_[id].scope = std::move(scope);
+    order_.push_back(id);
+  }
+
+  /// A key cannot be refreshed before its stale producers, wherever they are.
+  void require(const views::survey::key_state& producer) {
+    const auto partition = views::survey::partition_of(producer.record.key, producer.record.day);
+    if (!nodes_.contains(producer.workflow_id)) {
+      if (std::ssize(order_) == bulk_items_max)
+        return;
+      add(producer.workflow_id, {.from = partition, .to = partition, .stale = true});
+    }
+    auto& upstream = nodes_.at(producer.workflow_id);
+    views::survey::key_range range{.from = upstream.scope.from, .to = upstream.scope.to};
+    if (range.contains(partition) && upstream.scope.stale)
+      return;
+    range.include(partition);
+    upstream.is_counted = upstream.is_counted && range.from == upstream.scope.from
+                          && range.to == upstream.scope.to && upstream.scope.stale;
+    upstream.scope.from = range.from;
+    upstream.scope.to = range.to;
+    upstream.scope.stale = true;
+  }
+
+  void count_keys(const std::string& id, node& workflow) {
+    workflow.is_counted = true;
+    auto& keys = workflow.keys = {};
+    const auto scope = workflow.scope;
+    rerun_sweep sweep{id, scope};
+    while (!sweep.is_done() && events_.spend(listed_keys_max))
+      for (const auto& key : sweep.next(read_, keys_, now_)) {
+        const auto& state = *key.state;
+        if (key.need == key_need::none) {
+          keys.other_failed_count += state.has_failed() && !state.is_running() ? 1 : 0;
+          continue;
+        }
+        ++(key.need == key_need::missing  ? keys.missing_count
+           : key.need == key_need::failed ? keys.failed_count
+                                          : keys.stale_count);
+        keys.digest = stable_hash(state.record.key.id(), keys.digest);
+        if (keys.listed.size() < listed_keys_max)
+          keys.listed.push_back(planned_key_json(key));
+        for (const auto* producer : state.stale_producers) {
+          workflow.producers.insert(producer->workflow_id);
+          require(*producer);
+        }
+      }
+    keys.is_incomplete = !sweep.is_done() || events_.incomplete();
+  }
+
+  /// Appends the item after those of its producers. A cycle is cut where it closes.
+  // NOLINTNEXTLINE(misc-no-recursion): each workflow is visited once
+  void place(const std::string& id) {
+    const auto found = nodes_.find(id);
+    if (found == nodes_.end() || std::exchange(found->second.is_placed, true))
+      return;
+    auto& workflow = found->second;
+    for (const auto& producer : workflow.producers) {
+      place(producer);
+      const auto upstream = nodes_.find(producer);
+      if (upstream == nodes_.end() || !upstream->second.index)
+        continue;
+      const auto index = *upstream->second.index;
+      if (!is_finished(plan_.items[static_cast<std::size_t>(index)].item.status.state))
+        workflow.scope.after.push_back(index);
+    }
+    workflow.index = std::ssize(plan_.items);
+    plan_.items.push_back(item_of(id, workflow));
+  }
+
+  planned_bulk_item item_of(const std::string& id, node& workflow) {
+    const auto state = read_.workflow(id).value_or(workflow_state{});
+    planned_bulk_item planned{.item = {.workflow_id = id, .scope = workflow.scope},
+                              .active_version = state.active_version != 0 ? state.active_version
+                                                                          : state.latest_version,
+                              .keys = std::move(workflow.keys)};
+    auto& keys = planned.keys;
+    keys.is_incomplete = keys.is_incomplete || views::survey::lacks_records(state);
+    const auto has_keys = keys.count() > 0 || keys.is_incomplete;
+    auto& status = planned.item.status;
+    if (!has_keys && workflow.scope.after.empty()) {
+      status = bulk_status(bulk_item_state::skipped, bulk_reason::up_to_date, "No key needs a run");
+      return planned;
+    }
+    status.remaining_count = keys.count();
+    if (state.paused)
+      planned.warnings.emplace_back(
+        "The workflow is paused, so its runs wait until it is resumed.");
+    if (state.active_version == 0 && has_keys)
+      planned.warnings.emplace_back("The workflow has no active version, so the latest one runs.");
+    return planned;
+  }
+
+  status check_permissions(const bulk_permissions& permissions) {
+    std::optional<error> denial;
+    auto is_any_allowed = false;
+    for (auto& planned : plan_.items) {
+      auto& item = planned.item;
+      if (is_finished(item.status.state) || !permissions.on_workflow)
+        continue;
+      const auto allowed = permissions.on_workflow(item.workflow_id);
+      is_any_allowed = is_any_allowed || allowed.has_value();
+      if (allowed)
+        continue;
+      if (allowed.error().code != ec::forbidden)
+        return allowed;
+      denial = allowed.error();
+      item.status = failed_bulk_status(*denial);
+      if (planned.keys.count() == 0)
+        item.status.state = bulk_item_state::skipped;
+    }
+    return denial && !is_any_allowed ? status{*denial} : status{unit{}};
+  }
+
+  std::string plan_id() const {
+    auto digest = plan_.spec.request_digest;
+    for (const auto& planned : plan_.items)
+      if (!is_finished(planned.item.status.state))
+        digest = stable_hash(fmt::format("{} {} {},", planned.item.workflow_id,
+                                         planned.active_version, planned.keys.digest),
+                             digest);
+    return fmt::format("{:016x}", digest);
+  }
+
+  views::survey::reader read_;
+  time_ms now_;
+  const bulk_request& request_;
+  views::survey::event_finder events_{read_, rerun_plan_reads_max};
+  views::survey::link_walker links_{read_};
+  views::survey::key_states keys_{read_, events_, now_};
+  std::map<std::string, node> nodes_;
+  std::vector<std::string> order_;
+  bulk_plan plan_;
+};
+
+} // namespace
+
+result<bulk_plan> plan_rerun(const planning_context& context, const bulk_request& request,
+                             const bulk_permissions& permissions) {
+  return rerun_planner{context, request}.plan(permissions);
+}
+
+std::string key_counts_text(const planned_keys& keys) {
+  std::vector<std::string> parts;
+  for (const auto& [count, need] : {std::pair{keys.missing_count, key_need::missing},
+                                    std::pair{keys.failed_count, key_need::failed},
+                                    std::pair{keys.stale_count, key_need::stale}})
+    if (count > 0)
+      parts.push_back(fmt::format("{} {}", count, to_string(need)));
+  if (parts.size() < 2)
+    return parts.empty() ? "0" : parts.front();
+  return fmt::format("{} and {}", fmt::join(parts.begin(), parts.end() - 1, ", "), parts.back());
+}
+
+} // namespace tutti::engine

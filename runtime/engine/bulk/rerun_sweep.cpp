@@ -1,0 +1,103 @@
+#include "runtime/engine/bulk/rerun_sweep.hpp"
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+namespace tutti::engine {
+
+namespace {
+
+constexpr std::size_t swept_keys_per_page = 100;
+constexpr time_ms swept_day_ms = 86'400'000;
+/// The schedule may be about to start a time that is more recent.
+constexpr time_ms scheduled_start_delay_ms = 60'000;
+
+} // namespace
+
+std::string_view to_string(key_need need) {
+  constexpr std::array<std::string_view, 4> names{"none", "missing", "failed", "stale"};
+  return names.at(static_cast<std::size_t>(need));
+}
+
+key_need need_of(const views::survey::key_state& key, const rerun_scope& scope) {
+  const auto& record = key.record;
+  if (scope.failed && key.has_failed())
+    return key_need::failed;
+  if (record.success)
+    return scope.stale && key.is_stale() ? key_need::stale : key_need::none;
+  const auto kind = record.pending ? record.pending->kind : pending_kind::live;
+  const auto is_missing = kind == pending_kind::missed
+                          || (kind == pending_kind::historic && scope.has_history);
+  return scope.missing && is_missing ? key_need::missing : key_need::none;
+}
+
+/// Without a lower bound, the times start with the first one that has had a run.
+std::vector<keyed_time> rerun_sweep::next_times(views::survey::reader& read, time_ms now) {
+  const auto state = scope_.missing && scope_.has_history ? read.workflow(workflow_id_)
+                                                          : std::nullopt;
+  const auto definition = state ? read.definition(*state) : std::nullopt;
+  if (!definition || !definition->time_triggers)
+    return {};
+  const auto first = views::survey::days_of_value(scope_.from);
+  const auto last = views::survey::days_of_value(scope_.to);
+  if (!times_after_ && first)
+    times_after_ = (first->first - 1) * swept_day_ms;
+  if (!times_after_) {
+    const auto records = views::survey::read_key_records(read, workflow_id_, {}, first_key_id(1),
+                                                         swept_keys_per_page);
+    const auto oldest = std::ranges::find_if(records, [](const key_record& record) {
+      return record.is_scheduled && record.run_ts != 0;
+    });
+    times_after_ = oldest != records.end() ? oldest->run_ts : now;
+  }
+  const auto until = std::min(now - scheduled_start_delay_ms,
+                              last ? (last->last + 2) * swept_day_ms : now);
+  for (;;) {
+    auto times = scheduled_keys(*definition, *times_after_, until, swept_keys_per_page);
+    const auto is_visited = [this](const keyed_time& time) { return time.key.id() <= cursor_; };
+    const auto next = std::ranges::find_if_not(times, is_visited);
+    // Several triggers can have the same time, so the last one that was visited is read again.
+    if (next == times.begin() || std::prev(next)->time.run_ts - 1 <= *times_after_)
+      return times;
+    times_after_ = std::prev(next)->time.run_ts - 1;
+  }
+}
+
+std::vector<swept_key> rerun_sweep::next(views::survey::reader& read,
+                                         views::survey::key_states& states, time_ms now) {
+  const views::survey::key_range range{.from = scope_.from, .to = scope_.to};
+  auto records = read_key_records(read, workflow_id_, range, cursor_, swept_keys_per_page);
+  const auto times = next_times(read, now);
+  // Beyond the end of a full list, the other one has nothing to be compared with.
+  std::optional<std::string> end;
+  if (records.size() == swept_keys_per_page)
+    end = records.back().key.id();
+  if (times.size() == swept_keys_per_page && times.back().key.id() > cursor_)
+    end = std::min(end.value_or(times.back().key.id()), times.back().key.id());
+  std::map<std::string, std::pair<key_record, std::optional<missing_time>>> by_id;
+  for (auto& record : records)
+    by_id[record.key.id()].first = std::move(record);
+  for (const auto& time : times)
+    by_id.try_emplace(time.key.id(), key_record{.key = time.key}, time.time);
+  std::vector<swept_key> keys;
+  for (auto& [id, found] : by_id) {
+    auto& [record, time] = found;
+    if (id <= cursor_ || (end && id > *end)
+        || !range.contains(views::survey::partition_of(record.key, record.day)))
+      continue;
+    const auto& state = states.of(workflow_id_, std::move(record));
+    keys.push_back(
+      {.state = &state, .time = time, .need = time ? key_need::missing : need_of(state, scope_)});
+  }
+  is_done_ = !end;
+  cursor_ = end.value_or(cursor_);
+  return keys;
+}
+
+void rerun_sweep::rewind_to(const swept_key& key) {
+  cursor_ = key.state->record.key.id();
+  is_done_ = false;
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,112 @@
+#include "runtime/engine/keys/inputs.hpp"
+
+#include "runtime/model/signals/signal_keys.hpp"
+#include "runtime/model/signals/windows.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+std::optional<model::signal_value> key_value_of_run(const run_spec& spec, const std::string& name,
+                                                    std::int64_t day) {
+  // Runs do not always store the built-in dates.
+  if (model::is_built_in_date_key(name))
+    return model::signal_value{model::compact_date_of(day)};
+  const auto* param = spec.params.find(name);
+  if (!param || !param->evaluated_result)
+    return std::nullopt;
+  if (const auto* text = param->evaluated_result->as<std::string>())
+    return model::signal_value{*text};
+  const auto* number = param->evaluated_result->as<std::int64_t>();
+  return number ? std::optional{model::signal_value{*number}} : std::nullopt;
+}
+
+std::optional<run_input> start_on_input(const model::signal_trigger& trigger,
+                                        const std::string& signal, const run_spec& spec,
+                                        std::int64_t day) {
+  const auto& entry = *trigger.definitions->find(signal);
+  run_input input{.signal = signal,
+                  .conditions = entry.match_params.value_or(signal_conditions{}),
+                  .is_trigger = true};
+  for (std::size_t i = 0; i < entry.join_keys->size(); ++i) {
+    const auto& param = (*entry.join_keys)[i];
+    auto value = key_value_of_run(spec, trigger.key_params->at(i), day);
+    if (!value)
+      return std::nullopt;
+    const auto unit = model::window_of_param(entry, param);
+    if (!unit) {
+      input.params.set(param, std::move(*value));
+      continue;
+    }
+    const auto window = model::parse_window(*unit, model::key_text(*value));
+    if (!window)
+      return std::nullopt;
+    input.window_param = param;
+    input.first_day = window->first;
+    input.last_day = window->last;
+  }
+  return input;
+}
+
+} // namespace
+
+std::vector<run_input> trigger_inputs(const model::workflow& definition, const run_spec& spec,
+                                      std::int64_t day) {
+  std::vector<run_input> inputs;
+  if (definition.signal_triggers)
+    for (const auto& trigger : *definition.signal_triggers) {
+      if (!trigger.key_params || trigger.key_params->empty())
+        continue;
+      for (const auto& entry : *trigger.definitions)
+        if (!spec.signals || spec.signals->by_name.contains(entry.first))
+          if (auto input = start_on_input(trigger, entry.first, spec, day))
+            inputs.push_back(std::move(*input));
+    }
+  if (!inputs.empty() || !spec.signals)
+    return inputs;
+  const auto& ids = spec.initiator.signal_id_map;
+  for (const auto& [signal, params] : spec.signals->by_name)
+    if (const auto* id = ids ? ids->find(signal) : nullptr; !params.empty())
+      inputs.push_back(
+        {.signal = signal, .params = params, .is_trigger = true, .read_seq_id = id ? *id : 0});
+  return inputs;
+}
+
+std::vector<run_input> awaited_inputs(const model::signal_dependencies& dependencies,
+                                      time_ms read_time) {
+  std::vector<run_input> inputs;
+  if (!dependencies.dependencies)
+    return inputs;
+  for (const auto& dependency : *dependencies.dependencies) {
+    run_input input{.signal = dependency.name,
+                    .read_time = read_time,
+                    .read_seq_id = dependency.signal_id.value_or(0)};
+    for (const auto& [name, condition] : dependency.match_params.value_or(signal_conditions{})) {
+      if (condition.op == model::signal_operator::equal && condition.value)
+        input.params.set(name, *condition.value);
+      else
+        input.conditions.set(name, condition);
+    }
+    if (!input.params.empty())
+      inputs.push_back(std::move(input));
+  }
+  return inputs;
+}
+
+void add_input(run_inputs& inputs, run_input input) {
+  const auto same = std::ranges::find_if(inputs.all, [&](const run_input& known) {
+    return known.names_same_events(input);
+  });
+  if (same != inputs.all.end())
+    *same = std::move(input);
+  else if (inputs.all.size() < run_inputs::count_max
+           && model::encode(inputs).size() < run_inputs::bytes_max)
+    inputs.all.push_back(std::move(input));
+  else
+    inputs.is_incomplete = true;
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,24 @@
+#pragma once
+
+#include "runtime/engine/keys/state.hpp"
+#include "runtime/model/signal.hpp"
+
+#include <optional>
+#include <vector>
+
+/// Which events a run depends on.
+namespace tutti::engine {
+
+/// The inputs that the triggers name, also for a start that no event has caused.
+/// @param day of the run, for keys such as `$RUN_DATE`
+std::vector<run_input> trigger_inputs(const model::workflow& definition, const run_spec& spec,
+                                      std::int64_t day);
+
+/// The dependencies of a step that name a partition.
+std::vector<run_input> awaited_inputs(const model::signal_dependencies& dependencies,
+                                      time_ms read_time);
+
+/// Adds an input, or replaces the one for the same events.
+void add_input(run_inputs& inputs, run_input input);
+
+} // namespace tutti::engine

@@ -1,0 +1,302 @@
+#pragma once
+
+#include "runtime/engine/messages/keys/records.hpp"
+#include "runtime/engine/messages/past_step.hpp"
+#include "runtime/engine/rows/codec.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/model/signals/run_interval.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// What a workflow has done for each key: table `#kr` (decision 65). Stored: append members and
+/// enum values only.
+namespace tutti::engine {
+
+enum class key_kind : std::uint8_t {
+  day = 0,
+  time = 1,    ///< of a schedule that fires several times that day, or any other RUN_TS
+  values = 2,  ///< of `start_on`, without a date
+  undated = 3, ///< any other start of a workflow that reads or announces signals
+  /// One instance without a logical time. Only `depends_on_past` reads these records.
+  sequence = 4,
+};
+
+/// Names the work of a run.
+struct work_key {
+  key_kind kind = key_kind::day;
+  /// A day is its midnight in UTC, and a sequence has the instance. Other keys without a logical
+  /// time have the first date among their values, or 0.
+  time_ms time = 0;
+  /// The keys of `start_on` and the explicit params, by name. Long values are cut.
+  ordered_map<std::string> values{};
+  std::string series{}; ///< a digest of the whole values; empty without any
+
+  /// Sorts by time.
+  std::string id() const;
+
+  bool is_dated() const { return kind == key_kind::day || kind == key_kind::time; }
+
+  /// Whether a success for the key makes up for its earlier failures.
+  bool names_same_work() const { return is_dated() || kind == key_kind::values; }
+
+  /// For people: `2026-01-05, region=eu`. A time is in UTC.
+  std::string text() const;
+
+  bool operator==(const work_key&) const = default;
+
+  template <class Self = work_key>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "kind", &Self::kind), field(2, "time", &Self::time),
+                      field(3, "values", &Self::values), field(4, "series", &Self::series));
+  }
+};
+
+/// No ID of a key at that time or later is lower.
+std::string first_key_id(time_ms time);
+
+/// `2026-01-05T06:00Z`
+std::string utc_minute_text(time_ms time);
+
+struct key_run {
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0;
+  time_state state = time_state::queued;
+  bool is_partial = false;   ///< it keeps steps of earlier runs
+  bool is_cancelled = false; ///< it has ended without leaving the queue
+  time_ms end_time = 0;
+
+  bool operator==(const key_run&) const = default;
+
+  template <class Self = key_run>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "instance_id", &Self::instance_id),
+                      field(2, "run_id", &Self::run_id), field(3, "state", &Self::state),
+                      field(4, "is_partial", &Self::is_partial),
+                      field(5, "is_cancelled", &Self::is_cancelled),
+                      field(6, "end_time", &Self::end_time));
+  }
+};
+
+struct key_step {
+  past_state state = past_state::open;
+  std::int64_t instance_id = 0; ///< that has set the state; 0 = the step has never started
+  std::int64_t run_id = 0;
+
+  bool operator==(const key_step&) const = default;
+
+  template <class Self = key_step>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "state", &Self::state), field(2, "instance_id", &Self::instance_id),
+                      field(3, "run_id", &Self::run_id));
+  }
+};
+
+enum class pending_kind : std::uint8_t {
+  live = 0,     ///< it starts a run as soon as it may; the others start none by themselves
+  missed = 1,   ///< the trigger was off
+  historic = 2, ///< its events are older than the workflow's first `start_on`
+  stopped = 3,
+};
+
+/// Events that no run has started for yet. The request is in its row of `key_row::offer`.
+struct pending_start {
+  pending_kind kind = pending_kind::live;
+  time_ms since = 0;
+  std::int64_t stop_count = 0;   ///< of `key_index`; a later stop applies to it
+  std::int64_t offers = 0;       ///< that were merged into it
+  std::int64_t instance_id = 0;  ///< the queued run that takes it
+  bool has_newer_events = false; ///< than that run was created with
+  bool is_rerun = false;         ///< of `rerun_keys`
+
+  bool operator==(const pending_start&) const = default;
+
+  template <class Self = pending_start>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "kind", &Self::kind), field(2, "since", &Self::since),
+                      field(3, "stop_count", &Self::stop_count), field(4, "offers", &Self::offers),
+                      field(5, "instance_id", &Self::instance_id),
+                      field(6, "has_newer_events", &Self::has_newer_events),
+                      field(7, "is_rerun", &Self::is_rerun));
+  }
+};
+
+/// The inputs of an instance.
+struct run_inputs {
+  static constexpr std::size_t count_max = 400;
+  static constexpr std::size_t bytes_max = 65'536;
+
+  std::vector<run_input> all{};
+  bool is_incomplete = false; ///< further ones were beyond the limits
+
+  bool operator==(const run_inputs&) const = default;
+
+  template <class Self = run_inputs>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "all", &Self::all),
+                      model::field(2, "is_incomplete", &Self::is_incomplete));
+  }
+};
+
+/// How a key takes part in the notices between producers and consumers.
+struct key_links {
+  std::int64_t hold_count = 0;  ///< rows of `key_row::hold`: producers that are at work
+  std::int64_t input_count = 0; ///< the events of its latest offer
+  time_ms paused_until = 0;     ///< its start waits until then, or until its probe has returned
+  time_ms recheck_time = 0;     ///< when it asks those producers again
+  bool follows = false;         ///< it has sent `follow_key` for all its inputs
+  bool is_cyclic = false;       ///< it is upstream of itself, so it waits for no producer
+  bool has_consumers = false;
+  std::vector<std::uint64_t> path{}; ///< as its consumers are notified
+  std::string notify_from{};         ///< the next row of a consumer to notify; empty = none
+  bool needs_probe = false;          ///< events or notices may be on their way to it
+  std::uint64_t probe_round = 0;     ///< of its own latest `probe_key`
+  std::int64_t probe_share = 0;      ///< of that round, which has yet to return
+  std::int64_t early_rounds = 0;     ///< since its last start, that a signal was not ready for
+  std::uint64_t passed_round = 0;    ///< of the latest probe that has gone upstream from here
+
+  bool operator==(const key_links&) const = default;
+
+  template <class Self = key_links>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(
+      field(1, "hold_count", &Self::hold_count), field(2, "input_count", &Self::input_count),
+      field(3, "paused_until", &Self::paused_until), field(4, "recheck_time", &Self::recheck_time),
+      field(5, "follows", &Self::follows), field(6, "is_cyclic", &Self::is_cyclic),
+      field(7, "has_consumers", &Self::has_consumers), field(8, "path", &Self::path),
+      field(9, "notify_from", &Self::notify_from), field(10, "needs_probe", &Self::needs_probe),
+      field(11, "probe_round", &Self::probe_round), field(12, "probe_share", &Self::probe_share),
+      field(13, "early_rounds", &Self::early_rounds),
+      field(14, "passed_round", &Self::passed_round));
+  }
+};
+
+struct key_record {
+  work_key key{};
+  std::int64_t day = 0;      ///< in the calendar; 0 = none
+  bool is_scheduled = false; ///< a time trigger has this time and these params
+  time_ms update_time = 0;
+  time_ms expiry_time = 0; ///< when retention looks at it next
+
+  /// What a rerun starts with, apart from `key_request`.
+  time_ms run_ts = 0;
+  std::string timezone{};
+  std::optional<model::run_interval> interval{};
+  bool has_request = false;
+
+  std::int64_t active_count = 0; ///< queued and running runs
+  std::vector<key_run> active{}; ///< the newest few of them, the oldest first
+  std::optional<key_run> last{}; ///< to finish; a cancelled run replaces no other
+  std::optional<key_run> success{};
+  time_ms launch_time = 0;                       ///< of the latest run that kept no steps
+  run_inputs inputs{};                           ///< of `success`, or else of `last`
+  std::vector<std::int64_t> removed_instances{}; ///< that have a row of `key_row::instance`
+
+  ordered_map<std::int64_t> offered{}; ///< by signal, the newest event of any offer
+  std::optional<pending_start> pending{};
+  key_links links{};
+
+  time_ms past_position = 0; ///< in `rows::key_chain`; 0 = it is in no chain
+  /// A trigger has started it, or a start without a date. Earlier times without a run were left out
+  /// on purpose then, and do not fail its steps.
+  bool may_follow_gap = false;
+  ordered_map<key_step> steps{};
+  std::vector<check_past_step> waiters{}; ///< steps of later keys
+
+  std::int64_t rerun_action = 0; ///< the latest bulk action that has started it
+  std::int64_t rerun_instance = 0;
+
+  bool has_live_start() const { return pending && pending->kind == pending_kind::live; }
+
+  /// A run is queued or running, or will be without anyone's help.
+  bool is_busy() const { return active_count > 0 || has_live_start(); }
+
+  /// It is busy, or a key upstream of it is.
+  bool is_at_work() const { return is_busy() || links.hold_count > 0; }
+
+  /// The run that stands for the key: the newest unfinished one, or else the last. May be null.
+  const key_run* current_run() const {
+    return !active.empty() ? &active.back() : last ? &*last : nullptr;
+  }
+
+  bool operator==(const key_record&) const = default;
+
+  template <class Self = key_record>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(
+      field(1, "key", &Self::key), field(2, "day", &Self::day),
+      field(3, "is_scheduled", &Self::is_scheduled), field(4, "update_time", &Self::update_time),
+      field(5, "expiry_time", &Self::expiry_time), field(6, "run_ts", &Self::run_ts),
+      field(7, "timezone", &Self::timezone), field(8, "interval", &Self::interval),
+      field(9, "has_request", &Self::has_request), field(10, "active_count", &Self::active_count),
+      field(11, "active", &Self::active), field(12, "last", &Self::last),
+      field(13, "success", &Self::success), field(14, "launch_time", &Self::launch_time),
+      field(15, "inputs", &Self::inputs), field(16, "removed_instances", &Self::removed_instances),
+      field(17, "offered", &Self::offered), field(18, "pending", &Self::pending),
+      field(19, "links", &Self::links), field(20, "past_position", &Self::past_position),
+      field(21, "steps", &Self::steps), field(22, "waiters", &Self::waiters),
+      field(23, "rerun_action", &Self::rerun_action),
+      field(24, "rerun_instance", &Self::rerun_instance),
+      field(30, "may_follow_gap", &Self::may_follow_gap));
+  }
+};
+
+/// The params and events of the latest start of a key, if it had any besides RUN_TS.
+struct key_request {
+  model::param_map run_params{};
+  std::optional<run_signals> signals{};
+
+  template <class Self = key_request>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "run_params", &Self::run_params),
+                      model::field(2, "signals", &Self::signals));
+  }
+};
+
+/// The kinds of rows in the table. Never change a letter.
+enum class key_row : char {
+  record = 'k',   ///< by key: `key_record`
+  request = 'r',  ///< by key: `key_request`
+  offer = 'o',    ///< by key: the `start_run` of its `pending_start`
+  waiting = 'w',  ///< by key: empty; it has a live or missed start without a run
+  hold = 'h',     ///< by key and producer: `producer_changed`
+  consumer = 'c', ///< by key and consumer: `key_ref`
+  chain = 's',    ///< by series, position and key: the key; the order of `depends_on_past`
+  due = 'd',      ///< by time and key: the key
+  inputs = 'n',   ///< by instance: `run_inputs`, for as long as the instance exists
+  instance = 'i', ///< by instance: its key, once retention has removed it
+};
+
+namespace rows {
+
+std::string key_prefix(std::string_view workflow_id, key_row kind);
+/// For the kinds that are by key. For `hold` and `consumer`, the prefix of the key's rows.
+std::string of_key(std::string_view workflow_id, key_row kind, std::string_view key);
+std::string key_link(std::string_view workflow_id, key_row kind, std::string_view key,
+                     const key_ref& other);
+std::string key_chain_prefix(std::string_view workflow_id, const work_key& key);
+std::string key_chain(std::string_view workflow_id, const key_record& record);
+std::string key_due(std::string_view workflow_id, time_ms time, std::string_view key);
+/// For `inputs` and `instance`.
+std::string of_instance(std::string_view workflow_id, key_row kind, std::int64_t instance);
+
+} // namespace rows
+
+result<std::optional<key_record>>
+read_key_record(const row_reader& reader, std::string_view workflow_id, std::string_view key);
+
+/// The key of an instance, also after retention. Empty if it has none.
+result<std::string> read_key_of_instance(const row_reader& reader, std::string_view workflow_id,
+                                         std::int64_t instance);
+
+} // namespace tutti::engine
+
+TUTTI_DECLARE_CODEC(engine::key_record)

@@ -1,0 +1,41 @@
+#pragma once
+
+#include "runtime/engine/messages/signal.hpp"
+
+namespace tutti::engine {
+
+/// The events of a signal that a run depends on, and when it read their data. Stored.
+struct run_input {
+  std::string signal{};
+  model::signal_values params{}; ///< compared by `model::key_text`
+  signal_conditions conditions{};
+  /// Of a rollup: the param whose date is from `first_day` to `last_day`.
+  std::string window_param{};
+  std::int64_t first_day = 0;
+  std::int64_t last_day = 0;
+  bool is_trigger = false; ///< the whole run reads it, and not one step
+  time_ms read_time = 0;   ///< 0 = the run has not started
+  /// Events up to this one came before the read, whatever the clocks say.
+  std::int64_t read_seq_id = 0;
+
+  bool names_same_events(const run_input& other) const {
+    return signal == other.signal && params == other.params && conditions == other.conditions
+           && window_param == other.window_param && first_day == other.first_day
+           && is_trigger == other.is_trigger;
+  }
+
+  bool operator==(const run_input&) const = default;
+
+  template <class Self = run_input>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(
+      field(1, "signal", &Self::signal), field(2, "params", &Self::params),
+      field(3, "conditions", &Self::conditions), field(4, "window_param", &Self::window_param),
+      field(5, "first_day", &Self::first_day), field(6, "last_day", &Self::last_day),
+      field(7, "is_trigger", &Self::is_trigger), field(8, "read_time", &Self::read_time),
+      field(9, "read_seq_id", &Self::read_seq_id));
+  }
+};
+
+} // namespace tutti::engine

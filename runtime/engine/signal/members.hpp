@@ -1,0 +1,59 @@
+#pragma once
+
+#include "runtime/engine/messages/signal.hpp"
+#include "runtime/model/signals/windows.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace tutti::engine {
+
+/// One partition of a rollup: a value for each of its dimensions.
+using rollup_member = std::vector<std::string>;
+
+struct rollup_progress {
+  std::size_t count = 0;
+  std::size_t total = 0;
+  std::vector<std::string> lacking{}; ///< the first few
+
+  bool is_complete() const { return count == total; }
+
+  /// `23 of 24, lacks 07`
+  std::string text() const;
+};
+
+/// The declared partitions of a signal that one key consists of: those of each list that the key
+/// does not name, for each period of its window.
+class rollup {
+public:
+  /// @param bound the params that the key names
+  /// @param window_param the one of them whose periods are gathered; may be empty
+  /// @pre `scheme` outlives this object
+  rollup(const model::partition_scheme& scheme, const std::vector<std::string>& bound,
+         std::string window_param, signal_conditions conditions = {});
+
+  /// Whether a key is a single partition.
+  bool is_trivial() const { return window_param_.empty() && lists_.empty(); }
+
+  /// An error says why the event is not one of the declared partitions.
+  result<rollup_member> member_of(const model::signal_values& params) const;
+
+  /// The values of a member by their params.
+  ordered_map<std::string> params_of(const rollup_member& member) const;
+
+  /// @param window is ignored without a window param
+  result<std::vector<rollup_member>> members(const model::day_window& window) const;
+
+  result<rollup_progress> progress(const model::day_window& window,
+                                   const std::function<bool(const rollup_member&)>& has) const;
+
+private:
+  const model::partition_scheme& scheme_;
+  std::string window_param_;
+  signal_conditions conditions_;
+  std::vector<const model::partition_dimension*> lists_;
+};
+
+} // namespace tutti::engine

@@ -1,0 +1,46 @@
+#include "runtime/engine/step/key_reports.hpp"
+
+#include "runtime/engine/keys/inputs.hpp"
+#include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+
+namespace tutti::engine {
+
+entity_id top_level_run(const step_memory& mem) {
+  const auto& ancestors = mem.run->initiator().ancestors;
+  if (ancestors.empty())
+    return instance_entity(mem.id.workflow_id, mem.id.instance_id, mem.id.run_id);
+  const auto& top = ancestors.front();
+  return instance_entity(top.workflow_id, top.instance_id, top.run_id);
+}
+
+void report_inputs(const step_memory& mem, const surroundings& ctx, outcome& out) {
+  if (!mem.state.dependencies || mem.run->properties().trial || !all_speak(protocol_5, ctx))
+    return;
+  auto inputs = awaited_inputs(*mem.state.dependencies, ctx.now);
+  const auto run = top_level_run(mem);
+  if (!inputs.empty())
+    send(out, workflow_entity(run.workflow_id),
+         report_step{
+           .instance_id = run.instance_id, .run_id = run.run_id, .inputs = std::move(inputs)});
+}
+
+void report_past_state(const step_memory& mem, bool is_passed_over, const surroundings& ctx,
+                       outcome& out) {
+  const auto status = mem.state.state.status;
+  if (mem.definition().depends_on_past != true || !all_speak(protocol_5, ctx))
+    return;
+  const auto state = !model::is_complete(status) ? past_state::open
+                     : is_passed_over || status == model::step_status::unsatisfied
+                       ? past_state::passed_over
+                       : past_state::complete;
+  // A step that fails without having started leaves an earlier result of its key alone.
+  if (state != past_state::open || mem.state.state.wait_signal_time)
+    send(out, workflow_entity(mem.id.workflow_id),
+         report_step{.instance_id = mem.id.instance_id,
+                     .run_id = mem.id.run_id,
+                     .step_id = mem.id.step_id,
+                     .state = state});
+}
+
+} // namespace tutti::engine

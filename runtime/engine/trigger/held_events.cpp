@@ -1,0 +1,102 @@
+#include "runtime/engine/trigger/held_events.hpp"
+
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/trigger/keyed_join.hpp"
+
+namespace tutti::engine {
+
+namespace {
+
+/// The zero byte after the join, and the number of the event.
+constexpr std::size_t join_suffix_size = 1 + sizeof(std::int64_t);
+
+held_events::entry join_entry_of(std::string_view key, std::size_t prefix_size) {
+  return {.position = std::string{key},
+          .join = std::string{key.substr(prefix_size, key.size() - prefix_size - join_suffix_size)},
+          .seq_id = rows::last_number(key)};
+}
+
+} // namespace
+
+std::string held_events::index_prefix(const std::string& signal, std::string_view prefix) const {
+  auto key = rows::trigger_join(workflow_id_, uuid_, signal, prefix, 0);
+  key.resize(key.size() - join_suffix_size);
+  return key;
+}
+
+result<std::vector<held_events::entry>> held_events::list(const std::string& signal,
+                                                          std::string_view prefix,
+                                                          std::size_t count,
+                                                          const std::string& cursor) const {
+  const auto [from, to] = rows::range_of_prefix(index_prefix(signal, prefix));
+  const auto prefix_size = from.size() - prefix.size();
+  std::vector<entry> found;
+  const auto scanned = rows_.scan(cursor.empty() ? from : cursor + '\0', to,
+                                  [&](std::string_view key, std::string_view) {
+                                    found.push_back(join_entry_of(key, prefix_size));
+                                    return found.size() < count;
+                                  });
+  if (!scanned)
+    return scanned.error();
+  return found;
+}
+
+result<std::vector<held_events::entry>> held_events::list_back(const std::string& signal,
+                                                               std::string_view prefix,
+                                                               std::size_t count) const {
+  const auto [from, to] = rows::range_of_prefix(index_prefix(signal, prefix));
+  const auto prefix_size = from.size() - prefix.size();
+  std::vector<entry> found;
+  const auto scanned = rows_.scan_back(from, to, [&](std::string_view key, std::string_view) {
+    found.push_back(join_entry_of(key, prefix_size));
+    return found.size() < count;
+  });
+  if (!scanned)
+    return scanned.error();
+  return found;
+}
+
+result<std::optional<held_events::event>> held_events::read(const std::string& signal,
+                                                            std::int64_t seq_id) const {
+  auto row = read_row<trigger_candidate>(rows_, rows::trigger_candidate(workflow_id_, uuid_, signal,
+                                                                        seq_id));
+  if (!row)
+    return row.error();
+  if (!*row)
+    return std::optional<event>{};
+  return std::optional{event{.seq_id = seq_id, .row = std::move(**row)}};
+}
+
+result<std::optional<held_events::event>> held_events::find(const std::string& signal,
+                                                            std::string_view prefix) const {
+  const auto found = list(signal, prefix, 1);
+  if (!found)
+    return found.error();
+  return found->empty() ? std::optional<event>{} : read(signal, found->front().seq_id);
+}
+
+void held_events::write(const std::string& signal, const event& held) {
+  change(signal, held, true);
+}
+
+void held_events::erase(const std::string& signal, const event& held) {
+  change(signal, held, false);
+}
+
+void held_events::change(const std::string& signal, const event& held, bool is_present) {
+  const auto mark = [](bool is_set) {
+    return is_set ? std::optional<std::string>{""} : std::nullopt;
+  };
+  const std::vector<row_change> changed{
+    {rows::trigger_candidate(workflow_id_, uuid_, signal, held.seq_id),
+     is_present ? std::optional{model::encode(held.row)} : std::nullopt},
+    {rows::trigger_join(workflow_id_, uuid_, signal, held.row.join, held.seq_id), mark(is_present)},
+    {rows::trigger_join(workflow_id_, uuid_, signal, unmatched_join, held.seq_id),
+     mark(is_present && held.row.unmatched)}};
+  rows_.wrote(changed, 1);
+  changes_.insert(changes_.end(), changed.begin(), changed.end());
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,63 @@
+#pragma once
+
+#include "runtime/engine/machine/own_rows.hpp"
+#include "runtime/engine/trigger/state.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tutti::engine {
+
+/// The events that one trigger of `start_on` holds. Reads see the changes so far.
+class held_events {
+public:
+  struct event {
+    std::int64_t seq_id = 0;
+    trigger_candidate row{};
+  };
+
+  /// An entry of the index by `trigger_candidate::join`.
+  struct entry {
+    std::string position{};
+    std::string join{};
+    std::int64_t seq_id = 0;
+  };
+
+  held_events(const std::string& workflow_id, const std::string& trigger_uuid,
+              const row_reader& reader)
+    : workflow_id_(workflow_id),
+      uuid_(trigger_uuid),
+      rows_(reader) {}
+
+  /// Up to `count` entries whose `join` starts with `prefix`, from the position after `cursor`.
+  result<std::vector<entry>> list(const std::string& signal, std::string_view prefix,
+                                  std::size_t count, const std::string& cursor = {}) const;
+
+  /// The same from the end.
+  result<std::vector<entry>> list_back(const std::string& signal, std::string_view prefix,
+                                       std::size_t count) const;
+
+  /// Nothing if a view reads while the trigger replaces the event.
+  result<std::optional<event>> read(const std::string& signal, std::int64_t seq_id) const;
+
+  /// The first event whose `join` starts with `prefix`.
+  result<std::optional<event>> find(const std::string& signal, std::string_view prefix) const;
+
+  void write(const std::string& signal, const event& held);
+  void erase(const std::string& signal, const event& held);
+
+  std::vector<row_change> take_changes() { return std::move(changes_); }
+
+private:
+  std::string index_prefix(const std::string& signal, std::string_view prefix) const;
+  void change(const std::string& signal, const event& held, bool is_present);
+
+  const std::string& workflow_id_;
+  const std::string& uuid_;
+  own_rows rows_;
+  std::vector<row_change> changes_;
+};
+
+} // namespace tutti::engine

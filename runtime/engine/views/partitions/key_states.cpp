@@ -1,0 +1,252 @@
+#include "runtime/engine/views/partitions/key_states.hpp"
+
+#include "runtime/base/text.hpp"
+#include "runtime/engine/signal/members.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace tutti::engine::views::survey {
+
+namespace {
+
+constexpr time_ms record_day_ms = 86'400'000;
+/// Bounds the stack. Keys are evaluated oldest first, so a chain of days does not get deep.
+constexpr int staleness_depth_max = 100;
+constexpr std::size_t stale_causes_max = 20;
+/// How long an event may take to reach the record through its trigger.
+constexpr time_ms trigger_delay_max_ms = 10'000;
+
+json::object stale_cause(const run_input& input, const partition_event& event) {
+  json::object params;
+  if (const auto* value = event.params.find(input.window_param))
+    params[input.window_param] = model::to_json(*value);
+  for (const auto& [name, value] : input.params)
+    params[name] = model::to_json(value);
+  return {{"signal", text(input.signal)}, {"params", std::move(params)}, {"time", event.time}};
+}
+
+bool is_unread(const run_input& input, const partition_event& event) {
+  return event.time > input.read_time && (event.seq_id > input.read_seq_id || event.is_refreshed);
+}
+
+/// A number is too likely to be equal by chance, so it also needs the same name.
+bool comes_from_key(const work_key& key, const std::string& name, const std::string& value) {
+  return std::ranges::any_of(key.values, [&](const auto& own) {
+    return own.second == value && (own.first == name || digits_at(value, 0) < value.size());
+  });
+}
+
+} // namespace
+
+bool key_state::is_stale() const {
+  const auto& pending = record.pending;
+  return !causes.empty() || (record.success && pending && pending->kind == pending_kind::missed);
+}
+
+bool key_state::has_failed() const {
+  if (record.last)
+    return record.last->state != time_state::succeeded;
+  return record.pending && record.pending->kind == pending_kind::stopped;
+}
+
+std::string partition_of(const work_key& key, std::int64_t day) {
+  if (key.is_dated())
+    return model::compact_date_of(
+      key.kind == key_kind::time && day != 0 ? day : key.time / record_day_ms);
+  for (const auto& value : key.values)
+    if (days_of_value(value.second))
+      return value.second;
+  return key.values.empty() ? std::string{} : key.values.begin()->second;
+}
+
+void put_partition_date(json::object& out, const std::string& value) {
+  if (const auto day = model::day_of_key(value))
+    out["date"] = text(model::iso_date_of(*day));
+}
+
+void put_key(json::object& out, const work_key& key, std::int64_t day) {
+  const auto partition = partition_of(key, day);
+  out["partition"] = text(partition);
+  put_partition_date(out, partition);
+  if (key.kind == key_kind::time)
+    out["run_ts"] = key.time;
+  json::object params;
+  for (const auto& [name, value] : key.values)
+    if (!name.starts_with('#'))
+      params[name] = text(value);
+  out["params"] = std::move(params);
+}
+
+bool lacks_records(const workflow_state& workflow) {
+  return workflow.latest_instance_id > 0 && !workflow.trial && !workflow.keys.is_complete();
+}
+
+std::vector<key_record> read_key_records(reader& read, const std::string& workflow_id,
+                                         const key_range& range, const std::string& cursor,
+                                         std::size_t count, bool newest_first) {
+  // A month is stored under its first day, and a time can belong to the next local day.
+  constexpr std::int64_t days_before = 31;
+  constexpr std::int64_t days_after = 2;
+  const auto prefix = rows::key_prefix(workflow_id, key_row::record);
+  const auto first = days_of_value(range.from);
+  const auto last = days_of_value(range.to);
+  auto from = prefix + first_key_id(first ? (first->first - days_before) * record_day_ms : 0);
+  auto to = prefix
+            + (last ? first_key_id((last->last + days_after) * record_day_ms)
+                    : work_key{.kind = key_kind::sequence}.id());
+  if (!cursor.empty() && newest_first)
+    to = prefix + cursor;
+  else if (!cursor.empty())
+    from = prefix + cursor + '\1';
+  std::vector<key_record> records;
+  if (read.failed() || from >= to || !read.from.shows_workflow(workflow_id))
+    return records;
+  const auto visit = [&](std::string_view, key_record&& record) {
+    records.push_back(std::move(record));
+    return records.size() < count;
+  };
+  const auto& shard = read.from.of(workflow_entity(workflow_id));
+  read.take(newest_first ? scan_rows_back<key_record>(shard, from, to, visit)
+                         : scan_rows<key_record>(shard, from, to, visit));
+  return records;
+}
+
+const key_state& key_states::of(const std::string& workflow_id, key_record record) {
+  const auto [found, is_new] = by_key_.try_emplace({workflow_id, record.key.id()});
+  if (is_new)
+    found->second.state = {.workflow_id = workflow_id, .record = std::move(record)};
+  return evaluate(found->second);
+}
+
+key_states::entry* key_states::find_producer(const partition_event& event) {
+  if (!event.producer || !read_.from.shows_workflow(event.producer->workflow_id))
+    return nullptr;
+  const auto& id = event.producer->workflow_id;
+  const auto [known, is_new] = by_instance_.try_emplace({id, event.producer->instance_id}, nullptr);
+  if (!is_new || !events_.spend(2))
+    return known->second;
+  const auto& shard = read_.from.of(workflow_entity(id));
+  const auto key = read_.take(read_key_of_instance(shard, id, event.producer->instance_id))
+                     .value_or(std::string{});
+  auto found = by_key_.find({id, key});
+  if (found == by_key_.end()) {
+    auto record = read_.take(read_key_record(shard, id, key)).value_or(std::nullopt);
+    if (!record)
+      return nullptr;
+    found = by_key_.try_emplace({id, key}).first;
+    found->second.state = {.workflow_id = id, .record = std::move(*record)};
+  }
+  return known->second = &found->second;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth is limited
+const key_state* key_states::producer_of(const partition_event& event) {
+  auto* producer = find_producer(event);
+  return producer ? &evaluate(*producer) : nullptr;
+}
+
+void key_states::drop_replaced(const std::string& signal, std::vector<partition_event>& events) {
+  if (events.size() < 2)
+    return;
+  std::set<std::string> names;
+  for (const auto& dimension : events_.scheme(signal).dimensions)
+    names.insert(dimension.param);
+  const auto is_declared = !names.empty();
+  for (const auto& event : events)
+    if (const auto* producer = is_declared ? nullptr : find_producer(event))
+      for (const auto& [name, value] : event.params)
+        if (const auto key = model::key_text(value);
+            days_of_value(key) || comes_from_key(producer->state.record.key, name, key))
+          names.insert(name);
+  std::set<std::string> seen;
+  std::vector<partition_event> kept;
+  for (auto& event : events) {
+    std::string partition;
+    for (const auto& name : names)
+      if (const auto* value = event.params.find(name))
+        partition.append(name).append(1, '\0').append(model::key_text(*value)).append(1, '\0');
+    // The runs of an hourly schedule write different parts of their day.
+    const auto* producer = is_declared ? nullptr : find_producer(event);
+    if (producer && producer->state.record.key.kind == key_kind::time)
+      partition += std::to_string(producer->state.record.key.time);
+    if (seen.insert(std::move(partition)).second)
+      kept.push_back(std::move(event));
+  }
+  events = std::move(kept);
+}
+
+/// Without those that a rollup drops, because they are none of its partitions.
+std::vector<partition_event> key_states::events_of(const run_input& input) {
+  auto events = events_.find(input);
+  std::vector<std::string> bound;
+  for (const auto& param : input.params)
+    bound.push_back(param.first);
+  const engine::rollup members{events_.scheme(input.signal), bound, input.window_param};
+  if (input.is_trigger && !members.is_trivial())
+    std::erase_if(events, [&](const auto& event) { return !members.member_of(event.params); });
+  return events;
+}
+
+bool key_states::will_trigger(const key_state& state, const run_input& input,
+                              const partition_event& event) {
+  const auto* offered = state.record.offered.find(input.signal);
+  if (!input.is_trigger || event.is_refreshed || event.time + trigger_delay_max_ms < now_
+      || (offered && *offered >= event.seq_id))
+    return false;
+  const auto [entry, is_new] = triggers_.try_emplace(state.workflow_id);
+  if (const auto id = triggers_entity(state.workflow_id); is_new)
+    entry->second = read_.take(load_triggers(id, read_.from.of(id))).value_or(triggers_memory{});
+  // A join has all its other events only if it has offered the key before.
+  for (const auto& [uuid, trigger] : entry->second.triggers)
+    for (const auto& signal : trigger.signals)
+      if (signal.name == input.signal && signal.since < event.seq_id
+          && trigger.definition.key_params && (offered || trigger.signals.size() == 1))
+        return true;
+  return false;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth is limited
+void key_states::evaluate_input(key_state& state, const run_input& input) {
+  auto events = events_of(input);
+  drop_replaced(input.signal, events);
+  for (const auto& event : events) {
+    const auto* producer = producer_of(event);
+    if (producer == &state)
+      continue;
+    const auto is_replaced = is_unread(input, event);
+    const auto is_inherited = producer && producer->is_stale();
+    if (!is_replaced && !is_inherited)
+      continue;
+    auto cause = stale_cause(input, event);
+    if (is_inherited) {
+      const auto& run = *event.producer;
+      cause["upstream"] = reasons::run_json({run.workflow_id, run.instance_id, run.run_id});
+      state.stale_producers.push_back(producer);
+      state.awaits_producers = state.awaits_producers || producer->is_running()
+                               || producer->awaits_producers;
+    }
+    if (state.causes.size() < stale_causes_max)
+      state.causes.push_back(std::move(cause));
+    state.expects_trigger = state.expects_trigger
+                            || (is_replaced && will_trigger(state, input, event));
+  }
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth is limited
+const key_state& key_states::evaluate(entry& key) {
+  auto& state = key.state;
+  incomplete_ = incomplete_ || depth_ == staleness_depth_max || state.record.inputs.is_incomplete;
+  if (depth_ == staleness_depth_max || std::exchange(key.is_evaluated, true))
+    return state;
+  ++depth_;
+  for (const auto& input : state.record.inputs.all)
+    if (input.read_time != 0)
+      evaluate_input(state, input);
+  --depth_;
+  return state;
+}
+
+} // namespace tutti::engine::views::survey

@@ -1,0 +1,95 @@
+#pragma once
+
+#include "runtime/engine/keys/state.hpp"
+#include "runtime/engine/trigger/state.hpp"
+#include "runtime/engine/views/partitions/event_finder.hpp"
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+/// Compares the records of keys with the events of their inputs (decision 66).
+namespace tutti::engine::views::survey {
+
+struct key_state {
+  std::string workflow_id{};
+  key_record record{};
+  /// The inputs that were announced again, or whose producers are stale. Only the first few.
+  json::array causes{};
+  std::vector<const key_state*> stale_producers{};
+  bool expects_trigger = false;  ///< an event that will start it is on its way
+  bool awaits_producers = false; ///< a stale producer, or one of its own, is running
+
+  /// Whether what it has announced is out of date. A run may have failed after it announced.
+  bool is_stale() const;
+
+  /// The last run has failed or was stopped.
+  bool has_failed() const;
+
+  bool is_running() const { return record.is_busy() || expects_trigger; }
+
+  run_name name_of(const key_run& run) const { return {workflow_id, run.instance_id, run.run_id}; }
+};
+
+/// The date of a key, or else its first value.
+std::string partition_of(const work_key& key, std::int64_t day = 0);
+
+/// Adds `partition`, `date` and `params`.
+void put_key(json::object& out, const work_key& key, std::int64_t day);
+
+/// Adds `date` if the value is one.
+void put_partition_date(json::object& out, const std::string& value);
+
+/// Whether the workflow has runs whose records are still to be built.
+bool lacks_records(const workflow_state& workflow);
+
+/// Up to `count` records after the key `cursor` whose time may be in the range, in the order of
+/// their IDs. The caller compares `partition_of` with the range.
+std::vector<key_record> read_key_records(reader& read, const std::string& workflow_id,
+                                         const key_range& range, const std::string& cursor,
+                                         std::size_t count, bool newest_first = false);
+
+/// Evaluates each key once. The results are valid for as long as this object.
+class key_states {
+public:
+  key_states(reader& read, event_finder& events, time_ms now)
+    : read_(read),
+      events_(events),
+      now_(now) {}
+
+  const key_state& of(const std::string& workflow_id, key_record record);
+
+  /// Null unless the run that has announced the event has a record.
+  const key_state* producer_of(const partition_event& event);
+
+  /// Keeps the first event of each partition. Without a declaration, a partition is named by the
+  /// params that come from the keys of the producers.
+  void drop_replaced(const std::string& signal, std::vector<partition_event>& events);
+
+  /// Whether a limit has left inputs unchecked.
+  bool incomplete() const { return incomplete_; }
+
+private:
+  struct entry {
+    key_state state{};
+    bool is_evaluated = false;
+  };
+
+  entry* find_producer(const partition_event& event);
+  const key_state& evaluate(entry& key);
+  void evaluate_input(key_state& state, const run_input& input);
+  std::vector<partition_event> events_of(const run_input& input);
+  bool will_trigger(const key_state& state, const run_input& input, const partition_event& event);
+
+  reader& read_;
+  event_finder& events_;
+  time_ms now_;
+  std::map<std::pair<std::string, std::string>, entry> by_key_;
+  std::map<std::pair<std::string, std::int64_t>, entry*> by_instance_;
+  std::map<std::string, triggers_memory> triggers_;
+  int depth_ = 0;
+  bool incomplete_ = false;
+};
+
+} // namespace tutti::engine::views::survey

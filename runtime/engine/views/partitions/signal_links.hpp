@@ -1,0 +1,46 @@
+#pragma once
+
+#include "runtime/engine/views/partitions/event_finder.hpp"
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace tutti::engine::views::survey {
+
+inline constexpr std::size_t linked_workflows_max = 200;
+
+/// Walks the signal links of the catalog. What a subworkflow reads or announces counts for the
+/// workflows that call it by a fixed ID.
+class link_walker {
+public:
+  explicit link_walker(reader& read) : read_(read) {}
+
+  /// Of the workflow's own steps and triggers.
+  std::vector<std::string> signals(const std::string& workflow_id, bool are_outputs);
+
+  std::vector<std::string> workflows(const std::string& signal, bool are_producers);
+
+  /// The workflow that `workflow:ID` names, or the producers of `signal:NAME`. With `downstream`,
+  /// they are followed by their consumers at any depth, nearest first.
+  result<std::vector<std::string>> focused(const std::string& focus, bool downstream,
+                                           event_finder& events);
+
+  /// The workflows that read what this one announces.
+  std::vector<std::string> consumers_of(const std::string& workflow_id);
+
+  bool incomplete() const { return incomplete_; }
+
+private:
+  const std::vector<std::string>& consumers_of_signal(const std::string& signal);
+  const std::vector<std::string>& called_by(const std::string& workflow_id);
+  void add_workflows(const std::vector<std::string>& more, std::vector<std::string>& ids);
+
+  reader& read_;
+  std::map<std::string, std::vector<std::string>> consumers_;
+  std::map<std::string, std::vector<std::string>> called_;
+  bool incomplete_ = false;
+};
+
+} // namespace tutti::engine::views::survey

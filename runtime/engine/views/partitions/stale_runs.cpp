@@ -1,0 +1,78 @@
+#include "runtime/engine/views/partitions/key_states.hpp"
+#include "runtime/engine/views/partitions/partitions.hpp"
+#include "runtime/engine/views/partitions/signal_links.hpp"
+
+#include <set>
+
+namespace tutti::engine::views::survey {
+
+namespace {
+
+constexpr std::size_t stale_run_reads_max = 300'000;
+constexpr std::size_t stale_run_page_size = 500;
+
+json::object stale_run_json(reader& read, const key_state& key) {
+  auto out = reasons::run_json(key.name_of(*key.record.success));
+  if (const auto* entry = read.entry(key.workflow_id))
+    out["owner"] = text(entry->owner);
+  put_key(out, key.record.key, key.record.day);
+  out["state"] = key.is_running() ? "running" : key.stale_producers.empty() ? "ready" : "waiting";
+  out["causes"] = key.causes;
+  return out;
+}
+
+/// Inserts the stale producers of the keys, each before the first key that waits for it.
+// NOLINTNEXTLINE(misc-no-recursion): each key is visited once, and producers were evaluated first
+void add_with_producers(const key_state* key, std::set<const key_state*>& seen,
+                        std::vector<const key_state*>& ordered) {
+  if (!seen.insert(key).second)
+    return;
+  for (const auto* producer : key->stale_producers)
+    add_with_producers(producer, seen, ordered);
+  ordered.push_back(key);
+}
+
+} // namespace
+
+json_result stale_runs(const shard_reader& from, const stale_run_query& query) {
+  reader read{from};
+  event_finder events{read, stale_run_reads_max};
+  link_walker links{read};
+  const auto ids = links.focused(query.focus, query.downstream, events);
+  if (!ids)
+    return ids.error();
+  key_states keys{read, events, query.now};
+  std::set<const key_state*> seen;
+  std::vector<const key_state*> ordered;
+  auto is_migrating = false;
+  for (const auto& id : *ids) {
+    is_migrating = is_migrating || lacks_records(read.workflow(id).value_or(workflow_state{}));
+    for (std::string cursor; events.spend();) {
+      auto records = read_key_records(read, id, query.range, cursor, stale_run_page_size);
+      if (records.empty())
+        break;
+      events.spend(records.size());
+      cursor = records.back().key.id();
+      for (auto& record : records) {
+        if (!record.success || (record.inputs.all.empty() && !record.pending)
+            || !query.range.contains(partition_of(record.key, record.day)))
+          continue;
+        const auto& key = keys.of(id, std::move(record));
+        if (key.is_stale() && query.downstream)
+          add_with_producers(&key, seen, ordered);
+        else if (key.is_stale())
+          ordered.push_back(&key);
+      }
+    }
+  }
+  json::array listed;
+  for (const auto* key : ordered)
+    if (key->record.success)
+      listed.push_back(stale_run_json(read, *key));
+  return read.finish(json::object{{"focus", text(query.focus)},
+                                  {"runs", std::move(listed)},
+                                  {"incomplete", is_migrating || events.incomplete()
+                                                   || links.incomplete() || keys.incomplete()}});
+}
+
+} // namespace tutti::engine::views::survey

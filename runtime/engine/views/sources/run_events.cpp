@@ -1,0 +1,67 @@
+#include "runtime/engine/views/sources/run_events.hpp"
+
+#include "runtime/engine/run/signal_events.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/model/json.hpp"
+
+#include <fmt/core.h>
+
+#include <set>
+
+namespace tutti::engine::views {
+
+json_result run_signal_events(const shard_reader& from, const run_name& name, std::size_t skipped,
+                              std::size_t count) {
+  const auto view = read_run(from, name);
+  if (!view)
+    return view.error();
+  const auto events = signal_events_of(view->run->signals(), view->run->initiator());
+  json::array elements;
+  page_budget budget;
+  auto next = std::min(skipped, events.size());
+  for (; next < events.size() && elements.size() < count && !budget.full(); ++next) {
+    const auto& reference = events[next];
+    if (!from.shows_signal(reference.name))
+      return error{ec::forbidden, fmt::format("the events of this run require [view on signal:{}]",
+                                              reference.name)};
+    auto event = signal(from, reference.name, reference.seq_id);
+    if (!event)
+      return event;
+    if (event->is_null())
+      *event
+        = json::object{{"name", reference.name}, {"seq_id", reference.seq_id}, {"expired", true}};
+    budget.add(elements.emplace_back(std::move(*event)));
+  }
+  json::object page_info{{"has_next_page", next < events.size()},
+                         {"end_cursor", std::to_string(next)}};
+  return json::value(json::object{{"page_info", std::move(page_info)},
+                                  {"total_count", events.size()},
+                                  {"elements", std::move(elements)}});
+}
+
+result<std::string> run_events_file(const shard_reader& from, const run_name& name,
+                                    const std::function<status(const std::string&)>& may_view) {
+  constexpr std::size_t bytes_max = std::size_t{8} << 20U;
+  const auto view = read_run(from, name);
+  if (!view)
+    return view.error();
+  std::string text;
+  std::set<std::string> checked;
+  for (const auto& reference : signal_events_of(view->run->signals(), view->run->initiator())) {
+    if (auto ok = checked.insert(reference.name).second ? may_view(reference.name) : unit{}; !ok)
+      return ok.error();
+    const auto event = signal(from, reference.name, reference.seq_id);
+    if (!event)
+      return event.error();
+    if (event->is_null())
+      return error{ec::not_found,
+                   fmt::format("event {} of signal [{}], which started the run, has expired",
+                               reference.seq_id, reference.name)};
+    text += (text.empty() ? "" : ",") + model::to_text(*event);
+    if (text.size() > bytes_max)
+      return bad_request("the events of the run exceed 8 MiB; read them with 'tutti events'");
+  }
+  return "[" + text + "]";
+}
+
+} // namespace tutti::engine::views

@@ -1,0 +1,131 @@
+/// A key waits while a producer of its inputs is at work. Producers notify their consumers, which
+/// pass the notice on, so a repair reaches every key downstream. See also `key_probes.cpp`.
+
+#include "runtime/engine/workflow/processor.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+constexpr std::size_t notices_per_decision = 100;
+/// A longer path counts as a cycle.
+constexpr std::size_t notice_path_max = 100;
+/// Only for a producer that was deleted while it was waiting itself.
+constexpr time_ms producer_recheck_ms = 600'000;
+
+std::uint64_t key_hash(const std::string& workflow_id, const key_record& record) {
+  return stable_hash(record.key.id(), stable_hash(workflow_id));
+}
+
+} // namespace
+
+status workflow_processor::on(const follow_key& request) {
+  const auto& id = mem_.state.workflow_id;
+  auto key = request.key;
+  if (key.empty()) {
+    auto found = read_key_of_instance(*ctx_.rows, id, request.instance_id);
+    if (!found)
+      return found.error();
+    key = std::move(*found);
+  }
+  auto* record = mem_.state.latest_version != 0 ? keys_.find(key) : nullptr;
+  if (record) {
+    keys_.put(rows::key_link(id, key_row::consumer, key, request.consumer),
+              request.is_cancelled ? std::nullopt : std::optional{model::encode(request.consumer)});
+    record->links.has_consumers = true;
+    if (record->links.path.empty())
+      record->links.path = notice_path(*record);
+  }
+  auto path = record ? record->links.path : std::vector<std::uint64_t>{};
+  if (!request.is_cancelled && (!path.empty() || !request.key.empty()))
+    send(workflow_entity(request.consumer.workflow_id),
+         producer_changed{.key = request.consumer.key,
+                          .producer = {.workflow_id = id, .key = key},
+                          .path = std::move(path)});
+  return unit{};
+}
+
+status workflow_processor::on(const producer_changed& notice) {
+  const auto& id = mem_.state.workflow_id;
+  auto* record = mem_.state.latest_version != 0 ? keys_.find(notice.key) : nullptr;
+  if (!record) {
+    if (!notice.path.empty())
+      send(workflow_entity(notice.producer.workflow_id),
+           follow_key{.consumer = {.workflow_id = id, .key = notice.key},
+                      .key = notice.producer.key,
+                      .is_cancelled = true});
+    return unit{};
+  }
+  auto& links = record->links;
+  // Keys that wait for one another would never run.
+  if (std::ranges::count(notice.path, key_hash(id, *record)) > 0
+      || notice.path.size() >= notice_path_max)
+    links.is_cyclic = true;
+  const auto row = rows::key_link(id, key_row::hold, notice.key, notice.producer);
+  const auto was_held = keys_.read<producer_changed>(row).has_value();
+  const auto is_held = !notice.path.empty() && !links.is_cyclic;
+  if (was_held || is_held)
+    keys_.put(row, is_held ? std::optional{model::encode(notice)} : std::nullopt);
+  links.hold_count += (is_held ? 1 : 0) - (was_held ? 1 : 0);
+  if (links.hold_count > 0 && links.recheck_time == 0)
+    links.recheck_time = ctx_.now + producer_recheck_ms;
+  if (links.hold_count == 0)
+    links.recheck_time = 0;
+  // The event of that producer may still be on its way.
+  if (was_held && links.hold_count == 0 && record->has_live_start())
+    links.needs_probe = true;
+  return start_key(*record);
+}
+
+void workflow_processor::recheck_producers(key_record& record) {
+  const key_ref consumer{.workflow_id = mem_.state.workflow_id, .key = record.key.id()};
+  for (const auto& row :
+       keys_.page_of_prefix(key_row_of(key_row::hold, record), notices_per_decision))
+    if (const auto hold = keys_.decode<producer_changed>(row))
+      send(workflow_entity(hold->producer.workflow_id),
+           follow_key{.consumer = consumer, .key = hold->producer.key});
+  record.links.recheck_time = ctx_.now + producer_recheck_ms;
+}
+
+/// Empty if the key is at rest, and nothing upstream is at work.
+std::vector<std::uint64_t> workflow_processor::notice_path(const key_record& record) {
+  const auto& links = record.links;
+  std::vector<std::uint64_t> path;
+  if (!record.is_at_work())
+    return path;
+  if (record.active_count == 0 && links.hold_count > 0)
+    for (const auto& row : keys_.page_of_prefix(key_row_of(key_row::hold, record), 1))
+      path = keys_.decode<producer_changed>(row).value_or(producer_changed{}).path;
+  path.push_back(key_hash(mem_.state.workflow_id, record));
+  return path;
+}
+
+void workflow_processor::update_notices(key_record& record) {
+  auto& links = record.links;
+  if (!links.has_consumers)
+    return;
+  auto path = notice_path(record);
+  if (path == links.path)
+    return;
+  links.path = std::move(path);
+  links.notify_from = key_row_of(key_row::consumer, record);
+  notify_consumers(record);
+}
+
+void workflow_processor::notify_consumers(key_record& record) {
+  auto& links = record.links;
+  const key_ref producer{.workflow_id = mem_.state.workflow_id, .key = record.key.id()};
+  const auto end = rows::range_of_prefix(key_row_of(key_row::consumer, record)).second;
+  const auto page = keys_.page(links.notify_from, end, notices_per_decision);
+  for (const auto& row : page)
+    if (const auto consumer = keys_.decode<key_ref>(row))
+      send(workflow_entity(consumer->workflow_id),
+           producer_changed{.key = consumer->key, .producer = producer, .path = links.path});
+  links.notify_from = page.size() == notices_per_decision ? page.back().first + '\0' : "";
+  if (!links.notify_from.empty())
+    send(workflow_entity(producer.workflow_id), advance_key{.key = producer.key});
+}
+
+} // namespace tutti::engine

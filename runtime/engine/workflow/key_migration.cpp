@@ -1,0 +1,141 @@
+/// Builds the records of the runs from before protocol 5, the newest first. Their requests are in
+/// other shards, so the workflow asks for a few at a time.
+
+#include "runtime/engine/keys/inputs.hpp"
+#include "runtime/engine/run/run_date.hpp"
+#include "runtime/engine/workflow/processor.hpp"
+
+namespace tutti::engine {
+
+namespace {
+
+constexpr std::int64_t migrated_instances_per_slice = 20;
+/// A run that cannot be loaded must not keep the others from their records.
+constexpr time_ms migration_response_wait_ms = 60'000;
+
+} // namespace
+
+/// What a workflow does once, when it first meets protocol 5.
+status workflow_processor::begin_records() {
+  auto& state = mem_.state;
+  auto& index = state.keys;
+  index.since = std::max<time_ms>(ctx_.now, 1);
+  if (state.signal_triggers && state.active_version != 0 && index.listening_since == 0) {
+    const auto definition = definition_of(state.active_version);
+    if (!definition)
+      return definition.error();
+    index.listening_since = uses_start_on((*definition)->workflow) ? index.since : 0;
+  }
+  changed_ = true;
+  if (state.trial || state.latest_instance_id == state.deleted_instance_id)
+    return unit{};
+  index.has_older_runs = true;
+  index.unmigrated = state.latest_instance_id;
+  plan_migration(ctx_.options->deletion_pause_ms);
+  return unit{};
+}
+
+/// A negative pause plans nothing further.
+void workflow_processor::plan_migration(time_ms pause_ms) {
+  auto& index = mem_.state.keys;
+  if (index.migration_time != 0)
+    keys_.put(rows::key_due(mem_.state.workflow_id, index.migration_time, {}), std::nullopt);
+  index.migration_time = pause_ms < 0 ? 0 : ctx_.now + pause_ms + 1;
+  if (index.migration_time != 0)
+    plan_key_time(index.migration_time, {});
+  changed_ = true;
+}
+
+status workflow_processor::migrate_keys() {
+  const auto& state = mem_.state;
+  auto& index = mem_.state.keys;
+  const auto& id = state.workflow_id;
+  std::vector<run_ref> runs;
+  const auto scanned
+    = ctx_.rows->scan_back(rows::runs_prefix('S', id, state.deleted_instance_id + 1),
+                           rows::runs_prefix('S', id, index.unmigrated + 1),
+                           [&](std::string_view key, std::string_view) {
+                             const auto run = rows::parse_run_key(key).value_or(rows::run_key{});
+                             if (runs.empty() || runs.back().first != run.instance_id)
+                               runs.emplace_back(run.instance_id, run.run_id);
+                             return std::ssize(runs) < migrated_instances_per_slice;
+                           });
+  if (!scanned)
+    return scanned;
+  for (const auto& [instance, run] : runs)
+    send(instance_entity(id, instance, run), describe_run{});
+  index.migrating = std::ssize(runs);
+  index.unmigrated = index.migrating < migrated_instances_per_slice ? 0 : runs.back().first - 1;
+  plan_migration(runs.empty() ? -1 : migration_response_wait_ms);
+  return unit{};
+}
+
+status workflow_processor::on(const run_described& response) {
+  auto& index = mem_.state.keys;
+  if (mem_.state.latest_version == 0 || response.instance_id <= mem_.state.deleted_instance_id)
+    return unit{};
+  if (index.migrating > 0 && --index.migrating == 0)
+    plan_migration(index.unmigrated == 0 ? -1 : ctx_.options->deletion_pause_ms);
+  changed_ = true;
+  if (!response.first_run)
+    return unit{};
+  is_migrating_ = true;
+  slice_budget budget{std::numeric_limits<std::size_t>::max()};
+  const auto runs = runs_of(budget, response.instance_id);
+  if (!runs)
+    return runs.error();
+  const auto has_key = [](const auto& run) { return run.second.keyed_as != time_state::pending; };
+  if (runs->empty() || std::ranges::any_of(*runs, has_key))
+    return unit{};
+  return migrate_instance(response, *runs);
+}
+
+status workflow_processor::migrate_instance(const run_described& response,
+                                            const instance_runs& runs) {
+  const auto& spec = *response.first_run;
+  const auto definition = definition_of(spec.version_id);
+  const auto backfill = spec.backfill_id != 0 ? backfills_.find(spec.backfill_id)
+                                              : result<backfill_record*>{nullptr};
+  if (!definition || !backfill)
+    return definition ? backfill.error() : definition.error();
+  const auto& workflow = (*definition)->workflow;
+  auto marked = runs.back().second;
+  if (marked.run_ts == 0) {
+    const auto date = run_date_of(spec, workflow);
+    marked.run_ts = date.run_ts;
+    marked.day = date.day;
+    // This enters it into the calendar.
+    summaries_[runs.back().first] = marked;
+  }
+  const auto start = key_rule{workflow}.key_of(spec, *backfill && (*backfill)->spec.daily,
+                                               spec.create_time);
+  open_records(start, spec, marked, workflow);
+  if (marked.key.empty() && marked.past_key.empty())
+    return unit{};
+  // Only the run knows which of its steps it has completed.
+  if (auto* past = keys_.find(marked.past_key.empty() ? marked.key : marked.past_key))
+    past->steps.erase_if([](const auto& step) { return step.second.instance_id == 0; });
+  if (auto* record = keys_.find(marked.key)) {
+    auto inputs = inputs_of(spec.instance_id, marked);
+    for (auto& input : inputs.all)
+      input.read_time = response.read_time;
+    for (const auto& input : response.inputs)
+      add_input(inputs, input);
+    store_inputs(spec.instance_id, marked, inputs);
+    record->launch_time = std::max(record->launch_time, response.read_time);
+  }
+  // Its latest run counts, and the latest success before that.
+  auto has_success = false;
+  for (auto at = runs.rbegin(); at != runs.rend() && !has_success; ++at) {
+    has_success = at->second.status == model::run_status::succeeded;
+    if (at != runs.rbegin() && !has_success)
+      continue;
+    auto& summary = summaries_.try_emplace(at->first, at->second).first->second;
+    summary.key = marked.key;
+    summary.past_key = marked.past_key;
+    summary.has_inputs = marked.has_inputs;
+  }
+  return unit{};
+}
+
+} // namespace tutti::engine

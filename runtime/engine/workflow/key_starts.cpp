@@ -1,0 +1,311 @@
+/// Starts the runs of `start_on` and of reruns. A key has at most one start that has not left the
+/// queue, and later events are merged into it.
+
+#include "runtime/engine/keys/missing_times.hpp"
+#include "runtime/engine/run/build.hpp"
+#include "runtime/engine/trigger/key_params.hpp"
+#include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/ids.hpp"
+#include "runtime/model/wording/plain_messages.hpp"
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+
+namespace tutti::engine {
+
+namespace {
+
+/// The events that one run lists. Beyond that, the oldest are left out.
+constexpr std::size_t merged_events_max = 2000;
+constexpr time_ms full_queue_pause_ms = 5000;
+/// A key stops waiting for producers that have kept sending it events for this long.
+constexpr time_ms producer_stream_wait_ms = 600'000;
+
+void merge_events(std::vector<signal_event_ref>& events,
+                  const std::vector<signal_event_ref>& earlier) {
+  const auto name = [](const signal_event_ref& event) {
+    return std::tie(event.name, event.seq_id);
+  };
+  events.insert(events.end(), earlier.begin(), earlier.end());
+  std::ranges::sort(events, {}, name);
+  events.erase(std::ranges::unique(events, {}, name).begin(), events.end());
+  while (events.size() > merged_events_max) {
+    // The signal with the most events gives up its oldest, so that each keeps its newest.
+    std::map<std::string, std::size_t> counts;
+    for (const auto& event : events)
+      ++counts[event.name];
+    const auto most = std::ranges::max_element(counts, {}, [](const auto& x) { return x.second; });
+    const auto first = std::ranges::find(events, most->first, &signal_event_ref::name);
+    const auto surplus = std::min(events.size() - merged_events_max, most->second / 2 + 1);
+    events.erase(first, first + static_cast<std::ptrdiff_t>(surplus));
+  }
+}
+
+bool is_new_event(const key_record& record, const signal_event_ref& event) {
+  const auto* offered = record.offered.find(event.name);
+  return !offered || *offered < event.seq_id;
+}
+
+bool waits_for_producers(const key_record& record, time_ms now) {
+  const auto& pending = *record.pending;
+  const auto is_stream = pending.offers > 2 * std::max<std::int64_t>(record.links.input_count, 1)
+                         && now - pending.since >= producer_stream_wait_ms;
+  return record.links.paused_until != 0 || (record.links.hold_count > 0 && !is_stream);
+}
+
+} // namespace
+
+/// What the request would start with the default version. Nothing if it has been reported.
+result<std::optional<run_spec>> workflow_processor::outline_offer(const start_run& request,
+                                                                  workflow_ptr& definition) {
+  const auto& state = mem_.state;
+  auto found = definition_of(state.active_version != 0 ? state.active_version
+                                                       : state.latest_version);
+  if (!found)
+    return found.error();
+  definition = std::move(*found);
+  auto spec = outline_run({.definition = &definition->workflow,
+                           .snapshot = &state.snapshot,
+                           .internal_id = state.internal_id,
+                           .request = &request},
+                          ctx_);
+  if (spec)
+    return std::optional{std::move(*spec)};
+  note_refused_trigger(request, spec.error());
+  return std::optional<run_spec>{};
+}
+
+status workflow_processor::on(const offer_key& offer) {
+  if (mem_.state.latest_version == 0)
+    return unit{};
+  workflow_ptr definition;
+  const auto spec = outline_offer(offer.start, definition);
+  if (!spec || !*spec)
+    return spec ? status{unit{}} : spec.error();
+  const auto found = key_rule{definition->workflow}.key_of(**spec, false, ctx_.now);
+  if (!found)
+    return offer.is_missed ? status{unit{}} : on(offer.start);
+  auto& record = keys_.find_or_add(found->key);
+  const auto& events = offer.start.signals->events;
+  if (std::ranges::none_of(events, [&](const auto& event) { return is_new_event(record, event); }))
+    return unit{};
+  record.is_scheduled = record.is_scheduled || found->is_scheduled;
+  record.update_time = ctx_.now;
+  const auto listening_since = mem_.state.keys.listening_since;
+  const auto is_historic = listening_since == 0 || offer.event_time < listening_since;
+  const auto kind = !offer.is_missed ? pending_kind::live
+                    : is_historic    ? pending_kind::historic
+                                     : pending_kind::missed;
+  if (kind != pending_kind::historic)
+    follow_producers(record, events, kind == pending_kind::live);
+  for (const auto& event : events)
+    record.offered[event.name] = std::max(record.offered[event.name], event.seq_id);
+  // A run that another start has caused may have read these events already.
+  if (offer.is_missed && !record.pending && offer.event_time < record.launch_time)
+    return unit{};
+  store_offer(record, offer.start, kind);
+  return start_key(record);
+}
+
+void workflow_processor::follow_producers(key_record& record,
+                                          const std::vector<signal_event_ref>& events,
+                                          bool is_live) {
+  const key_ref consumer{.workflow_id = mem_.state.workflow_id, .key = record.key.id()};
+  std::set<std::pair<std::string, std::int64_t>> producers;
+  auto has_other_producer = false;
+  for (const auto& event : events) {
+    const auto is_new = is_new_event(record, event);
+    has_other_producer = has_other_producer || (event.producer && !is_new);
+    if (event.producer && (is_new || !record.links.follows))
+      producers.emplace(event.producer->workflow_id, event.producer->instance_id);
+  }
+  for (const auto& [workflow_id, instance] : producers)
+    send(workflow_entity(workflow_id), follow_key{.consumer = consumer, .instance_id = instance});
+  record.links.follows = true;
+  record.links.input_count = std::ssize(events);
+  // What has caused this event may also have started the producer of another input.
+  if (is_live && has_other_producer && !record.has_live_start())
+    record.links.needs_probe = true;
+}
+
+void workflow_processor::store_offer(key_record& record, start_run request, pending_kind kind) {
+  const auto row = key_row_of(key_row::offer, record);
+  const auto earlier = record.pending ? keys_.read<start_run>(row) : std::nullopt;
+  if (request.signals)
+    merge_events(request.signals->events, earlier && earlier->signals
+                                            ? earlier->signals->events
+                                            : std::vector<signal_event_ref>{});
+  keys_.put(row, model::encode(request));
+  if (!record.has_live_start())
+    record.pending = pending_start{.kind = kind, .since = ctx_.now};
+  auto& pending = *record.pending;
+  pending.has_newer_events = pending.instance_id != 0;
+  pending.is_rerun = false;
+  ++pending.offers;
+  if (kind == pending_kind::live)
+    pending.stop_count = mem_.state.keys.stop_count;
+}
+
+status workflow_processor::on(const advance_key& request) {
+  auto* record = mem_.state.latest_version != 0 ? keys_.find(request.key) : nullptr;
+  if (!record)
+    return unit{};
+  if (!record->links.notify_from.empty())
+    notify_consumers(*record);
+  return start_key(*record);
+}
+
+/// Creates the run of the key's live start, unless it has to wait.
+status workflow_processor::start_key(key_record& record) {
+  const auto& state = mem_.state;
+  if (!record.has_live_start() || record.pending->instance_id != 0)
+    return unit{};
+  if (record.pending->stop_count != state.keys.stop_count) {
+    record.pending->kind = pending_kind::stopped;
+    return unit{};
+  }
+  if (record.active_count > 0 || waits_for_producers(record, ctx_.now))
+    return unit{};
+  if (std::exchange(record.links.needs_probe, false) && begin_probe(record))
+    return unit{};
+  record.links.early_rounds = 0;
+  if (state.queued_count >= ctx_.options->queued_starts_max
+      || (state.active_version != 0 && copies_are_going(state.active_version))) {
+    record.links.paused_until = ctx_.now + full_queue_pause_ms;
+    return unit{};
+  }
+  const auto request = keys_.read<start_run>(key_row_of(key_row::offer, record));
+  if (!request)
+    return keys_.failure().value_or(
+      error{ec::corrupt, "a pending key of workflow [" + state.workflow_id + "] has no request"});
+  const auto before = state.latest_instance_id;
+  starting_key_ = &record;
+  auto started = start(*request, arrival::latest);
+  starting_key_ = nullptr;
+  out_.answer.reset();
+  if (const auto refusal = std::exchange(out_.refusal, std::nullopt)) {
+    if (record.pending->is_rerun)
+      note("maestro", "A rerun could not start: " + model::plain_error(refusal->message));
+    record.pending->kind = pending_kind::missed;
+  } else if (state.latest_instance_id == before) {
+    record.pending.reset();
+  } else {
+    record.pending->instance_id = state.latest_instance_id;
+    if (record.pending->is_rerun)
+      record.rerun_instance = state.latest_instance_id;
+  }
+  return started;
+}
+
+/// A queued run gets the events that were merged into it.
+launch_run workflow_processor::launch_request(run_ref run, const run_summary& summary) {
+  launch_run request{.dequeued_at = ctx_.now};
+  const auto* record = keys_.find(summary.key);
+  if (!record || !record->pending || record->pending->instance_id != run.first
+      || !record->pending->has_newer_events)
+    return request;
+  if (auto offer = keys_.read<start_run>(key_row_of(key_row::offer, *record))) {
+    request.signals = std::move(offer->signals);
+    request.signal_ids = std::move(offer->request.initiator.signal_id_map);
+  }
+  return request;
+}
+
+/// The start of the events that the key has missed, or else its latest start, as a manual one.
+result<std::optional<start_run>> workflow_processor::rerun_request(const key_record& record) {
+  key_request last;
+  if (record.pending) {
+    const auto offer = keys_.read<start_run>(key_row_of(key_row::offer, record));
+    workflow_ptr definition;
+    // The outline marks the values of events as restricted, which a manual start would not.
+    auto spec = offer ? outline_offer(*offer, definition) : std::optional<run_spec>{};
+    if (!spec || !*spec)
+      return spec ? result<std::optional<start_run>>{std::nullopt} : spec.error();
+    last = {.run_params = std::move((*spec)->run_params), .signals = std::move((*spec)->signals)};
+  } else if (record.has_request) {
+    last = keys_.read<key_request>(key_row_of(key_row::request, record)).value_or(key_request{});
+  }
+  auto& params = last.run_params;
+  if (record.run_ts != 0 && !params.contains("RUN_TS"))
+    params.set("RUN_TS", model::make_param(model::value{record.run_ts}));
+  if (!record.timezone.empty() && !params.contains("WORKFLOW_CRON_TIMEZONE"))
+    params.set("WORKFLOW_CRON_TIMEZONE", model::make_param(model::value{record.timezone}));
+  // It was not caused by the workflows that had led to the earlier run.
+  if (last.signals && !last.signals->chain.empty())
+    last.signals->chain = {mem_.state.workflow_id};
+  start_run request;
+  request.request.run_params = std::move(params);
+  request.signals = std::move(last.signals);
+  return std::optional{std::move(request)};
+}
+
+/// Returns the size of the request.
+result<std::size_t> workflow_processor::rerun_key(key_record& record, start_run start,
+                                                  const rerun_keys& request) {
+  start.version = "default";
+  start.uuid = model::name_uuid(
+    mem_.state.workflow_id + ":rerun:" + std::to_string(request.action_id) + ":" + record.key.id());
+  start.request.request_time = ctx_.now;
+  start.request.persist_failed_run = true;
+  start.request.initiator.user = model::user{request.caller, {}, false};
+  const auto bytes = model::encode(start).size();
+  store_offer(record, std::move(start), pending_kind::live);
+  record.pending->is_rerun = true;
+  record.update_time = ctx_.now;
+  const auto started = start_key(record);
+  return started ? result<std::size_t>{bytes} : started.error();
+}
+
+/// Creates the record of a time that has none, and starts it.
+result<std::size_t> workflow_processor::rerun_time(const missing_time& time,
+                                                   const rerun_keys& request) {
+  const auto& state = mem_.state;
+  auto definition = definition_of(state.active_version != 0 ? state.active_version
+                                                            : state.latest_version);
+  if (!definition)
+    return definition.error();
+  auto start = request_for_time((*definition)->workflow, time);
+  const auto spec = start ? outline_offer(*start, *definition) : std::optional<run_spec>{};
+  if (!spec)
+    return spec.error();
+  const auto found = *spec ? key_rule{(*definition)->workflow}.key_of(**spec, false, ctx_.now)
+                           : std::nullopt;
+  if (!start || !found || !found->is_scheduled || keys_.find(found->key.id()))
+    return std::size_t{0};
+  auto& record = keys_.find_or_add(found->key);
+  record.is_scheduled = true;
+  record.rerun_action = request.action_id;
+  return rerun_key(record, std::move(*start), request);
+}
+
+status workflow_processor::on(const rerun_keys& request) {
+  if (mem_.state.latest_version == 0)
+    return refuse(no_such_workflow());
+  // The driver finds the keys again that the budget leaves out.
+  slice_budget budget{request.keys.size() + request.times.size()};
+  for (const auto& key : request.keys) {
+    auto* record = budget.has_room() ? keys_.find(key) : nullptr;
+    if (!record || record->is_busy() || record->rerun_action >= request.action_id)
+      continue;
+    record->rerun_action = request.action_id;
+    record->rerun_instance = 0;
+    auto start = rerun_request(*record);
+    const auto bytes = !start   ? start.error()
+                       : *start ? rerun_key(*record, std::move(**start), request)
+                                : result<std::size_t>{std::size_t{0}};
+    if (!bytes)
+      return bytes.error();
+    budget.spend(2 * *bytes);
+  }
+  for (const auto& time : request.times) {
+    const auto bytes = budget.has_room() ? rerun_time(time, request) : std::size_t{0};
+    if (!bytes)
+      return bytes.error();
+    budget.spend(2 * *bytes);
+  }
+  out_.answer = bulk_action_changed{.id = request.action_id};
+  return unit{};
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,218 @@
+/// Saves the records that a decision has changed with their index rows, and handles their times:
+/// the end of a pause, and retention.
+
+#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/workflow/processor.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace tutti::engine {
+
+namespace {
+
+constexpr std::size_t due_keys_per_decision = 20;
+constexpr std::size_t erased_consumers_per_key = 100;
+/// A schedule that fires every minute would otherwise leave a million records.
+constexpr std::int64_t kept_intervals_max = 20'000;
+constexpr time_ms short_key_retention_ms = time_ms{30} * 86'400'000;
+
+std::set<time_ms> due_times_of(const std::optional<key_record>& record) {
+  if (!record)
+    return {};
+  std::set<time_ms> times{record->expiry_time, record->links.paused_until,
+                          record->links.recheck_time};
+  times.erase(0);
+  return times;
+}
+
+bool is_missed_key(const std::optional<key_record>& record) {
+  return record && record->pending && record->pending->kind == pending_kind::missed;
+}
+
+bool is_waiting_key(const std::optional<key_record>& record) {
+  return is_missed_key(record)
+         || (record && record->has_live_start() && record->pending->instance_id == 0);
+}
+
+} // namespace
+
+std::string workflow_processor::key_row_of(key_row kind, const key_record& record) const {
+  return rows::of_key(mem_.state.workflow_id, kind, record.key.id());
+}
+
+/// 0 if records are kept permanently.
+time_ms workflow_processor::key_expiry_after(const key_record& record, time_ms time) const {
+  const auto kept_ms = ctx_.options->partition_retention_ms;
+  if (kept_ms == 0)
+    return 0;
+  auto limit = record.key.kind == key_kind::sequence ? short_key_retention_ms : kept_ms;
+  if (record.key.kind == key_kind::time && record.interval)
+    limit = std::max(short_key_retention_ms,
+                     (record.interval->end - record.interval->start) * kept_intervals_max);
+  return time + std::min(kept_ms, limit);
+}
+
+/// Ends every decision.
+status workflow_processor::save_keys() {
+  auto& index = mem_.state.keys;
+  follow_key_runs();
+  for (auto& [key, entry] : keys_.entries()) {
+    if (entry.current == entry.stored)
+      continue;
+    if (entry.current)
+      continue_key(*entry.current, entry.stored);
+    index_key(key, entry);
+  }
+  invariant(index.missed_count >= 0, "a missed key is counted once");
+  if (const auto has_problems = index.missed_count > 0 || !index.gaps.empty();
+      has_problems != index.has_problems) {
+    index.has_problems = has_problems;
+    keys_.put(rows::facet_of(facet::key_problems, {}, mem_.state.workflow_id),
+              has_problems ? std::optional<std::string>{""} : std::nullopt);
+    changed_ = true;
+  }
+  if (keys_.failure())
+    return *keys_.failure();
+  keys_.save(out_.rows);
+  return unit{};
+}
+
+/// Wakes whatever has waited for this change of the record.
+void workflow_processor::continue_key(key_record& record, const std::optional<key_record>& before) {
+  const auto self = workflow_entity(mem_.state.workflow_id);
+  if (record.expiry_time == 0)
+    record.expiry_time = key_expiry_after(record, ctx_.now);
+  if (before && before->active_count > 0 && record.active_count == 0 && record.has_live_start())
+    send(self, advance_key{.key = record.key.id()});
+  if (before && (before->steps != record.steps || before->active != record.active))
+    for (auto& waiter : std::exchange(record.waiters, {}))
+      send(self, std::move(waiter));
+  update_notices(record);
+}
+
+void workflow_processor::index_key(const std::string& key, const key_ledger::entry& entry) {
+  auto& index = mem_.state.keys;
+  const auto& id = mem_.state.workflow_id;
+  const auto& [before, now] = entry;
+  const auto offer = rows::of_key(id, key_row::offer, key);
+  if (const auto is_pending = now && now->pending; !is_pending && before && before->pending)
+    keys_.put(offer, std::nullopt);
+  else if (!is_pending)
+    keys_.drop_change(offer); // Its run may have been created and launched in this decision.
+  if (is_waiting_key(before) != is_waiting_key(now))
+    keys_.put(rows::of_key(id, key_row::waiting, key),
+              is_waiting_key(now) ? std::optional<std::string>{""} : std::nullopt);
+  if (is_missed_key(before) != is_missed_key(now)) {
+    index.missed_count += is_missed_key(now) ? 1 : -1;
+    index.missed_time = is_missed_key(now) ? ctx_.now : index.missed_time;
+    changed_ = true;
+  }
+  auto outdated = due_times_of(before);
+  for (const auto time : due_times_of(now))
+    if (outdated.erase(time) == 0)
+      plan_key_time(time, key);
+  for (const auto time : outdated)
+    keys_.put(rows::key_due(id, time, key), std::nullopt);
+}
+
+/// An empty key stands for the migration.
+void workflow_processor::plan_key_time(time_ms time, const std::string& key) {
+  auto& index = mem_.state.keys;
+  keys_.put(rows::key_due(mem_.state.workflow_id, time, key), key);
+  if (time < index.due_floor) {
+    index.due_floor = time;
+    changed_ = true;
+  }
+  arm_key_timer(time);
+}
+
+void workflow_processor::arm_key_timer(time_ms time) {
+  auto& index = mem_.state.keys;
+  // A timer is identified by its time, so the next one must have another.
+  time += time == fired_key_timer_ ? 1 : 0;
+  if (index.due != 0 && index.due <= time)
+    return;
+  if (index.due != 0)
+    disarm(timer_kind::keys, index.due);
+  index.due = time;
+  arm(timer_kind::keys, time);
+  changed_ = true;
+}
+
+status workflow_processor::on_key_timer() {
+  auto& index = mem_.state.keys;
+  const auto& id = mem_.state.workflow_id;
+  fired_key_timer_ = std::exchange(index.due, 0);
+  changed_ = true;
+  const auto until = std::max(ctx_.now, fired_key_timer_);
+  const auto prefix = rows::key_prefix(id, key_row::due);
+  const auto page = keys_.page(rows::key_due(id, index.due_floor, {}),
+                               rows::range_of_prefix(prefix).second, due_keys_per_decision + 1);
+  for (std::size_t count = 0; const auto& [row, key] : page) {
+    const auto time = static_cast<time_ms>(rows::read_number(row, prefix.size()));
+    index.due_floor = std::min(time, until);
+    if (time > until || count++ == due_keys_per_decision) {
+      arm_key_timer(std::max(time, ctx_.now + 1));
+      break;
+    }
+    keys_.put(row, std::nullopt);
+    if (auto handled = key.empty() ? migrate_keys() : on_key_time(key, time); !handled)
+      return handled;
+  }
+  return unit{};
+}
+
+status workflow_processor::on_key_time(const std::string& key, time_ms time) {
+  auto* record = keys_.find(key);
+  if (!record)
+    return unit{};
+  if (record->links.paused_until == time) {
+    record->links.paused_until = 0;
+    record->links.probe_share = 0;
+  }
+  if (record->links.recheck_time == time)
+    recheck_producers(*record);
+  if (auto started = start_key(*record); !started)
+    return started;
+  return record->expiry_time == time ? expire_key(*record, time) : status{unit{}};
+}
+
+/// A record stays for `partition_retention_ms` after its last change, and while its run exists.
+status workflow_processor::expire_key(key_record& record, time_ms time) {
+  const auto now = std::max(ctx_.now, time);
+  const auto& links = record.links;
+  const auto run = record.last ? summary_of({record.last->instance_id, record.last->run_id})
+                               : result<std::optional<run_summary>>{std::nullopt};
+  if (!run)
+    return run.error();
+  if (const auto end = key_expiry_after(record, record.update_time); end == 0 || end > now) {
+    record.expiry_time = end;
+  } else if (*run || record.is_busy() || links.hold_count > 0 || links.paused_until != 0
+             || !links.notify_from.empty()) {
+    record.expiry_time = key_expiry_after(record, now);
+  } else {
+    const auto consumers = keys_.page_of_prefix(key_row_of(key_row::consumer, record),
+                                                erased_consumers_per_key);
+    for (const auto& row : consumers)
+      keys_.put(row.first, std::nullopt);
+    record.expiry_time = now + ctx_.options->deletion_pause_ms + 1;
+    if (consumers.size() < erased_consumers_per_key)
+      erase_key(record);
+  }
+  return unit{};
+}
+
+void workflow_processor::erase_key(const key_record& record) {
+  const auto& id = mem_.state.workflow_id;
+  if (record.has_request)
+    keys_.put(key_row_of(key_row::request, record), std::nullopt);
+  if (record.past_position != 0)
+    keys_.put(rows::key_chain(id, record), std::nullopt);
+  for (const auto instance : record.removed_instances)
+    keys_.put(rows::of_instance(id, key_row::instance, instance), std::nullopt);
+  keys_.erase(record.key.id());
+}
+
+} // namespace tutti::engine

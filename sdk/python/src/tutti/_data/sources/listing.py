@@ -1,0 +1,92 @@
+"""Lists the files of a directory or a bucket that a source selects."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from tutti._data import database_file, s3
+from tutti._data.errors import DataError
+from tutti._data.sources.check import Check, Param
+from tutti._data.sources.pattern import Pattern
+
+# Where the committers of Hadoop and Spark write files before they rename them.
+_STAGING_DIRECTORY = "_temporary/"
+
+
+class File(NamedTuple):
+    time_ms: int
+    identity: str
+    params: dict[str, Param]
+
+
+class Selection:
+    def __init__(self, pattern: str, exclude: Sequence[str]) -> None:
+        self.pattern = Pattern(pattern)
+        self._excluded = [Pattern(text) for text in exclude]
+        self._skips_staging = f"/{_STAGING_DIRECTORY}" not in f"/{pattern}"
+
+    def match(self, key: str) -> dict[str, str] | None:
+        if self._is_staged(key) or any(pattern.match(key) is not None for pattern in self._excluded):
+            return None
+        return self.pattern.match(key)
+
+    def may_be_below(self, directory: str) -> bool:
+        return not self._is_staged(f"{directory}/") and (self.pattern.depth is None or directory.count("/") < self.pattern.depth)
+
+    def _is_staged(self, key: str) -> bool:
+        return self._skips_staging and f"/{_STAGING_DIRECTORY}" in f"/{key}"
+
+
+def list_directory(root: str, selection: Selection) -> Iterator[File]:
+    database_file.check_persistent(os.path.join(root, "*"), "path")
+    if not os.path.isdir(root):
+        raise DataError(f"the directory {root} does not exist on this node")
+    directories = [selection.pattern.prefix[:selection.pattern.prefix.rfind("/") + 1]]
+    while directories:
+        directory = directories.pop()
+        for entry in _entries(os.path.join(root, directory)):
+            key = directory + entry.name
+            if entry.name.startswith(".") and not selection.pattern.names_hidden_files:
+                continue
+            # A symbolic link to a directory could lead in a circle unless the depth is limited.
+            if entry.is_dir(follow_symlinks=selection.pattern.depth is not None):
+                if selection.may_be_below(key):
+                    directories.append(f"{key}/")
+            elif (captures := selection.match(key)) is not None and (status := _regular_file_status(entry)):
+                etag = f"{status.st_size}-{status.st_mtime_ns}"
+                # A rename keeps the modification time, but not the change time.
+                yield File(status.st_ctime_ns // 1_000_000, f"{entry.path} {etag}",
+                           {"key": key, "path": entry.path, "size": status.st_size, "etag": etag, **captures})
+
+
+def _entries(directory: str) -> list[os.DirEntry[str]]:
+    try:
+        return list(os.scandir(directory))
+    except (FileNotFoundError, NotADirectoryError):
+        return []
+    except OSError as error:
+        raise DataError(f"cannot list {directory} as user {os.getuid()}: {error.strerror}") from None
+
+
+def _regular_file_status(entry: os.DirEntry[str]) -> os.stat_result | None:
+    try:
+        status = entry.stat()
+    except FileNotFoundError:
+        return None
+    return status if stat.S_ISREG(status.st_mode) else None
+
+
+def list_bucket(check: Check, bucket: str, prefix: str, selection: Selection) -> Iterator[File]:
+    connection = check.connection_of_kind("s3")
+    with s3.translated_errors(connection, f"list s3://{bucket}/{prefix}"):
+        for page in s3.client(connection).get_paginator("list_objects_v2").paginate(Bucket=bucket, Prefix=prefix + selection.pattern.prefix):
+            for item in page.get("Contents", ()):
+                key = item["Key"]
+                if not key.endswith("/") and (captures := selection.match(key.removeprefix(prefix))) is not None:
+                    path, etag, time_ms = f"s3://{bucket}/{key}", item["ETag"].strip('"'), int(item["LastModified"].timestamp() * 1000)
+                    # A marker such as _SUCCESS has the same ETag each time it is written.
+                    yield File(time_ms, f"{path} {etag} {time_ms}",
+                               {"bucket": bucket, "key": key, "path": path, "size": item["Size"], "etag": etag, **captures})

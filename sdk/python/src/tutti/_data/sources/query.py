@@ -1,0 +1,138 @@
+"""The query of a SQL source, and the values of its cursor column."""
+
+from __future__ import annotations
+
+import datetime as dt
+import decimal
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+from tutti._data import binding, scanner
+from tutti._data.drivers.base import Database
+from tutti._data.errors import DataError
+from tutti._data.results import to_text
+from tutti._data.sources.check import Param, digest, parse_time, to_param
+from tutti._data.table_names import tables_of
+
+_NO_LIMIT = 2**31 - 1
+# A time without a zone may be ahead of UTC by this much.
+_ZONE_OFFSET_MAX = dt.timedelta(hours=14)
+
+
+class Row(NamedTuple):
+    position: Any  # the value of the cursor column, or 0
+    digest: str
+    params: dict[str, Param]
+
+    def digest_of(self, columns: Sequence[str]) -> str:
+        """The digest that it had when the query returned these columns."""
+        return digest(repr((name, self.params[name])) for name in columns if name in self.params)
+
+
+class Query:
+    """`page_size` is the LIMIT of the outermost query, if that is ordered by the cursor column. In any other order, a LIMIT would let the
+    cursor pass rows that it has cut off, so it is lifted. With DESC, it selects the newest rows, and is left alone."""
+
+    def __init__(self, settings: dict[str, Any], database: Database) -> None:
+        self.column: str | None = settings.get("cursor")
+        self.columns: list[str] = []  # known once it has run
+        self._settings = settings
+        self._database = database
+        statements = scanner.split(settings["query"], database.dialect)
+        if len(statements) != 1 or not statements[0].is_read_only:
+            raise DataError("query must be one statement that only reads")
+        self._statement = statements[0]
+        if self.column and "cursor" not in self._statement.names:
+            raise DataError(f"the query does not use :cursor; add a condition such as WHERE {self.column} > :cursor")
+        self.tables = [name[-1] for name in tables_of(statements, str).reads]
+        limit, self.has_inner_limit, order = _find_limits(self._statement.tokens)
+        self._limit = limit if self.column and "desc" not in order and "offset" not in order else None
+        key = " ".join(order).rpartition(". ")[2].split()
+        is_ordered = len(key) > 1 and key[0].strip('"`[]') == str(self.column).lower() and key[1] in ("asc", "limit", "fetch", "nulls", "$")
+        self.page_size = int(self._limit.text) if self._limit and is_ordered else None
+
+    def rows(self, value: Any, size: int = _NO_LIMIT, *, looks_back: bool = True) -> Iterator[Row]:
+        """`size` replaces `page_size`."""
+        statement = self._statement
+        if self._limit:
+            (statement,) = scanner.split(f"{statement.text[:self._limit.start]}{size}{statement.text[self._limit.end:]}", self._database.dialect)
+        bound = self._look_back(value) if looks_back else value
+        result = self._database.run(statement, binding.Bindings({"cursor": bound} if self.column else {}))
+        names = self.columns = [each.name for each in result.columns]
+        if len(set(names)) < len(names):
+            raise DataError(f"the columns of the query need different names, but they are {', '.join(names)}")
+        if self.column and self.column not in names:
+            raise DataError(f"the query does not return the cursor column {self.column}; its columns are {', '.join(names)}")
+        for values in result.rows:
+            position = values[names.index(self.column)] if self.column else 0
+            if position is None:
+                raise DataError(f"the cursor column {self.column} is NULL in a row")
+            params = {name: to_param(item) for name, item in zip(names, values, strict=True) if item is not None}
+            yield Row(position, digest(map(repr, params.items())), params)
+
+    def _look_back(self, value: Any) -> Any:
+        if "lookback" in self._settings:
+            if not isinstance(value, int | float):
+                raise DataError(f"lookback is a number, but the cursor is {value!r}; write a duration such as 10min")
+            return value - self._settings["lookback"]
+        if "lookback_ms" not in self._settings:
+            return value
+        try:
+            moment = dt.datetime.fromisoformat(value.replace("Z", "+00:00")) - dt.timedelta(milliseconds=self._settings["lookback_ms"])
+        except (AttributeError, ValueError):
+            raise DataError(f"lookback is a duration, but the cursor {value!r} is not an ISO date or time") from None
+        # SQLite compares times as strings, so the form is kept.
+        return moment.isoformat(value[10]) if len(value) > 10 else moment.date().isoformat()
+
+
+def _find_limits(tokens: Sequence[scanner.Token]) -> tuple[scanner.Token | None, bool, list[str]]:
+    """The number in LIMIT, FETCH FIRST or TOP of the outermost query, whether a subquery has such a clause, and the words from the first
+    key of ORDER BY up to the next key. `$` stands for the end of the key."""
+    words = ["", "", *(token.text.lower() for token in tokens), ""]
+    limit, has_inner_limit, depth = None, False, 0
+    outer_words = []
+    for index, token in enumerate(tokens):
+        second_last, last, word, following = words[index:index + 4]
+        depth += (word == "(") - (word == ")")
+        outer_words += [word] if depth == 0 else []
+        in_parentheses = (second_last, last) == ("top", "(")
+        if word.isdecimal() and int(word) > 0 and following != "percent" and (last in ("limit", "top") or second_last == "fetch" or in_parentheses):
+            has_inner_limit |= depth > in_parentheses
+            limit = token if depth == in_parentheses and following != "," else limit
+    return limit, has_inner_limit, [*" ".join(outer_words).partition(" order by ")[2].partition(" ,")[0].split(), "$"]
+
+
+def to_json(position: Any) -> Any:
+    # Some databases return all integers as NUMERIC.
+    if isinstance(position, decimal.Decimal) and position.is_finite() and position == int(position) and abs(position) < 2**63:
+        return int(position)
+    return position if isinstance(position, int | float) else to_text(position)
+
+
+def is_after(position: Any, value: Any) -> bool:
+    """Compares a value of the cursor column with one in the form of `to_json`, or in a form that the database converts."""
+    if isinstance(position, dt.date):
+        time, text = _as_time(position), str(value)
+        other = parse_time(f"{text[:4]}-{text[4:6]}-{text[6:]}" if text.isdecimal() else text)
+        assert time is not None
+        # What Python cannot read is a `start` such as -infinity.
+        return other is None or time > (other.replace(tzinfo=other.tzinfo or time.tzinfo) if time.tzinfo else other.replace(tzinfo=None))
+    if isinstance(position, int | float | decimal.Decimal):
+        try:
+            return decimal.Decimal(str(position)) > decimal.Decimal(str(value))
+        except decimal.InvalidOperation:
+            raise DataError(f"the cursor column has numbers, but the cursor is {value!r:.100}") from None
+    return to_text(position) > str(value)
+
+
+def is_in_future(position: Any, margin: dt.timedelta = dt.timedelta()) -> bool:
+    if (time := _as_time(position)) is None:
+        return False
+    now = dt.datetime.now(dt.timezone.utc) + margin
+    return time > (now if time.tzinfo else now.replace(tzinfo=None) + _ZONE_OFFSET_MAX)
+
+
+def _as_time(position: Any) -> dt.datetime | None:
+    if isinstance(position, dt.date):
+        return position if isinstance(position, dt.datetime) else dt.datetime.combine(position, dt.time())
+    return parse_time(position) if isinstance(position, str) else None

@@ -1,0 +1,100 @@
+"""Process steps in pods. nightly_pods.py has the failures, and test/data/nightly_pod_types.py the other step types."""
+
+import json
+import subprocess
+
+import pytest
+from files_harness import Run, archive, push, reference
+from harness import BIN, PATIENCE, free_address
+from isolation_harness import job
+from login_harness import LoginNode
+from pod_harness import attempt_of, pod_job, running_kubelet, running_platform, wait_for_log
+from secret_harness import set_secret
+
+LISTEN = free_address()
+SCRIPT = """
+cat "$TUTTI_BUNDLE/greeting" in.txt > out.txt
+echo "$PASSWORD $FROM_IMAGE $FROM_POD $day as $(id -u)"
+ls /usr/bin/tuttid 2> /dev/null
+env
+seq 2000
+echo '{"rows": 5}' > "$TUTTI_OUTPUT"
+echo ready
+until [ -e /scratch/continue ]; do sleep 0.1; done
+"""
+
+
+def test_a_shell_step_runs_in_a_pod_as_on_a_node(tmp_path):
+    code = archive({"greeting": "hello\n"})
+    pod = {"cpu": 1, "memory": "512Mi", "gpu": 1, "env": {"FROM_POD": "too"},
+           "pod": {"spec": {"volumes": [{"name": "scratch", "emptyDir": {}}],
+                            "containers": [{"volumeMounts": [{"name": "scratch", "mountPath": "/scratch"}]}]}}}
+    with running_platform(tmp_path) as platform, running_kubelet(platform) as kubelet:
+        kubelet.space.api.ok("POST", f"{kubelet.space.path}/serviceaccounts", {"metadata": {"name": "loader"}})
+        node = LoginNode(tmp_path, *kubelet.node_options(), "--run-as", "ana=41001/loader", "--shards", 2)
+        try:
+            set_secret(node, "password", "s3cret-word")
+            run = Run(node, job("echo world > in.txt", "first", output_files=["in.txt"]),
+                      pod_job(SCRIPT, pod=pod, day="monday", bundle=reference(code), secrets={"PASSWORD": {"secret": "password"}},
+                              input_files={"in.txt": "first/in.txt"}, output_files=["out.txt"]), bundles=[code])
+            wait_for_log(run, "ready")
+            (running,) = kubelet.pods
+            assert running.pod_name in run.why()["message"]
+            assert running.pod_name not in json.dumps(node.get("/executors"))
+            (running.directory / "scratch/continue").touch()
+            log = run.succeeded().log()
+            assert log.startswith("*** yes too monday as 41001\n")
+            assert ("\n2000\n" in log, "/usr/bin/tuttid" in log, "TUTTI_POD_" in log) == (True, False, False)
+            assert run.download("a/out.txt").body == b"hello\nworld\n"
+            assert attempt_of(run)["params"]["rows"]["evaluated_result"] == 5
+            assert running.spec["serviceAccountName"] == "loader"
+            assert running.spec["containers"][0]["resources"]["limits"] == {"cpu": "1", "memory": "512Mi", "nvidia.com/gpu": "1"}
+            assert "s3cret-word" not in json.dumps(running.manifest)
+            assert "isolation-unavailable" not in running.output()
+            kubelet.wait_until_empty()
+        finally:
+            node.stop()
+
+
+@pytest.mark.parametrize("keys", [{"type": "shell", "script": "true"}, {"python": {"function": "os:getpid"}}, {"dbt": {"project": "/p"}}])
+def test_a_step_with_an_image_never_runs_on_the_node(node, keys):
+    reason = Run(node, {"job": {"id": "a", "kubernetes": {"image": "trainer", "gpu": "1"}} | keys}).failure()[1]
+    assert "kubernetes-executor-image" in reason
+
+
+@pytest.mark.parametrize(("pod", "keys", "named"), [
+    ({"command": ["work"]}, {}, "kubernetes.command does not apply"),
+    ({"executor": True}, {}, "applies only to Jar and Notebook"),
+    ({}, {"container": {"image": "other"}}, "container does not apply to a pod"),
+    ({}, {"job_memory_mb": 100}, "job_memory_mb does not apply to a pod"),
+    ({}, {"node_labels": ["gpu"]}, "node_labels does not apply to a pod"),
+])
+def test_a_push_rejects_what_a_pod_would_ignore(node, pod, keys, named):
+    response = push(node, "wrong", [pod_job("true", pod=pod, **keys)])
+    assert (response.status, named in response.body.decode()) == (400, True), response.body
+
+
+@pytest.mark.parametrize(("text", "named"), [
+    ("jobs: [job: {id: a, type: shell, command: x, kubernetes: {gpu: 1}}]", "it has no image"),
+    ("jobs: [job: {id: a, type: shell, command: x, kubernetes: {image: i, memroy: 1Gi}}]", "memroy"),
+    ("jobs: [job: {id: a, type: noop}], on_failure: {job: {type: shell, command: x, kubernetes: {image: i}}}", "kubernetes-executor-image"),
+])
+def test_a_push_warns(node, text, named):
+    assert named in node.push(f"workflow: {{id: warned, owner: ana, {text}}}").stderr
+
+
+def test_the_strict_format_requires_the_image(node):
+    text = "tutti: 1\nworkflow: {id: strict, owner: ana, jobs: [job: {id: a, type: shell, command: x, kubernetes: {gpu: 1}}]}"
+    assert "a pod needs an image" in node.tutti("push", node.file(text), code=None).stderr
+
+
+@pytest.mark.parametrize(("options", "named"), [
+    ([], "kubernetes-executor-join"),
+    (["--kubernetes-executor-join", "127.0.0.1"], "expected HOST:PORT"),
+    (["--kubernetes-executor-join", LISTEN], "requires executor-listen"),
+    (["--kubernetes-executor-join", LISTEN, "--executor-listen", LISTEN], "not connected to Kubernetes"),
+])
+def test_a_node_rejects_incomplete_options(tmp_path, options, named):
+    done = subprocess.run([BIN / "tuttid", "--data", tmp_path / "data", "--http", "127.0.0.1:0", "--kubernetes-api", "none",
+                           "--kubernetes-executor-image", "tutti", *options], capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert (done.returncode != 0, named in done.stderr) == (True, True), done.stderr

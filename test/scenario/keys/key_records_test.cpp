@@ -1,0 +1,262 @@
+#include "runtime/engine/census/state.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "test/scenario/keys/keyed_world.hpp"
+
+#include <random>
+
+/// What the records of keys say about dates, intervals and the past of a step.
+namespace tutti::scenario {
+
+using namespace engine;
+
+namespace {
+
+constexpr std::int64_t keyed_day_s = 86'400;
+
+const std::string keyed_job = one_job("retry: {errors: 0}");
+const std::string keyed_past_job = one_job("retry: {errors: 0}, depends_on_past: true");
+
+void push_daily(keyed_world& w, const std::string& keys) {
+  w.push(keys + "\nrun_strategy: parallel\nschedule: 0 6 * * *", {.is_active = false});
+}
+
+/// `2023-11-14T06:00Z 2023-11-15T06:00Z`
+std::string stored_interval(const world& w, std::int64_t instance, std::int64_t run = 1) {
+  const auto id = instance_entity("wf", instance, run);
+  const auto interval = load_run(id, w.reader().of(id)).value()->spec.interval.value();
+  return utc_minute_text(interval.start) + " " + utc_minute_text(interval.end);
+}
+
+bool has_failed_with(const world& w, std::int64_t instance, std::string_view part) {
+  return w.run(instance) == "FAILED" && w.step_tells("a", part, instance);
+}
+
+} // namespace
+
+TEST_CASE("the calendar, a backfill and the open failures agree with the last run of each date") {
+  keyed_world w;
+  push_daily(w, keyed_job);
+  std::mt19937 random{65};
+  std::map<int, std::string> last;
+  std::map<int, int> open;
+  for (auto i = 0; i < 40; ++i) {
+    const auto day = 1 + static_cast<int>(random() % 10);
+    if (random() % 4 == 0)
+      w.start_plan(w.plan(day, day, "again" + std::to_string(i)));
+    else
+      w.start_day(day);
+    last[day] = random() % 2 == 0 ? "done" : "failed";
+    open[day] = last[day] == "done" ? 0 : open[day] + 1;
+    last[day] == "done" ? w.done("a", w.instances()) : w.user_error("a", w.instances());
+    std::string expected;
+    auto failures = 0;
+    for (auto one = 1; one <= 10; ++one) {
+      expected += (one > 1 ? " " : "") + (last.contains(one) ? last[one] : "missing");
+      failures += open[one];
+    }
+    REQUIRE(w.calendar(1, 10) == expected);
+    REQUIRE(w.planned(1, 10) == expected);
+    REQUIRE(views::survey::failure_causes(w.reader(), w.all()).value().at("count") == failures);
+  }
+}
+
+TEST_CASE("a run with other params does not stand for the date, and a default value does") {
+  keyed_world w;
+  push_daily(w, keyed_job + "region: eu");
+  w.finish_jobs();
+  w.start_day(1, R"(, "region": {"type": "STRING", "value": "us"})");
+  w.start_day(2, R"(, "region": {"type": "STRING", "value": "eu"})");
+  CHECK(w.planned(1, 2) == "missing done");
+  CHECK(w.calendar(1, 2) == "missing done");
+}
+
+TEST_CASE("a backfill leaves out a date that another run takes after its plan") {
+  keyed_world w;
+  push_daily(w, keyed_job);
+  const auto plan = w.plan(1, 2);
+  w.start_day(1);
+  w.start_plan(plan);
+  CHECK(w.instances() == 2);
+  CHECK(w.planned(1, 2) == "running running");
+}
+
+TEST_CASE("a date stays done when a schedule is added or moved") {
+  keyed_world w;
+  w.push(keyed_job);
+  w.finish_jobs();
+  w.backfill(1, 1);
+  push_daily(w, keyed_job);
+  w.activate("wf", "latest");
+  w.backfill(1, 2);
+  w.push(keyed_job + "schedule: 0 9 * * *");
+  CHECK(w.planned(1, 3) == "done done missing");
+  CHECK(w.calendar(1, 3) == "done done missing");
+}
+
+TEST_CASE("a record outlives its run, and expires after its own retention") {
+  keyed_world w;
+  w.options().partition_retention_ms = 10 * keyed_day_s * 1000;
+  push_daily(w, keyed_past_job + "retention: {max_age: 1h, min_runs: 0}");
+  w.done("a", w.start_day(1));
+  w.pass(9 * keyed_day_s);
+  REQUIRE(w.run(1) != "SUCCEEDED");
+  CHECK(w.planned(1, 1) == "done");
+  w.pass(2 * keyed_day_s);
+  CHECK(w.planned(1, 1) == "missing");
+  CHECK(w.key_rows() == 0);
+}
+
+TEST_CASE("records are deleted with their workflow") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  w.finish_jobs();
+  w.send_day("raw", 1);
+  REQUIRE(w.ask(workflow_entity("wf"), delete_workflow{"ana"}));
+  w.pass(60);
+  CHECK(w.key_rows() == 0);
+}
+
+TEST_CASE("the runs from before protocol 5 get their records in the background") {
+  keyed_world w;
+  w.protocol = [] { return 4; };
+  push_daily(w, keyed_job);
+  for (auto day = 1; day <= 25; ++day) {
+    const auto instance = w.start_day(day);
+    if (day == 2)
+      w.user_error("a", instance);
+    else if (day != 3)
+      w.done("a", instance);
+  }
+  CHECK(w.key_rows() == 0);
+  w.protocol = nullptr;
+  for (shard_no shard = 0; shard < w.options().shards; ++shard)
+    w.post(census_entity(shard), make_message(resume_entity{}));
+  w.settle();
+  w.pass(10);
+  CHECK(w.state().keys.is_complete());
+  CHECK(w.planned(1, 4) == "done failed running done");
+  CHECK(w.planned(25, 26) == "done missing");
+  w.done("a", 3);
+  CHECK(w.calendar(1, 4) == "done failed done done");
+}
+
+TEST_CASE("an interval stays with its run, and the next one starts where it ends") {
+  keyed_world w;
+  w.push(keyed_job + "schedule: 0 6 * * *");
+  w.pass(keyed_day_s);
+  w.user_error("a", 1);
+  w.push(keyed_job + "schedule: 0 9 * * *");
+  restart_instance restart;
+  restart.version.emplace().name = "latest";
+  REQUIRE(w.restart_with(std::move(restart), 1));
+  CHECK(stored_interval(w, 1, 2) == "2023-11-14T06:00Z 2023-11-15T06:00Z");
+  w.done("a", 1);
+  w.pass(keyed_day_s);
+  CHECK(stored_interval(w, 2) == "2023-11-15T06:00Z 2023-11-16T09:00Z");
+  CHECK(w.state().keys.gaps.empty());
+}
+
+TEST_CASE("a daily backfill of an hourly schedule covers whole days") {
+  keyed_world w;
+  w.push(keyed_job + "schedule: 0 * * * *", {.is_active = false});
+  w.start_plan(
+    views::plan_backfill(
+      w.reader(), {.workflow_id = "wf", .from = "20230102", .to = "20230102", .daily = true}, w.now)
+      .value());
+  CHECK(stored_interval(w, 1) == "2023-01-01T23:00Z 2023-01-02T23:00Z");
+}
+
+TEST_CASE("times that the schedule has left out are a gap until a backfill covers them") {
+  keyed_world w;
+  w.push(keyed_past_job + "schedule: 0 6 * * *");
+  w.finish_jobs();
+  w.pass(keyed_day_s);
+  w.activate("wf", "");
+  w.pass(2 * keyed_day_s);
+  w.activate("wf", "latest");
+  w.pass(keyed_day_s);
+  CHECK(w.runs(3) == "SUCCEEDED SUCCEEDED NC");
+  CHECK(w.attention() == "gap");
+  const auto* from = "2023-11-15T06:00:01";
+  const auto* to = "2023-11-17T06:00:00";
+  CHECK(w.explains("wf", fmt::format("tutti backfill wf --from {} --to {}", from, to)));
+  w.start_plan(
+    views::plan_backfill(w.reader(), {.workflow_id = "wf", .from = from, .to = to}, w.now).value());
+  CHECK(w.runs(5) == "SUCCEEDED SUCCEEDED SUCCEEDED SUCCEEDED NC");
+  CHECK(w.attention().empty());
+}
+
+TEST_CASE("a step starts as soon as its previous date is complete, also after a resume") {
+  keyed_world w;
+  push_daily(w, keyed_past_job);
+  w.backfill(1, 4);
+  w.done("a", 1);
+  CHECK(w.has_job("a", 2));
+  CHECK_FALSE(w.has_job("a", 3));
+  REQUIRE(w.ask(workflow_entity("wf"), change_backfill{.id = 1, .action = backfill_action::stop}));
+  for (const auto instance : {2, 3, 4})
+    CHECK(w.restart(run_policy::restart_from_incomplete, instance) == "CREATED");
+  for (const auto instance : {2, 3}) {
+    CHECK_FALSE(w.has_job("a", instance + 1));
+    w.done("a", instance);
+  }
+  CHECK(w.has_job("a", 4));
+}
+
+TEST_CASE("a failed date fails the next one in any backfill, until any run repairs it") {
+  keyed_world w;
+  push_daily(w, keyed_past_job);
+  w.backfill(1, 2);
+  w.done("a", 1);
+  w.user_error("a", 2);
+  w.backfill(1, 3);
+  CHECK(has_failed_with(w, 3, "instance 2 has failed for 2023-01-02"));
+  w.done("a", w.start_day(2));
+  w.restart(run_policy::restart_from_incomplete, 3);
+  CHECK(w.has_job("a", 3));
+}
+
+TEST_CASE("a requested date fails if no run has started for the scheduled time before it") {
+  keyed_world w;
+  push_daily(w, keyed_past_job);
+  w.finish_jobs();
+  w.backfill(1, 2);
+  w.backfill(4, 4);
+  CHECK(has_failed_with(w, 3, "no run has started for 2023-01-03"));
+  w.backfill(3, 3);
+  w.restart(run_policy::restart_from_incomplete, 3);
+  CHECK(w.run(3) == "SUCCEEDED");
+  CHECK(w.run(w.start()) == "SUCCEEDED");
+}
+
+TEST_CASE("a step that its condition skips passes on the state of the date before") {
+  keyed_world w;
+  push_daily(w,
+             one_job("retry: {errors: 0}, depends_on_past: true, if: \"RUN_DATE != '20230102'\""));
+  w.user_error("a", w.start_day(1));
+  CHECK(w.run(w.start_day(2)) == "SUCCEEDED");
+  CHECK(has_failed_with(w, w.start_day(3), "instance 1 has failed"));
+}
+
+TEST_CASE("a run that never started does not count as the past") {
+  keyed_world w;
+  w.push(keyed_past_job + "run_strategy: serial_latest_only\nschedule: 0 6 * * *");
+  w.pass(3 * keyed_day_s);
+  w.done("a", 1);
+  w.done("a", 3);
+  CHECK(w.runs(3) == "SUCCEEDED STOPPED SUCCEEDED");
+}
+
+TEST_CASE("triggers with different params have a past each") {
+  keyed_world w;
+  w.push(keyed_past_job + "run_strategy: parallel\nregion: none\n"
+         + "schedule: [{cron: 0 6 * * *, params: {region: north}},"
+           " {cron: 0 7 * * *, params: {region: south}}]");
+  w.pass(keyed_day_s);
+  w.user_error("a", 1);
+  w.done("a", 2);
+  w.pass(keyed_day_s);
+  CHECK(w.runs(4) == "FAILED SUCCEEDED FAILED IN_PROGRESS");
+}
+
+} // namespace tutti::scenario

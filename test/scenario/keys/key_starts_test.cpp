@@ -1,0 +1,216 @@
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "test/scenario/keys/keyed_world.hpp"
+
+/// `start_on`: the runs of a key take turns, and wait for their producers.
+namespace tutti::scenario {
+
+using namespace engine;
+
+namespace {
+
+/// The numbers of the events that a run lists.
+std::string listed_events(const world& w, std::int64_t instance) {
+  const auto id = instance_entity("wf", instance, 1);
+  const auto run = load_run(id, w.reader().of(id)).value();
+  std::string out;
+  for (const auto& event : run->spec.signals->events)
+    out += (out.empty() ? "" : " ") + std::to_string(event.seq_id);
+  return out;
+}
+
+/// `j0` is a signal. It feeds `a1` and `b1`, which `j1` joins, and so on.
+void push_diamonds(keyed_world& w, int count) {
+  for (auto i = 1; i <= count; ++i) {
+    const auto level = std::to_string(i);
+    for (const auto* side : {"a", "b"})
+      w.push_consumer(side + level, {"j" + std::to_string(i - 1)});
+    w.push_consumer("j" + level, {"a" + level, "b" + level});
+  }
+}
+
+/// Keeps the messages to one entity until they are released, in their order.
+class slow_route {
+public:
+  slow_route(world& w, entity_id to) : w_(w), to_(std::move(to)) {
+    w.hold_back = [this](const entity_id& receiver, const message& what) {
+      if (receiver == to_)
+        held_.push_back(std::make_shared<const message>(what));
+      return receiver == to_;
+    };
+  }
+
+  void release() {
+    w_.hold_back = nullptr;
+    for (auto& what : held_)
+      w_.post(to_, std::move(what));
+    w_.settle();
+  }
+
+private:
+  world& w_;
+  entity_id to_;
+  std::vector<message_ptr> held_;
+};
+
+} // namespace
+
+TEST_CASE("events for a key with a run are merged into one more run, which follows it") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  for (auto i = 0; i < 24; ++i)
+    w.send_day("raw", 1);
+  w.send_day("raw", 2);
+  CHECK(w.runs(3) == "IN_PROGRESS IN_PROGRESS NC");
+  CHECK(w.explains("wf", "2023-01-01 has new events, and runs again after instance 1"));
+  w.done("a", 1);
+  CHECK(listed_events(w, 3).starts_with("2 3 4"));
+  CHECK(listed_events(w, 3).ends_with("23 24"));
+  w.done("a", 3);
+  CHECK(w.instances() == 3);
+}
+
+TEST_CASE("a queued run takes the events that arrive before it starts") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"}, "run_strategy: sequential");
+  for (const auto day : {1, 2, 2, 2})
+    w.send_day("raw", day);
+  w.done("a", 1);
+  CHECK(listed_events(w, 2) == "2 3 4");
+  w.done("a", 2);
+  CHECK(w.instances() == 2);
+}
+
+TEST_CASE("a manual run of a key delays the run for its next event, but is not delayed itself") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  w.start_day(1, R"(, "day": {"type": "STRING", "value": "20230101"})");
+  w.send_day("raw", 1);
+  w.start_day(1, R"(, "day": {"type": "STRING", "value": "2023-01-01"})");
+  CHECK(w.runs(3) == "IN_PROGRESS IN_PROGRESS NC");
+  w.done("a", 1);
+  w.done("a", 2);
+  CHECK(w.run(3) == "IN_PROGRESS");
+}
+
+TEST_CASE("stopping all runs also discards the events that wait for them") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  w.send_day("raw", 1);
+  w.send_day("raw", 1);
+  w.stop_all();
+  CHECK(w.runs(2) == "STOPPED NC");
+  w.send_day("raw", 1);
+  CHECK(w.run(2) == "IN_PROGRESS");
+}
+
+TEST_CASE("one repair above five diamonds runs each join once") {
+  keyed_world w;
+  push_diamonds(w, 5);
+  w.finish_jobs();
+  for (const auto round : {1, 2, 3}) {
+    w.send_day("j0", 1);
+    w.pass(1);
+    for (const auto* id : {"a1", "j1", "j2", "j3", "b4", "j4", "j5"})
+      CHECK_MESSAGE(w.instances(id) == round, id);
+  }
+}
+
+TEST_CASE("a join waits for a producer that has not heard of the repair yet") {
+  keyed_world w;
+  push_diamonds(w, 2);
+  w.finish_jobs();
+  w.send_day("j0", 1);
+  std::int64_t round = 1;
+  for (const auto& slow : {triggers_entity("b1"), workflow_entity("b1"), signal_entity("b1")}) {
+    slow_route route{w, slow};
+    w.send_day("j0", 1);
+    w.pass(30);
+    CHECK(w.instances("a1") == round + 1);
+    CHECK(w.instances("j1") == round);
+    route.release();
+    CHECK(w.instances("j1") == ++round);
+    CHECK(w.instances("j2") == round);
+  }
+}
+
+TEST_CASE("a join runs when the producer that it has waited for fails") {
+  keyed_world w;
+  push_diamonds(w, 1);
+  w.finish_jobs();
+  w.send_day("j0", 1);
+  w.exit_code_of = nullptr;
+  w.send_day("j0", 1);
+  w.done("a", {2, 0, "a1"});
+  w.pass(3600);
+  CHECK(w.explains("j1", "2023-01-01 is waiting for workflow [b1]"));
+  w.user_error("a", {2, 0, "b1"});
+  CHECK(w.run({2, 0, "j1"}) == "IN_PROGRESS");
+}
+
+TEST_CASE("workflows that read each other's signals do not wait for each other") {
+  keyed_world w;
+  w.push_consumer("left", {"raw", "right"});
+  w.push_consumer("right", {"left"});
+  w.finish_jobs();
+  // The first event that `right` sends itself is no repeat, and adds one turn.
+  w.send_day("right", 1);
+  for (const auto round : {1, 2, 3}) {
+    w.send_day("raw", 1);
+    w.pass(1);
+    CHECK(w.instances("left") == round + 1);
+    CHECK(w.instances("right") == round + 1);
+  }
+}
+
+TEST_CASE("an event that arrives while the trigger is off is shown until its key has run") {
+  keyed_world w;
+  w.send_day("raw", 5);
+  w.pass(1);
+  w.push_consumer("wf", {"raw"});
+  w.finish_jobs();
+  w.pass(1);
+  w.send_day("raw", 1);
+  w.activate("wf", "");
+  w.pass(1);
+  w.send_day("raw", 2);
+  w.activate("wf", "latest");
+  w.send_day("raw", 3);
+  CHECK(w.instances() == 2);
+  CHECK(w.explains("wf", "2023-01-02 has events that started no run"));
+  CHECK(w.attention() == "missed_key");
+  CHECK(w.planned(1, 3) == "done missing done");
+  w.backfill(1, 3);
+  CHECK(w.instances() == 3);
+  CHECK(w.attention().empty());
+}
+
+TEST_CASE("a changed join keeps the events of its other input") {
+  keyed_world w;
+  w.push_consumer("wf", {"x", "y"});
+  w.finish_jobs();
+  w.send_day("x", 1);
+  w.send_day("y", 1);
+  w.push("start_on: {x: {day: $day, n: {'>': 0}}, y: {day: $day}}\n" + one_job());
+  CHECK(w.instances() == 1);
+  w.send_day("x", 1);
+  CHECK(w.instances() == 2);
+}
+
+TEST_CASE("wait_for takes any format of a date, and Maestro's dependencies only their own") {
+  keyed_world w;
+  w.push("run_strategy: parallel\n" + one_noop("wait_for: {raw: {day: '2023-01-01'}}"));
+  w.push(one_noop(), {.workflow = "exact", .dependencies = {{"a", R"([{"name": "raw",
+    "match_params": {"day": {"operator": "=",
+                             "param": {"type": "STRING", "value": "2023-01-01"}}}}])"}}});
+  w.start();
+  w.start("exact");
+  w.send_day("raw", 1);
+  w.start();
+  w.start("exact");
+  CHECK(w.runs(2) == "SUCCEEDED SUCCEEDED");
+  CHECK(w.run({1, 0, "exact"}) == "IN_PROGRESS");
+  w.stop({1, 0, "exact"});
+  CHECK(w.run({2, 0, "exact"}) == "IN_PROGRESS");
+}
+
+} // namespace tutti::scenario

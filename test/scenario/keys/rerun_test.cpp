@@ -1,0 +1,240 @@
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
+#include "test/scenario/support/partition_world.hpp"
+
+#include <fmt/format.h>
+
+/// The bulk action that runs what is missing, failed or stale.
+namespace tutti::scenario {
+
+using namespace engine;
+
+namespace {
+
+constexpr std::int64_t new_year = 20'454;
+const std::string from_raw = R"("focus": "signal:raw")";
+
+void send_day(world& w, std::int64_t day) {
+  send_event(w, "raw", R"({"day": ")" + model::compact_date_of(new_year + day) + "\"}");
+}
+
+void push_triggered(world& w, const std::string& keys = {}) {
+  w.push(keys + R"(
+start_on: {raw: {day: $day}}
+jobs: [{job: {id: a, type: shell, script: work, retry: {errors: 0}, announce: {wf: {day: $day}}}}])");
+}
+
+/// It announces a signal of its own name.
+void push_waiting(world& w, const std::string& id, const std::string& input) {
+  w.push(fmt::format(R"(
+    day: "0"
+    jobs:
+      - job: {{id: a, type: shell, script: work, retry: {{errors: 0}}, wait_for: {{{}: {{day: $day}}}}, announce: {{{}: {{day: $day}}}}}})",
+                     input, id),
+         {.workflow = id});
+}
+
+void start_day(world& w, const std::string& id, std::int64_t day) {
+  auto request = w.start_order();
+  request.request.run_params = model::param_map{
+    {"day", model::make_param(model::value{model::compact_date_of(new_year + day)})}};
+  w.pass(1);
+  REQUIRE(w.start_with(std::move(request), id));
+}
+
+void let_jobs_end(world& w, const std::string& failing_workflow = {}) {
+  w.exit_code_of = [failing_workflow](const entity_id& step) {
+    return step.workflow_id == failing_workflow ? 1 : 0;
+  };
+}
+
+void drive_for(world& w, int seconds) {
+  bulk_driver driver{driver_ports(w)};
+  for (; seconds > 0; --seconds) {
+    while (driver.poll(w.now)) {
+    }
+    w.pass(1);
+  }
+}
+
+/// `wf: Runs 1 stale key with version 1`
+std::string messages_of(const boost::json::value& whole) {
+  std::vector<std::string> all;
+  for (const auto& item : whole.at("items").as_array())
+    all.push_back(string_at(item, "workflow_id") + ": " + string_at(item, "message"));
+  return fmt::format("{}", fmt::join(all, "; "));
+}
+
+std::string planned(world& w, const std::string& fields = from_raw) {
+  return messages_of(bulk_plan_json(plan_rerun_of(w, fields)));
+}
+
+std::string result_of(const world& w, std::int64_t id) {
+  return messages_of(read_bulk_action_json(w.reader().of(bulk_entity()), id).value());
+}
+
+std::string rerun(world& w, const std::string& fields = from_raw, int seconds = 20) {
+  const auto id = store_rerun(w, plan_rerun_of(w, fields));
+  drive_for(w, seconds);
+  CHECK(is_action_finished(w, id));
+  return result_of(w, id);
+}
+
+std::int64_t instance_count(const world& w, const std::string& id = "wf") {
+  return views::read_workflow(w.reader(), id).value()->latest_instance_id;
+}
+
+void miss_days(world& w, std::int64_t first, std::int64_t last, const std::string& keys = {}) {
+  REQUIRE(w.ask(workflow_entity("wf"), change_activation{"", "ana"}));
+  for (auto day = first; day <= last; ++day)
+    send_day(w, day);
+  push_triggered(w, keys);
+}
+
+/// `clean` and `report` have read days 0 and 1, and day 1 has been corrected since.
+void make_stale_chain(world& w) {
+  let_jobs_end(w);
+  push_waiting(w, "report", "clean");
+  push_waiting(w, "clean", "raw");
+  for (const auto day : {0, 1}) {
+    send_day(w, day);
+    start_day(w, "clean", day);
+    start_day(w, "report", day);
+  }
+  send_day(w, 1);
+}
+
+} // namespace
+
+TEST_CASE("a rerun starts the missing, failed and stale keys, once each, with the active version") {
+  world w;
+  push_triggered(w);
+  let_jobs_end(w);
+  send_day(w, 0);
+  send_day(w, 1);
+  let_jobs_end(w, "wf");
+  send_day(w, 2);
+  let_jobs_end(w);
+  miss_days(w, 3, 3);
+  miss_days(w, 1, 1);
+  CHECK(planned(w, from_raw + R"(, "states": ["failed"])")
+        == "wf: Runs 1 failed key with version 3");
+  CHECK(planned(w, from_raw + R"(, "from": "2026-01-03")")
+        == "wf: Runs 1 missing and 1 failed keys with version 3");
+  CHECK(planned(w) == "wf: Runs 1 missing, 1 failed and 1 stale keys with version 3");
+  CHECK(rerun(w) == "wf: Started 3 runs");
+  CHECK(instance_count(w) == 6);
+  CHECK(w.view(6).at("workflow_version_id") == 3);
+  CHECK(planned(w) == "wf: No key needs a run");
+}
+
+TEST_CASE("a rerun refreshes producers first, also those outside its focus") {
+  world w;
+  make_stale_chain(w);
+  const auto from_report = R"("focus": "workflow:report")";
+  CHECK(planned(w, from_report)
+        == "clean: Runs 1 stale key with version 1; report: Runs 1 stale key with version 1");
+  w.ended_jobs.clear();
+  CHECK(rerun(w, from_report) == "clean: Started 1 run; report: Started 1 run");
+  REQUIRE(w.ended_jobs.size() == 2);
+  CHECK(w.ended_jobs.front().workflow_id == "clean");
+  CHECK(!views::read_workflow(w.reader(), "clean").value()->drops);
+}
+
+TEST_CASE("a key whose producer fails again is not started") {
+  world w;
+  make_stale_chain(w);
+  let_jobs_end(w, "clean");
+  const auto result = rerun(w);
+  CHECK_MESSAGE(result.find("has failed in clean/3") != std::string::npos, result);
+  CHECK_MESSAGE(result.ends_with("has an input that is still stale"), result);
+  CHECK(instance_count(w, "clean") == 3);
+  CHECK(instance_count(w, "report") == 2);
+}
+
+TEST_CASE("two reruns do not take turns at a key that always fails") {
+  world w;
+  push_triggered(w);
+  let_jobs_end(w, "wf");
+  send_day(w, 0);
+  const auto first = store_rerun(w, plan_rerun_of(w, from_raw));
+  rerun(w);
+  CHECK(is_action_finished(w, first));
+  CHECK(instance_count(w) <= 3);
+}
+
+TEST_CASE("a rerun has no limit of 1,000 runs, and continues with each new driver") {
+  world w;
+  push_triggered(w);
+  miss_days(w, 1, 1050);
+  let_jobs_end(w);
+  const auto id = store_rerun(w, plan_rerun_of(w, from_raw));
+  for (auto rounds = 1; rounds <= 3; ++rounds) {
+    bulk_driver lost{driver_ports(w)};
+    for (auto round = 0; round < 2 * rounds; ++round)
+      lost.poll(w.now);
+  }
+  drive_for(w, 10);
+  CHECK(result_of(w, id) == "wf: Started 1050 runs");
+  CHECK(instance_count(w) == 1050);
+}
+
+TEST_CASE("a cancelled rerun starts no further keys") {
+  world w;
+  push_triggered(w);
+  miss_days(w, 1, 60);
+  const auto id = store_rerun(w, plan_rerun_of(w, from_raw));
+  drive_for(w, 3);
+  REQUIRE(w.ask(bulk_entity(), cancel_bulk_action{.id = id, .caller = "bo"}));
+  drive_for(w, 3);
+  CHECK(result_of(w, id) == "wf: Cancelled by bo after 50 runs had started");
+  CHECK(instance_count(w) == 50);
+}
+
+TEST_CASE("reruns take turns where the run strategy would let them stop one another") {
+  world w;
+  push_triggered(w);
+  miss_days(w, 1, 3, "run_strategy: last_only");
+  store_rerun(w, plan_rerun_of(w, from_raw));
+  for (std::int64_t instance = 1; instance <= 3; ++instance) {
+    drive_for(w, 3);
+    CHECK(instance_count(w) == instance);
+    w.done("a", instance);
+  }
+  CHECK(w.runs(3) == "SUCCEEDED SUCCEEDED SUCCEEDED");
+}
+
+TEST_CASE("only a rerun with history starts keys from before the trigger, and scheduled times") {
+  world w; // It is 2023-11-14T22:13Z.
+  let_jobs_end(w);
+  send_day(w, 0);
+  w.pass(1);
+  push_triggered(w);
+  CHECK(planned(w) == "wf: No key needs a run");
+  CHECK(rerun(w, from_raw + R"(, "history": true)") == "wf: Started 1 run");
+
+  w.push("schedule: 0 6 * * *\n" + one_noop(), {.workflow = "daily"});
+  const std::string daily = R"("focus": "workflow:daily")";
+  CHECK(planned(w, daily + R"(, "from": "2023-01-01")") == "daily: No key needs a run");
+  CHECK(rerun(w, daily + R"(, "history": true, "from": "2023-06-01", "to": "2023-06-02")")
+        == "daily: Started 2 runs");
+  CHECK(rerun(w, daily + R"(, "history": true)") == "daily: Started 165 runs");
+  CHECK(planned(w, daily + R"(, "history": true)") == "daily: No key needs a run");
+}
+
+TEST_CASE("the plan of a rerun changes with its keys, and needs the role on each workflow") {
+  world w;
+  make_stale_chain(w);
+  const auto id = plan_rerun_of(w, from_raw).id;
+  CHECK(plan_rerun_of(w, from_raw).id == id);
+  send_day(w, 0);
+  CHECK(plan_rerun_of(w, from_raw).id != id);
+  const auto only_report = [](const std::string& workflow) {
+    return workflow == "report" ? status{unit{}} : error{ec::forbidden, "no role"};
+  };
+  store_rerun(w, plan_rerun_of(w, from_raw, {.on_workflow = only_report}));
+  drive_for(w, 5);
+  CHECK(instance_count(w, "clean") + instance_count(w, "report") == 4);
+}
+
+} // namespace tutti::scenario

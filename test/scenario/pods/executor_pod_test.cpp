@@ -1,0 +1,308 @@
+#include "runtime/engine/job/pod_grant.hpp"
+#include "runtime/engine/job/pod_patch.hpp"
+#include "runtime/engine/job/run_as.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "test/scenario/support/world.hpp"
+
+#include <boost/json.hpp>
+
+namespace tutti::scenario {
+
+namespace {
+
+using pod_phase = engine::pod_update::phase_type;
+using job_phase = engine::job_update::phase_type;
+
+constexpr std::int64_t start_timeout_s = 100;
+
+/// Runs the step `a`, and plays Kubernetes and the executor in its pod.
+class pod_world : public world {
+public:
+  pod_world() {
+    jobs_obey = false;
+    options().kubernetes = true;
+    options().kubernetes_pod_rules = std::make_shared<const engine::pod_rules>(
+      engine::pod_rules{.pod_template = {},
+                        .allowed_fields = *engine::parse_pod_fields("default"),
+                        .executor_image = "tutti:1",
+                        .executor_arguments = {"--join", "members:7072"},
+                        .start_timeout_ms = start_timeout_s * 1000});
+  }
+
+  void start_job(const std::string& keys
+                 = "type: shell, command: work, kubernetes: {image: trainer}") {
+    push("jobs: [job: {id: a, retry: {errors: 0, platform: 1, backoff: 1s}, " + keys + "}]\n");
+    start();
+  }
+
+  std::string uuid() const { return pod_of("a").step_uuid; }
+
+  boost::json::value manifest() const { return boost::json::parse(pod_of("a").manifest_json); }
+
+  void report_pod(pod_phase phase, const std::string& text = {}) {
+    deliver_news(pod_news(phase, text));
+  }
+
+  void report_exit(pod_phase phase, bool out_of_memory = false) {
+    auto update = pod_news(phase, {});
+    update.has_exited = true;
+    update.out_of_memory = out_of_memory;
+    deliver_news(std::move(update));
+  }
+
+  void propose(std::uint64_t executor, std::uint64_t session) {
+    auto update = job_news(job_phase::placed);
+    update.executor = model::executor_ref{executor, session, "pod"};
+    deliver_news(std::move(update));
+  }
+
+  void connect(std::uint64_t session = 1) { propose(engine::pod_executor_id(uuid()), session); }
+
+  void report_job(job_phase phase, std::optional<std::string> external_id = {}) {
+    auto update = job_news(phase);
+    update.external_id = std::move(external_id);
+    update.external_id_seq = 1;
+    deliver_news(std::move(update));
+  }
+
+  void run_job() {
+    report_pod(pod_phase::running);
+    connect();
+    report_job(job_phase::started);
+  }
+
+  void change_leader() { deliver_news(engine::resume_entity{}); }
+
+  std::string reason() const {
+    const auto found = engine::views::why(reader(), {"wf", 1, 0}, "a");
+    REQUIRE(found);
+    return found->at("reasons").at(0).at("message").as_string().c_str();
+  }
+
+  std::vector<engine::launch_job> launches;
+  std::vector<std::string> deleted;  ///< the UUIDs of the jobs whose pods were deleted
+  std::vector<std::string> given_up; ///< those of the jobs that were not awaited
+
+protected:
+  void on_effect(const engine::entity_id& sender, const engine::effect& effect) override {
+    world::on_effect(sender, effect);
+    if (const auto* launch = std::get_if<engine::launch_job>(&effect))
+      launches.push_back(*launch);
+    else if (const auto* end = std::get_if<engine::end_remote>(&effect); end && end->discard)
+      deleted.push_back(end->step_uuid);
+    else if (const auto* stop = std::get_if<engine::terminate_job>(&effect);
+             stop && stop->executor_exited)
+      given_up.push_back(stop->step_uuid);
+  }
+
+private:
+  engine::pod_update pod_news(pod_phase phase, const std::string& text) const {
+    engine::pod_update update;
+    update.step_uuid = uuid();
+    update.phase = phase;
+    update.message = text;
+    update.is_scheduled = phase != pod_phase::created;
+    return update;
+  }
+
+  engine::job_update job_news(job_phase phase) const {
+    engine::job_update update;
+    update.step_uuid = uuid();
+    update.phase = phase;
+    update.time = now;
+    return update;
+  }
+
+  template <class Message>
+  void deliver_news(Message news) {
+    post_news(engine::step_entity("wf", 1, 1, "a"), engine::make_message(std::move(news)));
+    settle();
+  }
+};
+
+bool includes(const std::string& text, std::string_view part) {
+  return text.find(part) != std::string::npos;
+}
+
+} // namespace
+
+TEST_CASE("the job of a pod is sent after its executor is committed, and the pod is then deleted") {
+  pod_world w;
+  w.start_job();
+  w.report_pod(pod_phase::running);
+  CHECK(w.launches.empty());
+  w.connect(7);
+  REQUIRE(w.launches.size() == 1);
+  CHECK(w.launches[0].executor->session == 7);
+  w.report_job(job_phase::started);
+  CHECK(w.deleted.empty());
+  w.report_job(job_phase::ended);
+  CHECK(w.run() == "SUCCEEDED");
+  CHECK(w.deleted == std::vector{w.uuid()});
+}
+
+TEST_CASE("the manifest of an executor pod has the resources and the account, but not the job") {
+  pod_world w;
+  w.options().run_as = std::make_shared<engine::run_as_policy>(
+    engine::run_as_policy{*engine::parse_run_as_rules("* = 2002/loader")});
+  w.start_job("type: shell, command: confidential, kubernetes: {image: trainer, cpu: 2, "
+              "memory: 1Gi, gpu: 1, pod: {spec: {nodeSelector: {pool: gpu}}}}");
+  const auto spec = w.manifest().at("spec");
+  CHECK(spec.at("serviceAccountName") == "loader");
+  CHECK(spec.at_pointer("/nodeSelector/pool") == "gpu");
+  CHECK(spec.at_pointer("/containers/0/image") == "trainer");
+  CHECK(boost::json::serialize(spec.at_pointer("/containers/0/resources/limits"))
+        == R"({"cpu":"2","memory":"1Gi","nvidia.com/gpu":"1"})");
+  CHECK(spec.at_pointer("/initContainers/0/image") == "tutti:1");
+  CHECK(boost::json::serialize(spec.at_pointer("/initContainers/0/resources/limits"))
+        == R"({"cpu":"2","memory":"1Gi"})");
+  CHECK(!includes(w.pod_of("a").manifest_json, "confidential"));
+}
+
+TEST_CASE("only the first executor of the pod gets the job, also under a new leader") {
+  pod_world w;
+  w.start_job();
+  w.propose(12345, 1);
+  w.change_leader();
+  CHECK(w.launches.empty());
+  w.connect(1);
+  w.connect(2);
+  w.change_leader();
+  REQUIRE(w.launches.size() > 1);
+  for (const auto& launch : w.launches)
+    CHECK(launch.executor->session == 1);
+  CHECK(w.pod_of("a").created);
+}
+
+TEST_CASE("a pod that vanishes is awaited until its job is reported as lost") {
+  pod_world w;
+  w.start_job();
+  w.run_job();
+  w.report_pod(pod_phase::gone, "The pod was deleted externally");
+  w.pass(10 * start_timeout_s);
+  CHECK(w.attempts("a") == "#1 RUNNING");
+  CHECK(w.given_up.empty());
+  const auto first = w.uuid();
+  w.report_job(job_phase::lost);
+  w.pass(2);
+  CHECK(w.attempts("a") == "#1 PLATFORM_FAILED, #2 STARTING");
+  CHECK(w.uuid() != first);
+  CHECK(w.deleted == std::vector{first});
+}
+
+TEST_CASE("the job of a container that has terminated is given up, also by a new leader") {
+  pod_world w;
+  w.start_job();
+  w.run_job();
+  w.report_exit(pod_phase::failed);
+  CHECK(w.given_up.size() == 1);
+  w.change_leader();
+  CHECK(w.given_up.size() > 1);
+}
+
+TEST_CASE("a pod that exits with 0 does not make its step succeed") {
+  pod_world w;
+  w.start_job();
+  w.report_exit(pod_phase::succeeded);
+  CHECK(w.attempts("a").starts_with("#1 PLATFORM_FAILED"));
+}
+
+TEST_CASE("a pod that runs out of memory is the step's failure") {
+  pod_world w;
+  w.start_job();
+  w.run_job();
+  w.report_exit(pod_phase::failed, true);
+  w.report_job(job_phase::lost);
+  CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
+  CHECK(w.step_tells("a", "raise kubernetes.memory"));
+}
+
+TEST_CASE("the start timeout of a pod counts from its scheduling, also under a new leader") {
+  pod_world w;
+  w.start_job("type: shell, command: work, timeout: 5, kubernetes: {image: trainer}");
+  w.report_pod(pod_phase::created);
+  w.pass(10 * start_timeout_s);
+  CHECK(includes(w.reason(), "is not scheduled yet"));
+  w.report_pod(pod_phase::waiting, "ImagePullBackOff");
+  w.pass(start_timeout_s - 1);
+  w.change_leader();
+  CHECK(includes(w.reason(), "ImagePullBackOff"));
+  CHECK(w.attempts("a") == "#1 STARTING");
+  w.pass(1);
+  CHECK(w.attempts("a").starts_with("#1 PLATFORM_FAILED"));
+  CHECK(includes(boost::json::serialize(w.step_view("a", 1)), "ImagePullBackOff"));
+  CHECK(w.deleted.size() == 1);
+}
+
+TEST_CASE("a step that is stopped before its pod has connected never starts its job") {
+  pod_world w;
+  w.start_job();
+  w.report_pod(pod_phase::running);
+  w.stop();
+  CHECK(w.run() == "STOPPED");
+  w.connect();
+  CHECK(w.launches.empty());
+  CHECK(w.deleted.size() == 1);
+}
+
+TEST_CASE("a stopped job keeps its pod until it has ended, and another pod cancels its work") {
+  pod_world w;
+  w.start_job();
+  w.run_job();
+  w.report_job(job_phase::started, "query-7");
+  const auto first = w.uuid();
+  w.stop();
+  CHECK(w.deleted.empty());
+  w.report_job(job_phase::ended);
+  CHECK(w.deleted == std::vector{first});
+  REQUIRE(w.uuid() != first);
+  w.run_job();
+  CHECK(w.launches.back().env.contains("TUTTI_CANCEL"));
+  w.report_job(job_phase::ended);
+  CHECK(w.run() == "STOPPED");
+  CHECK(w.deleted == std::vector{first, w.uuid()});
+}
+
+TEST_CASE("a step that names an image never runs on a node that cannot create its pod") {
+  pod_world w;
+  w.options().kubernetes_pod_rules.reset();
+  w.start_job();
+  CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
+  CHECK(w.step_tells("a", "kubernetes-executor-image"));
+  CHECK(w.launches.empty());
+}
+
+TEST_CASE("a node that has not learned of the upgrade retries a step that needs a pod") {
+  pod_world w;
+  w.push("jobs: [job: {id: a, type: shell, command: work, kubernetes: {image: trainer}}]\n");
+  w.protocol = [] { return engine::protocol_4; };
+  w.start();
+  CHECK(w.attempts("a").starts_with("#1 PLATFORM_FAILED"));
+  CHECK(w.pods.empty());
+  CHECK(w.launches.empty());
+}
+
+TEST_CASE("a param named kubernetes without an image leaves a shell step on its node") {
+  pod_world w;
+  w.start_job("type: shell, command: work, kubernetes: {context: staging}");
+  CHECK(w.pods.empty());
+  REQUIRE(w.launches.size() == 1);
+  CHECK(w.launches[0].env.contains("kubernetes"));
+}
+
+TEST_CASE("a jar runs in a plain pod as before") {
+  pod_world w;
+  w.start_job("jar: {path: /a.jar}, kubernetes: {image: temurin}");
+  CHECK(w.pod_of("a").grant.empty());
+  CHECK(w.manifest().at_pointer("/spec/containers/0/command/0") == "java");
+}
+
+TEST_CASE("a jar can run in an executor pod") {
+  pod_world w;
+  w.start_job("jar: {path: /a.jar}, kubernetes: {image: temurin, executor: true}");
+  w.run_job();
+  REQUIRE(w.launches.size() == 1);
+  CHECK(w.launches[0].argv.at(0) == "java");
+}
+
+} // namespace tutti::scenario

@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""Measures whether the cost of an event depends on the number of partitions. The exit code is 1 if a limit is missed.
+
+    tools/bench/partitions.py --bin build/release/bin [--partitions 1000,1000000] [--events 1000]
+
+For each size, a new node gets one event for each partition, and then a consumer with `start_on`, which stores a record for each. The
+benchmark then corrects random partitions, and reports the server's CPU time for each event with its run, and the time for a page of states.
+"""
+
+import argparse
+import concurrent.futures
+import datetime as dt
+import json
+import pathlib
+import random
+import statistics
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import nodes
+
+GROWTH_MAX = 2
+PAGE_MS_MAX = 100
+REGIONS = 100
+SENDERS = 32
+CONSUMER = """workflow: {id: totals, owner: bench, run_strategy: parallel, workflow_concurrency: 1000,
+  start_on: {raw: {day: $day, region: $region}}, jobs: [job: {id: add, type: noop, announce: {totals: {day: $day, region: $region}}}]}"""
+# As many days as fit into a page, with all their regions; and 100 days of one region.
+PAGES = ("/api/v3/partitions?signal=totals", "/api/v3/partitions?signal=totals&params=region=r7")
+# The newest partitions, which these pages show, all get a run.
+COMPUTED_MAX = 100 * REGIONS
+
+
+def event(number: int, revision: int) -> str:
+    day = dt.date(1990, 1, 1) + dt.timedelta(days=number // REGIONS)
+    return json.dumps({"name": "raw", "params": {"day": day.isoformat(), "region": f"r{number % REGIONS}", "revision": revision}})
+
+
+def send(node: Any, numbers: Sequence[int], revision: int) -> None:
+    def send_share(first: int) -> None:
+        link = nodes.Link(node.address, 120)
+        for number in numbers[first::SENDERS]:
+            while (status := link.post("/api/v3/signals", event(number, revision))[0]) in (429, 503):
+                time.sleep(0.1)
+            if status != 200:
+                sys.exit(f"an event got status {status}")
+        link.close()
+
+    with concurrent.futures.ThreadPoolExecutor(SENDERS) as senders:
+        list(senders.map(send_share, range(SENDERS)))
+
+
+def wait_until(condition: Callable[[], bool]) -> None:
+    while not condition():
+        time.sleep(0.5)
+
+
+def wait_until_idle(node: Any) -> None:
+    def is_idle() -> bool:
+        before = nodes.cpu_seconds(node.process)
+        time.sleep(2)
+        return bool(nodes.cpu_seconds(node.process) - before < 0.05)
+
+    wait_until(is_idle)
+
+
+def measure_page(node: Any, path: str) -> float:
+    times, before = [], nodes.cpu_seconds(node.process)
+    for _ in range(11):
+        start = time.perf_counter()
+        status, body = node.call("GET", path)
+        times.append((time.perf_counter() - start) * 1000)
+        if status != 200 or {entry["state"] for entry in json.loads(body)["partitions"]} != {"present"}:
+            sys.exit(f"{path} got status {status}: {body[:300]!r}")
+    cpu_ms = (nodes.cpu_seconds(node.process) - before) * 1000 / len(times)
+    print(f"  {path}: {len(json.loads(body)['partitions'])} days, {cpu_ms:.1f} ms of CPU", flush=True)
+    return statistics.median(times)
+
+
+def measure(program: pathlib.Path, partitions: int, events: int) -> tuple[float, float]:
+    """The CPU milliseconds of an event, and the median milliseconds of the slower page."""
+    with tempfile.TemporaryDirectory(prefix="tutti-partitions-") as folder:
+        node = nodes.Node(str(program), f"{folder}/data", nodes.Seat(), [])
+        node.start()
+        try:
+            for name in ("raw", "totals"):
+                declaration = {"name": name, "partitions": {"day": "daily", "region": [f"r{number}" for number in range(REGIONS)]}}
+                node.call("POST", "/api/v3/signal-declarations", json.dumps({"signal": declaration}), "application/json")
+            send(node, range(partitions), 0)
+            node.call("POST", "/api/v3/workflows/yaml", CONSUMER, "application/yaml")
+            wait_until_idle(node)
+            before = nodes.cpu_seconds(node.process)
+            send(node, random.Random(65).sample(range(partitions), events), 1)
+            wait_until(lambda: b"SUCCEEDED" in node.call("GET", f"/api/v3/workflows/totals/instances/{events}/runs/1")[1])
+            event_ms = (nodes.cpu_seconds(node.process) - before) * 1000 / events
+            send(node, range(partitions)[-COMPUTED_MAX:], 2)
+            wait_until_idle(node)
+            return event_ms, max(measure_page(node, page) for page in PAGES)
+        finally:
+            node.kill()
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
+    parser.add_argument("--bin", type=pathlib.Path, default=pathlib.Path("build/release/bin"))
+    parser.add_argument("--partitions", default="1000,1000000", help="the sizes to compare")
+    parser.add_argument("--events", type=int, default=1000)
+    options = parser.parse_args()
+    results = []
+    for size in map(int, options.partitions.split(",")):
+        results.append(measure(options.bin / "tuttid", size, min(options.events, size)))
+        print(f"{size} partitions: {results[-1][0]:.2f} ms of CPU for an event and its run, {results[-1][1]:.1f} ms for a page", flush=True)
+    return 0 if all(cost <= GROWTH_MAX * results[0][0] and page < PAGE_MS_MAX for cost, page in results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

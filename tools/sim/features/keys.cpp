@@ -1,0 +1,297 @@
+#include "runtime/engine/keys/state.hpp"
+#include "tools/sim/features/feature.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <set>
+
+namespace tutti::sim {
+
+namespace {
+
+constexpr std::int64_t keyed_first_date = 20'230'101;
+constexpr time_ms keyed_first_day_ms = 1'672'531'200'000;
+/// After this long, the workload continues although some value is not settled.
+constexpr time_ms settling_timeout_ms = 600'000;
+/// A probe is given up after a minute, which may add a run.
+constexpr time_ms measured_repair_max_ms = 55'000;
+
+struct keyed_workflow {
+  std::string id; ///< also the name of its signal
+  std::vector<std::string> inputs;
+};
+
+/// A signal feeds a short and a long branch, which a third workflow joins. Each job writes the sum
+/// of what it reads. `keys` sends new and corrected events at any time, and deactivates workflows.
+/// Both features then rerun what is missing or failed, and correct one input at rest.
+///
+/// A key never has two running or two queued runs. At rest, its value is the sum of its final
+/// inputs, unless its record or one upstream shows a failure or a missed event. One correction
+/// runs each workflow at most once.
+///
+/// `forgotten-keys` hides the records that have a run. With `hasty-joins`, no key waits for its
+/// producers.
+class keys_feature final : public feature {
+public:
+  keys_feature(feature_context context, const std::string& name, int actions)
+    : feature(std::move(context)),
+      raw_(name + "-raw"),
+      workflows_{{name + "-short", {raw_}},
+                 {name + "-first", {raw_}},
+                 {name + "-second", {name + "-first"}},
+                 {name + "-join", {name + "-short", name + "-second"}}},
+      day_count_(actions > 0 ? 2 : 1),
+      actions_left_(actions) {
+    for (const auto& [id, inputs] : workflows_)
+      enqueue_push(fmt::format(
+        R"(workflow: {{id: {0}, owner: sim, run_strategy: {1}, start_on: {{{2}: {{day: $day}}}},
+          jobs: [job: {{id: add, type: shell, command: add, retry: {{errors: 0, platform: 0}},
+                        announce: {{{0}: {{day: $day}}}}}}]}})",
+        id, dice(3) == 0 ? "sequential" : "parallel", fmt::join(inputs, ": {day: $day}, ")));
+    for (const auto& one : workflows_)
+      await_trigger(one.id);
+    for (std::int64_t day = 0; day < day_count_; ++day)
+      correct(day);
+  }
+
+  void on_effect(const engine::entity_id& sender, const engine::effect& effect, time_ms) override {
+    const auto* job = std::get_if<engine::launch_job>(&effect);
+    const auto own = std::ranges::find(workflows_, sender.workflow_id, &keyed_workflow::id);
+    if (!job || own == workflows_.end() || !jobs_.insert(job->step_uuid).second)
+      return;
+    // The day is looked up at the end, because the rows may be unreadable now.
+    auto& written = writes_.emplace_back(write{.signal = own->id, .instance = sender.instance_id});
+    written.inputs = own->inputs;
+    check_overlaps(own->id);
+    risk_fault();
+  }
+
+  void sabotage_read(std::string_view key, std::optional<std::string>& row) override {
+    const auto is_record = [&](const keyed_workflow& one) {
+      return key.starts_with(engine::rows::key_prefix(one.id, engine::key_row::record));
+    };
+    if (!row || std::ranges::none_of(workflows_, is_record))
+      return;
+    auto record = model::decode<engine::key_record>(*row).value();
+    record.links.hold_count = record.links.recheck_time = 0;
+    record.links.needs_probe = false;
+    if (day_count_ == 1)
+      row = model::encode(record);
+    else if (record.active_count > 0)
+      row.reset();
+  }
+
+  void check() override {
+    for (const auto& one : workflows_)
+      check_overlaps(one.id);
+    if (const auto found = inspect(); !found.problem.empty())
+      violation(found.problem);
+    if (!runs_before_repair_.empty() && repair_ms_ < measured_repair_max_ms
+        && server().clocks_agree()) {
+      for (const auto& [id, before] : runs_before_repair_)
+        if (const auto added = workflow(id).value().latest_instance_id - before; added > 1)
+          violation(fmt::format("one correction has run {} {} times", id, added));
+      count("measured corrections");
+    }
+  }
+
+private:
+  /// A value that a client or a job has written.
+  struct write {
+    std::string signal{};
+    std::int64_t instance = 0; ///< of a job
+    std::int64_t day = 0;      ///< of a client
+    std::vector<std::string> inputs{};
+  };
+
+  using partition = std::pair<std::string, std::int64_t>;
+
+  struct inspection {
+    std::string problem{};
+    std::vector<partition> unfinished{}; ///< shown as failed or missed, with complete inputs
+  };
+
+  enum class phase : std::uint8_t {
+    disturbing,
+    healing,
+    repairing,
+    over
+  };
+
+  static std::string key_id(std::int64_t day) {
+    return engine::work_key{.time = keyed_first_day_ms + day * 86'400'000}.id();
+  }
+
+  /// Does the writes again in their order. Nothing while a run cannot be read.
+  std::optional<std::map<partition, std::int64_t>> values() const {
+    std::map<partition, std::int64_t> days; // by workflow and instance
+    for (const auto& one : workflows_)
+      for (const auto& run : runs(one.id))
+        days[{one.id, run.id.instance_id}] = run.summary.day - keyed_first_day_ms / 86'400'000;
+    std::map<partition, std::int64_t> all;
+    for (std::int64_t serial = 0; const auto& one : writes_) {
+      const auto day = days.find({one.signal, one.instance});
+      if (one.instance != 0 && day == days.end())
+        return std::nullopt;
+      const auto at = one.instance != 0 ? day->second : one.day;
+      auto sum = one.instance != 0 ? 0 : ++serial;
+      for (const auto& input : one.inputs)
+        sum += all[{input, at}];
+      all[{one.signal, at}] = sum;
+    }
+    return all;
+  }
+
+  inspection inspect() const {
+    auto all = values();
+    if (!all)
+      return {.problem = "the runs cannot be read"};
+    inspection found;
+    for (std::int64_t day = 0; day < day_count_; ++day) {
+      std::set<std::string> complete{raw_};
+      for (const auto& [id, inputs] : workflows_) {
+        const auto read = engine::read_key_record(reader().of(engine::workflow_entity(id)), id,
+                                                  key_id(day));
+        const auto record = read ? *read : std::nullopt;
+        const auto name = fmt::format("{} for {}", id, keyed_first_date + day);
+        if (record && record->is_at_work())
+          return {.problem = name + " is still at work"};
+        if (!std::ranges::all_of(inputs, [&](const auto& x) { return complete.contains(x); }))
+          continue;
+        if (!record || (!record->pending && !record->last))
+          return {.problem = name + " has its inputs, and neither a run nor a missed event"};
+        std::int64_t sum = 0;
+        for (const auto& input : inputs)
+          sum += (*all)[{input, day}];
+        if (record->pending || record->last->state != engine::time_state::succeeded)
+          found.unfinished.emplace_back(id, day);
+        else if (const auto value = (*all)[{id, day}]; value != sum)
+          return {.problem = fmt::format("{} is shown as done with {}, and its inputs add up to {}",
+                                         name, value, sum)};
+        else
+          complete.insert(id);
+      }
+    }
+    return found;
+  }
+
+  void check_overlaps(const std::string& id) const {
+    std::set<std::pair<std::int64_t, bool>> seen;
+    for (const auto& [run, summary] : runs(id))
+      if (!is_terminal(summary.status) && !seen.emplace(summary.day, summary.queued).second)
+        violation(fmt::format("{} overlaps with another run of its key", to_string(run)));
+  }
+
+  bool is_complete() const override { return phase_ == phase::over; }
+
+  void act() override {
+    if (phase_ == phase::disturbing)
+      return actions_left_ > 0 ? disturb() : enter(phase::healing);
+    if (phase_ == phase::over)
+      return;
+    const auto found = inspect();
+    const auto elapsed = server().now() - phase_time_;
+    if (!found.problem.empty() && elapsed < settling_timeout_ms)
+      return;
+    if (phase_ == phase::repairing)
+      repair_ms_ = elapsed;
+    if (phase_ == phase::repairing || !found.problem.empty() || reruns_left_ == 0)
+      return enter(phase::over);
+    if (!found.unfinished.empty())
+      return rerun(found.unfinished.front());
+    std::map<std::string, std::int64_t> latest;
+    for (const auto& one : workflows_)
+      if (const auto state = workflow(one.id))
+        latest[one.id] = state->latest_instance_id;
+    if (latest.size() < workflows_.size())
+      return;
+    // After other events, a notice that was on its way may still have a run to start.
+    if (day_count_ == 1)
+      runs_before_repair_ = std::move(latest);
+    correct(0);
+    enter(phase::repairing);
+  }
+
+  void enter(phase next) {
+    phase_ = next;
+    phase_time_ = server().now();
+  }
+
+  void disturb() {
+    if (dice(3) != 0)
+      return;
+    --actions_left_;
+    const auto choice = dice(6);
+    if (choice == 0)
+      return declare();
+    if (choice > 1)
+      return correct(dice(day_count_));
+    const auto& id = workflows_.at(static_cast<std::size_t>(dice(std::ssize(workflows_)))).id;
+    const auto activate = [&](std::string version) {
+      enqueue(engine::workflow_entity(id), engine::make_message(engine::change_activation{
+                                             .version = std::move(version), .caller = "sim"}));
+    };
+    activate({});
+    correct(dice(day_count_));
+    activate("latest");
+    await_trigger(id);
+    count("deactivations");
+  }
+
+  void await_trigger(const std::string& id) {
+    enqueue(engine::triggers_entity(id), engine::make_message(engine::await_triggers{}));
+  }
+
+  /// The data is written before its event is sent.
+  void correct(std::int64_t day) {
+    writes_.push_back({.signal = raw_, .day = day});
+    engine::announce_signal event;
+    event.request = event.what.instance_id = server().make_uuid();
+    event.what.name = raw_;
+    event.what.params.emplace().set("day", model::signal_value{keyed_first_date + day});
+    enqueue(engine::signal_entity(raw_), engine::make_message(std::move(event)));
+  }
+
+  /// Makes the triggers read all events again.
+  void declare() {
+    engine::declare_signal request;
+    if ((is_declared_ = !is_declared_))
+      request.declaration.emplace().partitions.dimensions.push_back(
+        {.param = "day", .period = model::period_unit::day});
+    enqueue(engine::signal_entity(raw_), engine::make_message(std::move(request)));
+  }
+
+  void rerun(const partition& key) {
+    enqueue(engine::workflow_entity(key.first),
+            engine::make_message(engine::rerun_keys{
+              .action_id = reruns_left_--, .caller = "sim", .keys = {key_id(key.second)}}));
+    count("reruns");
+  }
+
+  std::string raw_;
+  std::vector<keyed_workflow> workflows_; ///< producers first
+  std::int64_t day_count_;
+  int actions_left_;
+  std::int64_t reruns_left_ = 12;
+  bool is_declared_ = false;
+  phase phase_ = phase::disturbing;
+  time_ms phase_time_ = 0;
+  time_ms repair_ms_ = 0;
+  std::vector<write> writes_;
+  std::set<std::string> jobs_;
+  std::map<std::string, std::int64_t> runs_before_repair_;
+};
+
+} // namespace
+
+std::unique_ptr<feature> make_joins(feature_context context) {
+  return std::make_unique<keys_feature>(std::move(context), "joins", 0);
+}
+
+std::unique_ptr<feature> make_keys(feature_context context) {
+  return std::make_unique<keys_feature>(std::move(context), "keys", 6);
+}
+
+} // namespace tutti::sim
