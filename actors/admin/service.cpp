@@ -21,6 +21,7 @@
 #include "actors/node/bulk/bulk_runner.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/executors/executor_port.hpp"
+#include "actors/node/executors/pod_warnings.hpp"
 #include "actors/node/hooks/hook_warnings.hpp"
 #include "actors/node/metrics/scrape.hpp"
 #include "actors/node/monitoring/node_status.hpp"
@@ -325,7 +326,10 @@ private:
     deps.hook_warnings = [this, secrets = deps.secrets](const auto& asked, const auto& definition,
                                                         const auto& owner) {
       const auto records = node_->login_required() ? node_->records() : nullptr;
-      return hook_warnings(definition, {options_, asked, owner, *secrets, records.get()});
+      auto warnings = hook_warnings(definition, {options_, asked, owner, *secrets, records.get()});
+      warn_about_missing_pods(definition.steps, !options_.kubernetes_executor_image.empty(),
+                              warnings);
+      return warnings;
     };
     deps.later = [this](std::chrono::milliseconds pause, std::function<void()> call) {
       if (!waiting_calls_)

@@ -12,6 +12,7 @@
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
+#include "actors/node/executors/executor_port.hpp"
 #include "actors/node/executors/pod_admission.hpp"
 #include "actors/node/file_part.hpp"
 #include "actors/node/hooks/mail_setup.hpp"
@@ -359,12 +360,7 @@ void node::start_pool(executor_deps& work) {
   if (!cluster_)
     return;
   work.is_healthy = [this] { return !read_only(); };
-  // Executors report, and store their files and logs, through their member.
-  work.pool.is_healthy = [this] {
-    const auto peers = cluster_->links().peers();
-    const auto reached = 1 + std::ranges::count_if(peers, &link::peer_state::up);
-    return 2 * reached > std::ssize(peers) && !read_only() && !blobs_->rejection();
-  };
+  work.pool.is_healthy = [this] { return can_serve_executors(*this); };
   cluster_->wire_up(pool_, work.pool);
 }
 

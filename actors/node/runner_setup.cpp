@@ -3,6 +3,9 @@
 #include "actors/executors/files/environment_builder.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
 #include "actors/executors/process/python/python_files.hpp"
+#include "runtime/base/list_text.hpp"
+
+#include <cstdlib>
 
 namespace tutti::actors {
 
@@ -19,6 +22,10 @@ worker::runner_options runner_options_of(const config::node_options& options,
                 .directory = (runs_dir.parent_path() / "python").string(),
                 .warm_max = static_cast<std::size_t>(options.warm_processes),
                 .warm_idle_ms = options.warm_idle_timeout_ms};
+  for (const auto& name : split_list(options.step_variables))
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
+    if (const auto* value = std::getenv(name.c_str()))
+      out.base_env.emplace_back(name, value);
   return out;
 }
 

@@ -12,18 +12,26 @@ namespace {
 
 bool applies_to_executors(const option<node_options>& line) {
   constexpr std::array<std::string_view, 3> sections{"log", "process", "isolation"};
-  constexpr std::array<std::string_view, 10> others{"data",          "config",      "role",
-                                                    "executor-name", "join",        "token-file",
-                                                    "token",         "step-server", "drain-timeout",
-                                                    "labels"};
+  constexpr std::array<std::string_view, 13> others{"data",
+                                                    "config",
+                                                    "role",
+                                                    "executor-name",
+                                                    "join",
+                                                    "token-file",
+                                                    "token",
+                                                    "step-server",
+                                                    "drain-timeout",
+                                                    "labels",
+                                                    "reserve-disk-bytes",
+                                                    "step-relay",
+                                                    "drain-stops-steps"};
   // Members write the command of a notebook step, and store the logs.
   constexpr std::array<std::string_view, 3> of_members{"papermill", "notebook-ignore-image",
                                                        "step-log-retention"};
   const auto has = [](const auto& names, std::string_view name) {
     return std::find(names.begin(), names.end(), name) != names.end();
   };
-  return has(others, line.name) || line.name == "reserve-disk-bytes"
-         || (has(sections, line.section) && !has(of_members, line.name));
+  return has(others, line.name) || (has(sections, line.section) && !has(of_members, line.name));
 }
 
 bool has_host_and_port(const std::string& address) {
@@ -42,6 +50,16 @@ status validate_executor_pods(const node_options& options) {
   if (!members.empty() && options.executor_listen.empty())
     return bad_request("kubernetes-executor-image requires executor-listen, the port to which the "
                        "pods of steps connect");
+  return unit{};
+}
+
+status validate_step_variables(const node_options& options) {
+  constexpr auto name_chars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+  for (const auto& name : split_list(options.step_variables))
+    if (name.find_first_not_of(name_chars) != std::string::npos || name.starts_with("TUTTI_")
+        || name == "PATH" || name == "HOME")
+      return bad_request("step-variables has '" + name
+                         + "'; expected the name of a variable other than PATH, HOME and TUTTI_*");
   return unit{};
 }
 
@@ -65,6 +83,13 @@ std::vector<option<node_options>> executor_lines() {
                       "Time after which the attempts of an unreachable executor fail. An executor "
                       "that reaches no member stops them after half of it. Must be the same on "
                       "all members."),
+    boolean<options>(
+      "step-relay", &options::step_relay,
+      "Give the steps of this executor its loopback relay as $TUTTI_SERVER, so that their API "
+      "calls survive the loss of a member. Otherwise, they get the URL of the connected member."),
+    boolean<options>("drain-stops-steps", &options::drain_stops_steps,
+                     "After drain-timeout, this executor stops its steps, which are then retried. "
+                     "Otherwise, it leaves them running for its next process to adopt."),
   };
 }
 
@@ -81,6 +106,8 @@ status validate_executor(const node_options& options) {
   if (!options.is_pod() && options.token.empty() == options.token_file.empty())
     return bad_request(
       "an executor needs either token or token-file; create a token with 'tutti executor token'");
+  if (options.step_relay && !options.step_server.empty())
+    return bad_request("step-relay and step-server both set $TUTTI_SERVER; remove one of them");
   if (options.init_cluster)
     return bad_request("an executor cannot create a cluster");
   if (options.process_slots == 0)
@@ -88,14 +115,20 @@ status validate_executor(const node_options& options) {
   auto shared = defaults;
   shared.data = options.data;
   shared.labels = options.labels;
+  shared.step_variables = options.step_variables;
   return validate(shared);
 }
 
 status validate_executor_port(const node_options& options) {
   if (!options.executor_name.empty())
     return bad_request("executor-name is set, but role is 'member'; add --role executor");
+  if (options.step_relay || options.drain_stops_steps)
+    return bad_request(std::string{options.step_relay ? "step-relay" : "drain-stops-steps"}
+                       + " is set, but role is 'member'; set it on the executors");
   if (!options.executor_listen.empty() && !has_host_and_port(options.executor_listen))
     return bad_request("executor-listen is '" + options.executor_listen + "'; expected IP:PORT");
+  if (auto checked = validate_step_variables(options); !checked)
+    return checked;
   return validate_executor_pods(options);
 }
 

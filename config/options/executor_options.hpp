@@ -18,6 +18,10 @@ struct executor_options {
   /// Of a member: `IP:PORT` where executors connect; empty: none do.
   std::string executor_listen{};
   std::int64_t executor_lease_ms = 60'000;
+  /// Of an executor: `$TUTTI_SERVER` is its relay instead of its member.
+  bool step_relay = false;
+  /// Of an executor: it stops the steps that outlast `drain-timeout` instead of leaving them.
+  bool drain_stops_steps = false;
 
   /// The executor of one attempt.
   bool is_pod() const { return role == "pod"; }

@@ -64,7 +64,7 @@ lines server_lines() {
             "Further requests are rejected with a retryable error."),
     duration("drain-timeout", &self::drain_timeout_ms, {0, 7 * 24 * hour},
              "Time allowed for requests to finish during shutdown. The step processes of a member "
-             "keep running. An executor waits this long for its steps, and then stops them."),
+             "keep running. An executor waits this long for its steps; see drain-stops-steps."),
     text("outbound-proxy", &self::outbound_proxy, 1000,
          "URL of an HTTP proxy for the OpenID Connect issuer, HTTP steps and webhooks. Empty: no "
          "proxy. The variables http_proxy and https_proxy are ignored."),
@@ -146,7 +146,7 @@ lines security_lines() {
              "Validity of a step token for other systems. Tutti itself accepts the token for as "
              "long as the step runs."),
     text("step-server", &self::step_server, 1000,
-         "API URL that steps receive as $TUTTI_SERVER. Empty: the node that runs the step."),
+         "API URL that steps receive as $TUTTI_SERVER. Empty: the member that starts the step."),
     choice<self>("audit", &self::audit, {"auto", "all", "off"},
                  "What the audit log records. 'auto': all changes and denied requests with "
                  "authentication enabled, otherwise only administration and secrets."),
@@ -259,6 +259,9 @@ lines process_lines() {
             "two per CPU core. 0 disables warm starts."),
     duration("warm-idle-timeout", &self::warm_idle_timeout_ms, {second, hour},
              "Time that an idle Python process is kept for warm starts."),
+    text("step-variables", &self::step_variables, 4000,
+         "Comma-separated names of this node's environment variables that its steps inherit, such "
+         "as AWS_ROLE_ARN. Their values are not masked."),
     text("uv", &self::uv, 4096,
          "Program that builds Python environments. A plain name is looked up next to tuttid, and "
          "then in PATH. For the name uv, the bundled tutti-uv comes before PATH."),

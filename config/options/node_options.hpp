@@ -90,6 +90,7 @@ struct node_options : workflow_limits,
   std::string papermill = "papermill";
   bool notebook_ignore_image = false;
   std::string uv = "uv";
+  std::string step_variables{};
   std::int64_t environment_cache_bytes = std::int64_t{20} << 30U;
   std::int64_t result_storage_timeout_ms = 12LL * 3'600'000;
   std::int64_t bundle_cache_bytes = std::int64_t{2} << 30U;

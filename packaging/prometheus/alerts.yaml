@@ -136,7 +136,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: An executor gets no steps because its disk is full or failing.
+          summary: An executor gets no steps because it has failed a health check.
           description: "Run 'tutti executor list'."
       - alert: TuttiExecutorLost
         expr: max by (job) (tutti_executors_lost) > 0

@@ -181,7 +181,11 @@ private:
     if (key == "kubernetes" && built_in == step_type::shell
         && (in_.strict || names_pod_image(item))) {
       auto pod = kubernetes_as_params(item);
-      pod.key.text += "<pmap>";
+      // Otherwise it may be an ordinary param, whose type must stay a map of strings.
+      if (in_.strict || std::ranges::any_of(pod.value.entries, [](const entry& setting) {
+            return setting.key.text.starts_with('!');
+          }))
+        pod.key.text += "<pmap>";
       return params_.add(pod, where_);
     }
     if (built_in != step_type::shell || key != "env")

@@ -1,5 +1,7 @@
 #include "runtime/dsl/secrets.hpp"
 
+#include "runtime/dsl/pod_keys.hpp"
+
 #include <algorithm>
 
 namespace tutti::dsl {
@@ -21,13 +23,11 @@ Node* value_under(Node* map, std::string_view key) {
   return nullptr;
 }
 
-/// The map of texts that a job of its type hands to what it runs.
+/// The map of texts under these keys of a job; null without keys.
 template <class Node>
-Node* handed_texts_of(Node& job, const model::step_types::descriptor* type) {
-  if (!type || type->secrets_path.empty())
-    return nullptr;
-  auto* map = &job;
-  for (const auto key : type->secrets_path)
+Node* handed_texts_of(Node& job, const std::vector<std::string_view>& keys) {
+  auto* map = keys.empty() ? nullptr : &job;
+  for (const auto key : keys)
     map = value_under(map, key);
   return map;
 }
@@ -43,15 +43,10 @@ void erase_entry_of(node& map, const node* value) {
       erase_entry_of(x.value, value);
 }
 
-} // namespace
-
-bool has_secret_references(const node& x) {
-  return std::any_of(x.entries.begin(), x.entries.end(), is_secret_reference);
-}
-
-std::optional<entry> gather_secrets(const entry& job, const model::step_types::descriptor* type,
-                                    const path& where, report& out) {
-  if (const auto* given = handed_texts_of(job.value, type);
+std::optional<entry> gather_secrets_under(const entry& job,
+                                          const std::vector<std::string_view>& keys,
+                                          const path& where, report& out) {
+  if (const auto* given = handed_texts_of(job.value, keys);
       !given || !has_secret_references(*given))
     return std::nullopt;
   auto made = job;
@@ -62,7 +57,7 @@ std::optional<entry> gather_secrets(const entry& job, const model::step_types::d
     added.value.kind = node_kind::map;
     added.value.at = job.key.at;
   }
-  auto* texts = handed_texts_of(made.value, type);
+  auto* texts = handed_texts_of(made.value, keys);
   auto* secrets = value_under(&made.value, "secrets");
   if (!texts || !secrets)
     return std::nullopt;
@@ -76,6 +71,26 @@ std::optional<entry> gather_secrets(const entry& job, const model::step_types::d
   if (texts->entries.empty())
     erase_entry_of(made.value, texts);
   return made;
+}
+
+} // namespace
+
+bool has_secret_references(const node& x) {
+  return std::any_of(x.entries.begin(), x.entries.end(), is_secret_reference);
+}
+
+std::optional<entry> gather_secrets(const entry& job, const model::step_types::descriptor* type,
+                                    const path& where, report& out) {
+  if (!type)
+    return std::nullopt;
+  auto gathered = gather_secrets_under(job, type->secrets_path, where, out);
+  const auto* pod = job.value.find("kubernetes");
+  if (!pod || !model::step_types::accepts_pod(*type)
+      || (type->id == model::step_type::shell && !names_pod_image(*pod)))
+    return gathered;
+  auto with_pod = gather_secrets_under(gathered ? *gathered : job, {"kubernetes", "env"}, where,
+                                       out);
+  return with_pod ? std::move(with_pod) : std::move(gathered);
 }
 
 bool hint_at_secret(const entry& param, const path& where, report& out) {

@@ -1,6 +1,7 @@
 """The platform events whose tests have to wait: long outages, leases, real timeouts and a member's full disk."""
 
 import collections
+import itertools
 import pathlib
 import signal
 import time
@@ -12,7 +13,7 @@ from files_harness import Run
 from harness import PATIENCE, Cluster, Node, eventually
 from isolation_harness import job
 from minio_harness import Minio
-from platform_harness import Bucket, SmallDisk, attempt_statuses, attention, lines_of, running_executor
+from platform_harness import Bucket, ConnectionBalancer, SmallDisk, attempt_statuses, attention, lines_of, running_executor
 
 StartNode = Callable[..., Node]
 RETRY_ONCE = {"errors": 0, "platform": 1, "backoff": "1s"}
@@ -86,17 +87,16 @@ def test_a_member_with_a_full_disk_fails_no_step_and_its_executors_leave_it(mini
 
 
 def check_full_member(cluster: Cluster, disk: SmallDisk, directory: pathlib.Path) -> None:
-    healthy = cluster[0]
-    with running_executor(directory / "tied", [cluster[1]], "--labels", "tied"):
-        for number in range(50):
-            with running_executor(directory / f"free{number}", cluster, "--labels", "free") as free:
-                if connected(healthy)[free.name]["node"] != 2:
-                    continue
-                disk.fill()
-                eventually(lambda: [item["subject"] for item in attention(healthy, "member")] == ["node 2"], PATIENCE)
-                runs = [Run(healthy, job("seq 900000 > out", output_files=["out"], node_labels=[label])) for label in ("tied", "free") * 2]
-                for run in runs:
-                    assert run.succeeded().download("a/out").body.endswith(b"\n900000\n")
-                eventually(lambda name=free.name: connected(healthy).get(name, {}).get("node") in (1, 3))
-                return
-    raise AssertionError("no executor has chosen node 2")
+    healthy, full = cluster[:2]
+    with (ConnectionBalancer(itertools.repeat(full)) as balancer,
+          running_executor(directory / "tied", [full], "--labels", "tied") as tied,
+          running_executor(directory / "free", cluster, "--labels", "free", join=balancer.address)):
+        balancer.members = itertools.chain([full, full], itertools.repeat(healthy))
+        disk.fill()
+        eventually(lambda: [item["subject"] for item in attention(healthy, "member")] == ["node 2"], PATIENCE)
+        runs = [Run(healthy, job("seq 900000 > out", output_files=["out"], node_labels=[label])) for label in ("tied", "free") * 2]
+        for run in runs:
+            assert run.succeeded().download("a/out").body.endswith(b"\n900000\n")
+        eventually(lambda: connected(healthy).get("free", {}).get("node") == 1)
+        eventually(lambda: "member-unhealthy" in tied.log.read_text())
+        assert tied.log.read_text().count("member-connected") == 1

@@ -5,12 +5,15 @@ import http.client
 import http.server
 import itertools
 import pathlib
+import select
+import socket
+import socketserver
 import subprocess
 import threading
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from executor_harness import Executor, make_token
+from executor_harness import Executor, make_token, port_of
 from harness import PATIENCE, Node
 from isolation_harness import need_namespaces
 from minio_harness import Minio
@@ -49,6 +52,31 @@ class BalancerHandler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(response.read())
 
     do_GET = do_PUT = do_POST = do_HEAD = forward
+
+
+class ConnectionBalancer(socketserver.ThreadingTCPServer):
+    """One address for the executor ports of several members. Each connection goes to the next of `members`."""
+
+    daemon_threads = True
+
+    def __init__(self, members: Iterator[Node]) -> None:
+        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
+        self.members = members
+        self.address = f"127.0.0.1:{self.server_address[1]}"
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def __exit__(self, *_: object) -> None:
+        self.shutdown()
+        self.server_close()
+
+    def finish_request(self, request: Any, _address: object) -> None:
+        host, port = port_of(next(self.members)).split(":")
+        with contextlib.suppress(OSError), socket.create_connection((host, int(port))) as member:
+            while True:
+                for source in select.select([request, member], [], [])[0]:
+                    if not (data := source.recv(1 << 16)):
+                        return
+                    (member if source is request else request).sendall(data)
 
 
 class SmallDisk:
@@ -104,8 +132,9 @@ BUCKET_NUMBERS = itertools.count()
 
 
 @contextlib.contextmanager
-def running_executor(directory: pathlib.Path, members: Sequence[Node], *options: object, prefix: Sequence[str] = ()) -> Iterator[Executor]:
-    executor = Executor(directory, members, make_token(members[0]), *options, prefix=prefix)
+def running_executor(directory: pathlib.Path, members: Sequence[Node], *options: object, prefix: Sequence[str] = (),
+                     join: str = "") -> Iterator[Executor]:
+    executor = Executor(directory, members, make_token(members[0]), *options, prefix=prefix, join=join)
     try:
         executor.wait_until_listed(members[0])
         yield executor

@@ -120,7 +120,7 @@ def test_a_drain_that_times_out_stops_its_step_which_is_retried_without_waiting_
     node = start_node("--shards", 1, *executor_port(), "--executor-lease", "1h")
     marks, gate = tmp_path / "marks", tmp_path / "gate"
     script = f"trap 'exit 0' TERM; echo begin >> {marks}; until [ -e {gate} ]; do sleep 0.05; done; echo paid >> {marks}"
-    with running_executor(tmp_path / "old", [node], "--drain-timeout", "0s") as old:
+    with running_executor(tmp_path / "old", [node], "--drain-timeout", "0s", "--drain-stops-steps") as old:
         run = Run(node, job(script, retry={"errors": 0, "platform": 1, "backoff": "1s"}))
         eventually(lambda: lines_of(marks))
         assert old.stop(signal.SIGTERM) == 0

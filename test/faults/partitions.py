@@ -5,7 +5,8 @@
 
 Each drill is a new cluster in network namespaces (root is needed), under shell steps and Python workflows that pass a file.
 Every run must succeed, no attempt may run twice or beside another one of its step, and no run may stall for more than 15 s,
-unless it was on an executor that is cut off from all members. Prints one JSON object for each drill; exits with 1 if a check fails.
+unless it ran on the killed member, or on an executor that is cut off from all members.
+Prints one JSON object for each drill; exits with 1 if a check fails.
 """
 import argparse
 import collections
@@ -87,7 +88,7 @@ def both_ways(left: Iterable[int], right: Iterable[int]) -> list[Route]:
 class Drill:
     cuts: list[Route] = dataclasses.field(default_factory=list)
     killed: int = 0
-    gateways: tuple[int, int] = (1, 3)  # the members that the executors are connected to at first
+    gateways: tuple[int, ...] = (1, 3)  # the members that the executors are connected to at first; without any, the members run the steps
     client: int = 3  # the member that receives the starts
     is_e1_cut_off: bool = False
     broken_link: list[int] | None = None
@@ -100,6 +101,7 @@ DRILLS = {
     "partial-executors": Drill(both_ways([1], [2]), gateways=(1, 1), broken_link=[1, 2]),
     "partial-1-3": Drill(both_ways([1], [3]), broken_link=[1, 3]),
     "partial-oneway": Drill(one_way([3], [2]), gateways=(2, 3), broken_link=[2, 3]),
+    "partial-no-executors": Drill(both_ways([1], [2]), gateways=(), broken_link=[1, 2]),
     "executor-link": Drill(both_ways([E1], [1])),
     "executor": Drill(both_ways([E1], MEMBERS), is_e1_cut_off=True),
     "executor-oneway": Drill(one_way(MEMBERS, [E1]), is_e1_cut_off=True),
@@ -107,6 +109,7 @@ DRILLS = {
     "kill-1": Drill(killed=1),
     "kill-2": Drill(killed=2, gateways=(2, 2)),
     "kill-3": Drill(killed=3, client=1),
+    "kill-no-executors": Drill(killed=1, gateways=()),
 }
 
 
@@ -132,10 +135,10 @@ class Lab:
         address = self.machines.address
         seats = [nodes.Seat(f"{address(i)}:7070", f"{address(i)}:8080", self.machines.prefix(i), {"TUTTI_EXECUTOR_LISTEN": f"{address(i)}:7072"})
                  for i in MEMBERS]
-        options = ["--shards=12", "--login=none", "--process-slots=0", f"--blob-store={self.directory}/blobs"]
+        options = ["--shards=12", "--login=none", f"--process-slots={0 if self.drill.gateways else 30}", f"--blob-store={self.directory}/blobs"]
         self.members = nodes.Cluster(str(self.programs / "tuttid"), self.directory, options, seats).nodes
         token = self.call("POST", "/executors/tokens")["token"]
-        for machine, gateway in zip((E1, E2), self.drill.gateways, strict=True):
+        for machine, gateway in zip((E1, E2), self.drill.gateways, strict=False):
             self.start_executor(machine, gateway, token)
         for name, seconds in SHELL_SECONDS.items():
             self.push(f"{name}.yaml", SHELL.replace("NAME", name).replace("MARKS", str(self.marks)).replace("SECONDS", str(seconds)))
@@ -253,6 +256,12 @@ def seconds_of(run: Any) -> float:
     return float(run["end_time"] - run["create_time"]) / 1000
 
 
+def ran_on_lost_node(drill: Drill, attempt: Any) -> bool:
+    if drill.killed and not drill.gateways:
+        return bool(attempt["runtime_state"]["status"] == "PLATFORM_FAILED")
+    return drill.is_e1_cut_off and (attempt.get("process", {}).get("executor") == "e1" or "[e1]" in json.dumps(attempt))
+
+
 def run_drill(lab: Lab) -> dict[str, Any]:
     drill = lab.drill
     lab.start()
@@ -280,7 +289,7 @@ def run_drill(lab: Lab) -> dict[str, Any]:
             problems.append(f"{workflow}/{instance} is {run['status']}")
             continue
         attempts = lab.attempts(workflow, instance)
-        if drill.is_e1_cut_off and any(attempt.get("process", {}).get("executor") == "e1" or "[e1]" in json.dumps(attempt) for attempt in attempts):
+        if any(ran_on_lost_node(drill, attempt) for attempt in attempts):
             exempt += 1
             continue
         stall_s = max(start_s, seconds_of(run) - usual_s[workflow])
@@ -289,7 +298,7 @@ def run_drill(lab: Lab) -> dict[str, Any]:
             problems.append(f"{workflow}/{instance} stalled for {stall_s:.0f} s, and had {len(attempts)} attempts")
     if drill.broken_link:
         wait_until("the status shows the repair", lambda: not lab.call("GET", "/cluster")["broken_links"])
-    return {"runs": len(lab.runs), "runs_on_cut_off_executor": exempt, "longest_stall_s": round(longest_stall_s, 1),
+    return {"runs": len(lab.runs), "runs_on_lost_node": exempt, "longest_stall_s": round(longest_stall_s, 1),
             "problems": (problems + check_marks(lab))[:20]}
 
 

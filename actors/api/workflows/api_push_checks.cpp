@@ -49,8 +49,9 @@ private:
       check_condition(name + ", if", *x.run_if);
     if (const auto checked = engine::check_isolation(x); !checked)
       add(name + ": " + checked.error().message);
-    if (const auto checked = x.params ? engine::check_pod_settings(x, *x.params) : unit{}; !checked)
-      add(name + ": " + checked.error().message);
+    if (x.params && !engine::has_optional_pod(x, *x.params))
+      if (const auto checked = engine::check_pod_settings(x, *x.params); !checked)
+        add(name + ": " + checked.error().message);
     if (x.signal_dependencies)
       for (auto& dependency : *x.signal_dependencies)
         if (dependency.match_params)

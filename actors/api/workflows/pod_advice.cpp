@@ -21,6 +21,7 @@ void warn_about_pod_entries(const model::step& step, std::vector<std::string>& w
                            "the step runs on a node");
     return;
   }
+  const auto* outcome = engine::has_optional_pod(step, *step.params) ? "fail in a pod" : "fail";
   for (const auto& entry : *entries) {
     const auto& name = entry.first;
     auto known = name == "pod" || name == "executor";
@@ -28,8 +29,9 @@ void warn_about_pod_entries(const model::step& step, std::vector<std::string>& w
       [&](const auto& field) { known = known || name == field.name; });
     if (!known)
       warnings.push_back(
-        "step [" + step.id + "], [" + name
-        + "]: unknown entry of kubernetes, so the step will fail; set other pod "
+        "step [" + step.id + "], [" + name + "]: unknown entry of kubernetes, so the step will "
+        + outcome
+        + "; set other pod "
           "fields under pod, for example pod: {spec: {nodeSelector: {disk: ssd}}}");
   }
 }

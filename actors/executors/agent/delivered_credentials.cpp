@@ -27,7 +27,8 @@ std::string reachable_server_url(const std::string& url, const std::string& memb
 void delivered_credentials::add(const std::string& step_uuid,
                                 const jobs::pool::job_credentials& delivered,
                                 const std::string& member) {
-  const auto& own_url = step_server_.empty() && delivered.allows_relay ? relay_url_ : step_server_;
+  const auto has_relay = delivered.allows_relay && !relay_url_.empty();
+  const auto& own_url = has_relay && relay_replaces_server_ ? relay_url_ : step_server_;
   const auto convert = [&](const ordered_map<std::string>& variables) {
     engine::default_environment out;
     for (const auto& [name, value] : variables)
@@ -37,12 +38,15 @@ void delivered_credentials::add(const std::string& step_uuid,
         out.emplace_back(name, value);
     return out;
   };
+  auto defaults = convert(delivered.defaults);
+  if (has_relay)
+    defaults.emplace_back("TUTTI_RELAY_URL", relay_url_);
   const std::scoped_lock guard{mutex_};
   by_job_[step_uuid] = {.variables = convert(delivered.variables),
                         .files = convert(delivered.files),
                         .masked = delivered.masked,
                         .masked_names = delivered.masked_names,
-                        .defaults = convert(delivered.defaults)};
+                        .defaults = std::move(defaults)};
 }
 
 void delivered_credentials::remove(const std::string& step_uuid) {

@@ -14,8 +14,12 @@ public:
   /// `step_server` replaces the member's `$TUTTI_SERVER` unless it is empty.
   explicit delivered_credentials(std::string step_server) : step_server_(std::move(step_server)) {}
 
-  /// The URL for steps whose member allows the relay. Call it before the first `add`.
-  void set_relay_url(std::string url) { relay_url_ = std::move(url); }
+  /// `$TUTTI_RELAY_URL` of the steps whose member allows the relay, and with `replaces_server` also
+  /// their `$TUTTI_SERVER`. Call it before the first `add`.
+  void set_relay(std::string url, bool replaces_server) {
+    relay_url_ = std::move(url);
+    relay_replaces_server_ = replaces_server;
+  }
 
   /// `member` is the `HOST:PORT` at which the executor reaches the member that sent them.
   void add(const std::string& step_uuid, const jobs::pool::job_credentials& delivered,
@@ -31,6 +35,7 @@ public:
 private:
   std::string step_server_;
   std::string relay_url_;
+  bool relay_replaces_server_ = false;
   std::mutex mutex_;
   std::map<std::string, engine::credentials> by_job_;
 };

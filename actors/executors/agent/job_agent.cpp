@@ -49,6 +49,7 @@ bool job_agent::has_lease() const {
 }
 
 void job_agent::on_connected() {
+  ++self_.connection_count;
   starts_received_ = 0;
   exit_confirmed_ = false;
   tick();
@@ -76,6 +77,9 @@ void job_agent::send_heartbeat() {
                        .starts_received = starts_received_,
                        .sent_ms = host_.steady_ms()};
   beat.info.draining = self_.draining || shutting_down_ || !self_.problem.empty();
+  // Members count an unhealthy executor that disappears as lost.
+  if (shutting_down_)
+    beat.info.problem.clear();
   for (const auto& [uuid, memory_mb] : survivors_)
     beat.jobs.set(uuid, memory_mb);
   for (const auto& [uuid, target] : jobs_)

@@ -10,6 +10,10 @@ namespace tutti::actors {
 
 namespace {
 
+/// Steps stall until the executor has left a silent member. The limit must exceed the interval of
+/// `link::executor_keepalive`, at which a member responds while it receives a long frame.
+constexpr link::keepalive member_keepalive{std::chrono::seconds{2}, std::chrono::seconds{5}};
+constexpr std::chrono::milliseconds member_search_backoff_max{20'000};
 constexpr std::chrono::milliseconds reconnect_backoff_min{50};
 constexpr std::chrono::milliseconds reconnect_backoff_max{1000};
 /// A handshake that fails later than this has timed out, so the members may be overloaded.
@@ -31,7 +35,7 @@ member_link::member_link(std::vector<std::string> addresses, handlers on)
     hub_({.on_up = [](link::link_no, const std::string&, const std::string&) {},
           .on_frame = std::bind_front(&member_link::on_frame, this),
           .on_down = std::bind_front(&member_link::on_down, this)},
-         link::executor_keepalive) {
+         member_keepalive) {
   // Each executor has its own order, so that those of a lost member spread over the others.
   for (auto count = addresses_.size(); count > 1; --count)
     std::swap(addresses_[count - 1], addresses_[random_index(count)]);
@@ -73,12 +77,17 @@ void member_link::reconnect(const std::string& why) {
 }
 
 void member_link::on_down(link::link_no from, const std::string& why) {
+  if (is_candidate(from))
+    return drop_candidate();
   if (from != dialed_ || from == 0)
     return;
+  end_search();
   // Hundreds of executors that retry together would keep each other's handshakes from finishing.
+  // A single timeout more likely means that this member is down.
   const auto timed_out = !is_connected()
                          && std::chrono::steady_clock::now() - dial_time_ > slow_handshake;
-  const std::chrono::milliseconds jitter(timed_out ? random_index(overload_jitter_ms) : 0);
+  const auto is_overloaded = timed_out && std::exchange(has_timed_out_, true);
+  const std::chrono::milliseconds jitter(is_overloaded ? random_index(overload_jitter_ms) : 0);
   const auto was_connected = is_connected();
   hub_.close(std::exchange(dialed_, 0), why);
   set_accepted(0);
@@ -101,8 +110,11 @@ void member_link::set_accepted(link::link_no accepted) {
 }
 
 void member_link::on_frame(link::link_no from, link::service_word kind, std::string_view payload) {
+  if (is_candidate(from))
+    return on_candidate_welcome(payload);
+  // It was given up before its handshake had started.
   if (from != dialed_)
-    return;
+    return hub_.close(from, "it is no longer needed");
   if (kind == link::service_word::executor_frame)
     return on_.on_frame(payload);
   if (kind == link::service_word::api_reply)
@@ -124,8 +136,59 @@ void member_link::on_welcome(const store_reply& welcome) {
   }
   if (welcome.code != ec::ok)
     return reconnect(welcome.message);
+  has_timed_out_ = false;
   set_accepted(dialed_);
   on_.on_connected();
+}
+
+void member_link::set_member_healthy(bool is_healthy) {
+  if (is_healthy)
+    return end_search();
+  if (search_)
+    return;
+  log::warning("member-unhealthy", {{"member", address()}});
+  search_ = member_search{.number = ++last_search_, .address_index = current_};
+  dial_candidate();
+}
+
+void member_link::dial_candidate() {
+  search_->address_index = (search_->address_index + 1) % addresses_.size();
+  search_->candidate = hub_.dial(addresses_[search_->address_index]);
+  hub_.after(welcome_timeout, [this, candidate = search_->candidate] {
+    if (is_candidate(candidate))
+      drop_candidate();
+  });
+}
+
+bool member_link::is_candidate(link::link_no which) const {
+  return search_ && which != 0 && which == search_->candidate;
+}
+
+void member_link::on_candidate_welcome(std::string_view payload) {
+  const auto welcome = model::decode<store_reply>(payload);
+  if (!welcome || welcome->code != ec::ok || welcome->is_member_unhealthy)
+    return drop_candidate();
+  hub_.close(std::exchange(dialed_, search_->candidate), "another member is healthy");
+  current_ = search_->address_index;
+  search_.reset();
+  set_accepted(0);
+  on_.on_disconnected();
+  on_welcome(*welcome);
+}
+
+void member_link::drop_candidate() {
+  hub_.close(std::exchange(search_->candidate, 0), "it is not healthy");
+  auto& backoff = search_->backoff;
+  backoff = std::clamp(2 * backoff, reconnect_backoff_min, member_search_backoff_max);
+  hub_.after(backoff, [this, number = search_->number] {
+    if (search_ && search_->number == number)
+      dial_candidate();
+  });
+}
+
+void member_link::end_search() {
+  if (const auto search = std::exchange(search_, std::nullopt))
+    hub_.close(search->candidate, "it is no longer needed");
 }
 
 result<store_reply> member_link::call(store_call request) {

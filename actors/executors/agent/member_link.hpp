@@ -6,6 +6,7 @@
 #include <future>
 #include <map>
 #include <mutex>
+#include <optional>
 
 namespace tutti::actors {
 
@@ -40,12 +41,15 @@ public:
   /// `HOST:PORT` of the current member.
   const std::string& address() const { return addresses_[current_]; }
 
-  bool has_other_addresses() const { return addresses_.size() > 1; }
-
   void send(link::service_word kind, std::string payload);
 
   /// Leaves the current member.
   void reconnect(const std::string& why);
+
+  /// While the current member is unhealthy, a second connection looks for a healthy one, also
+  /// behind the same address. The executor moves only when it has found one, since that interrupts
+  /// calls.
+  void set_member_healthy(bool is_healthy);
 
   /// The member works, so the next reconnection needs no backoff.
   void reset_backoff() { backoff_ = {}; }
@@ -54,6 +58,18 @@ public:
   result<store_reply> call(store_call request);
 
 private:
+  struct member_search {
+    std::uint64_t number = 0;
+    std::size_t address_index = 0;
+    link::link_no candidate = 0; ///< 0 during the backoff
+    std::chrono::milliseconds backoff{};
+  };
+
+  void dial_candidate();
+  bool is_candidate(link::link_no which) const;
+  void on_candidate_welcome(std::string_view payload);
+  void drop_candidate();
+  void end_search();
   void dial();
   void on_frame(link::link_no from, link::service_word kind, std::string_view payload);
   void on_down(link::link_no from, const std::string& why);
@@ -67,6 +83,9 @@ private:
   std::chrono::milliseconds backoff_{};
   std::chrono::steady_clock::time_point dial_time_{};
   bool failure_logged_ = false;
+  bool has_timed_out_ = false; ///< a handshake, since the last connection
+  std::optional<member_search> search_;
+  std::uint64_t last_search_ = 0;
   mutable std::mutex mutex_; ///< guards the next three
   link::link_no accepted_ = 0;
   std::uint64_t last_call_ = 0;

@@ -131,9 +131,21 @@ bool is_deleted_while_running(const json::value* metadata, const json::value* st
              || text_in(container_state(status, "terminated"), "finishedAt") >= deleted);
 }
 
-pod_seen::phase_type phase_of_pod(const json::value* metadata, const json::value* status) {
+/// The kubelet retries these permanently, although only another manifest or image can help.
+bool cannot_start_container(const json::value* waiting, bool is_executor) {
+  const auto reason = text_in(waiting, "reason");
+  return reason == "InvalidImageName"
+         || (is_executor && reason == "CreateContainerConfigError"
+             && text_in(waiting, "message").starts_with("container has runAsNonRoot and image"));
+}
+
+pod_seen::phase_type phase_of_pod(const json::value* metadata, const json::value* status,
+                                  bool is_executor) {
   using kind = pod_seen::phase_type;
-  const auto phase = text_in(status, "phase");
+  auto phase = text_in(status, "phase");
+  // A sidecar keeps the pod running after its executor has exited.
+  if (const auto* ended = container_state(status, "terminated"); ended && is_executor)
+    phase = number_in(ended, "exitCode", 0) == 0 ? "Succeeded" : "Failed";
   // A job that handles SIGTERM may exit with 0 although its work is incomplete.
   if (phase == "Succeeded")
     return is_evicted(status) || is_deleted_while_running(metadata, status) ? kind::evicted
@@ -243,9 +255,9 @@ result<pod_seen> read_pod(const json::value& x) {
   out.terminating = member(metadata, "deletionTimestamp") != nullptr;
   const auto* status = member(&x, "status");
   using kind = pod_seen::phase_type;
-  out.phase = phase_of_pod(metadata, status);
-  out.cannot_start = text_in(container_state(status, "waiting"), "reason") == "InvalidImageName";
   out.is_executor = member(member(metadata, "labels"), engine::executor_pod_label) != nullptr;
+  out.phase = phase_of_pod(metadata, status, out.is_executor);
+  out.cannot_start = cannot_start_container(container_state(status, "waiting"), out.is_executor);
   out.is_scheduled = !text_in(member(&x, "spec"), "nodeName").empty();
   out.has_exited = container_state(status, "terminated") != nullptr;
   out.out_of_memory = out.phase == kind::failed

@@ -46,7 +46,7 @@ struct pod_seen {
   bool awaited = false;      ///< it has the label that marks pods whose step still needs them
   bool terminating = false;  ///< its deletion has started
   bool has_container_output = false; ///< `message` may quote what a container wrote
-  bool cannot_start = false; ///< it would wait permanently, because its image name is malformed
+  bool cannot_start = false; ///< it would wait permanently, as with a malformed image name
   bool is_executor = false;
   bool is_scheduled = false;
   bool has_exited = false; ///< its kubelet has reported that the step's container has terminated

@@ -31,6 +31,12 @@ bool all_lack(const std::vector<pool::executor_info>& executors, const std::stri
   });
 }
 
+/// After a silent break, a member keeps an executor's connection for longer than the executor does.
+bool is_replaced_by(const pool::executor_info& earlier, const pool::executor_info& later) {
+  return earlier.ref.session == later.ref.session && earlier.connection_count != 0
+         && earlier.connection_count < later.connection_count;
+}
+
 } // namespace
 
 bool executor_pool::is_idle() const {
@@ -179,8 +185,13 @@ void executor_pool::on_roster(jobs::node_no from, std::vector<pool::executor_inf
     if (known.info.node == from)
       known.connected = false;
   for (auto& info : executors) {
-    auto& known = routes_[info.ref.id];
-    known = {.info = std::move(info), .heard_ms = now_ms_};
+    if (const auto* own = slots_.find(info.ref.id); own && is_replaced_by(*own, info)) {
+      connections_.extract(own->link).mapped().connection.close("the executor has moved");
+      slots_.remove(info.ref.id);
+      roster_changed_ = true;
+    }
+    if (auto& known = routes_[info.ref.id]; !is_replaced_by(info, known.info))
+      known = {.info = std::move(info), .heard_ms = now_ms_};
   }
 }
 

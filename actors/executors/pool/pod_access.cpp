@@ -51,7 +51,8 @@ status pod_access::admit_heartbeat(jobs::pool::heartbeat& beat) {
   beat.info
     = {.ref = {engine::pod_executor_id(own->job_uuid), beat.info.ref.session, own->pod_name},
        .draining = beat.info.draining,
-       .pod_grant = std::move(beat.info.pod_grant)};
+       .pod_grant = std::move(beat.info.pod_grant),
+       .connection_count = beat.info.connection_count};
   const auto has_job = beat.jobs.contains(own->job_uuid);
   beat.jobs = {};
   if (has_job)

@@ -33,6 +33,7 @@ struct store_call {
   std::string bytes{};
   engine::entity_id step{};
   ordered_map<std::string> inputs{};
+  bool is_log = false; ///< of an upload
 
   template <class Self = store_call>
   static constexpr auto fields() {
@@ -41,7 +42,7 @@ struct store_call {
                       field(3, "scope", &Self::scope), field(4, "sha256", &Self::sha256),
                       field(5, "offset", &Self::offset), field(6, "size", &Self::size),
                       field(7, "upload_id", &Self::upload_id), field(8, "bytes", &Self::bytes),
-                      field(9, "step", &Self::step), field(10, "inputs", &Self::inputs));
+                      field(9, "step", &Self::step), field(10, "inputs", &Self::inputs), field(11, "is_log", &Self::is_log));
   }
 };
 
@@ -56,6 +57,7 @@ struct store_reply {
   bool is_complete = false;
   std::vector<engine::views::input_file> files{};
   std::vector<std::string> directories{};
+  bool is_member_unhealthy = false; ///< of the first frame, as in `heartbeat_ack`
 
   template <class Self = store_reply>
   static constexpr auto fields() {
@@ -64,7 +66,8 @@ struct store_reply {
                       field(3, "message", &Self::message), field(4, "bytes", &Self::bytes),
                       field(5, "size", &Self::size), field(6, "next_offset", &Self::next_offset),
                       field(7, "is_complete", &Self::is_complete), field(8, "files", &Self::files),
-                      field(9, "directories", &Self::directories));
+                      field(9, "directories", &Self::directories),
+                      field(590, "is_member_unhealthy", &Self::is_member_unhealthy));
   }
 };
 

@@ -1,13 +1,17 @@
 #include "actors/node/executors/executor_health.hpp"
 
+#include "actors/executors/process/step_files.hpp"
 #include "actors/executors/process/unique_fd.hpp"
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <spawn.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <system_error>
 
@@ -45,6 +49,23 @@ std::string find_write_problem(const std::filesystem::path& data) {
     return {};
   return fmt::format("cannot write to {}: {}", data.native(),
                      std::generic_category().message(failure));
+}
+
+std::string find_process_problem(std::string step_binary) {
+  std::string flag = worker::probe_flag;
+  const std::array<char*, 3> argv{step_binary.data(), flag.data(), nullptr};
+  const std::array<char*, 1> no_variables{};
+  pid_t pid = -1;
+  if (const auto failure = ::posix_spawn(&pid, step_binary.c_str(), nullptr, nullptr, argv.data(),
+                                         no_variables.data());
+      failure != 0)
+    return fmt::format("cannot start {}: {}", step_binary,
+                       std::generic_category().message(failure));
+  int outcome = 0;
+  while (::waitpid(pid, &outcome, 0) < 0 && errno == EINTR) {
+  }
+  return outcome == 0 ? ""
+                      : fmt::format("'{} {}' fails; check the installation", step_binary, flag);
 }
 
 } // namespace tutti::actors

@@ -13,4 +13,8 @@ std::string find_disk_problem(const std::filesystem::path& data, std::int64_t re
 /// Why no file can be written there; empty if one can. It finds quotas and I/O errors too.
 std::string find_write_problem(const std::filesystem::path& data);
 
+/// Why no supervisor can start, such as a limit of processes or a removed program; empty if one
+/// can. It waits for that process.
+std::string find_process_problem(std::string step_binary);
+
 } // namespace tutti::actors

@@ -12,6 +12,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/stored.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <map>
 
@@ -22,6 +23,13 @@ namespace {
 /// Of all executors of this member. Each call holds up to one piece of a blob.
 constexpr std::size_t open_store_calls_max = 256;
 constexpr std::size_t unconfirmed_pod_calls_max = 256;
+
+bool is_in_minority(const node& member) {
+  if (!member.cluster())
+    return false;
+  const auto peers = member.cluster()->links().peers();
+  return 2 * (1 + std::ranges::count_if(peers, &link::peer_state::up)) <= std::ssize(peers);
+}
 
 /// Checks each connection, and passes its frames to the pool, the blob threads or the API.
 class executor_gateway final : public executor_receiver {
@@ -98,13 +106,16 @@ private:
   }
 
   static void welcome(const node& member, executor_session& session) {
-    auto allowed = session.pod
-                     ? status{unit{}}
-                     : client_registry{member.records()}.check_executor(session.port.client_id);
+    status allowed = unit{};
+    // The check of the token would wait for a majority, and keep the executor from other members.
+    if (is_in_minority(member))
+      allowed = error{ec::unavailable, "this node does not reach a majority of the members"};
+    else if (!session.pod)
+      allowed = client_registry{member.records()}.check_executor(session.port.client_id);
     if (allowed && member.cluster() && member.cluster()->protocol() < engine::protocol_4)
       allowed = error{ec::unavailable, "executors can join when all members are upgraded"};
     session.accepted = allowed.has_value();
-    store_reply reply;
+    store_reply reply{.is_member_unhealthy = !can_serve_executors(member)};
     if (!allowed)
       reply = {.code = allowed.error().code, .message = allowed.error().message};
     session.port.send(link::service_word::store_reply, model::encode(reply));
@@ -192,6 +203,10 @@ private:
 };
 
 } // namespace
+
+bool can_serve_executors(const node& member) {
+  return !is_in_minority(member) && !member.read_only() && !member.blob_store().rejection();
+}
 
 result<std::unique_ptr<service_port>>
 start_executor_port(node& member, const std::string& address, std::size_t links_max,

@@ -7,6 +7,9 @@ namespace tutti::actors {
 
 class node;
 
+/// Whether executors can report, and store their files and logs, through this member.
+bool can_serve_executors(const node& member);
+
 /// Opens the port where executors connect to a member. `in_background` calls a function on a thread
 /// that may wait. The node must outlive the port and those calls.
 result<std::unique_ptr<service_port>>

@@ -32,8 +32,6 @@ constexpr std::chrono::milliseconds eviction_timeout{executor_stop_grace_ms + 50
 /// Kubernetes kills a pod at the end of its own grace period.
 constexpr std::chrono::minutes pod_eviction_timeout{10};
 constexpr std::chrono::milliseconds health_check_interval{500};
-/// If all members are unhealthy, it tries the next one this often.
-constexpr std::int64_t member_move_interval_ms = 10'000;
 
 engine::time_ms executor_wall_ms() {
   return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
@@ -70,7 +68,7 @@ executor_process::executor_process(const config::node_options& options,
     link_(split_list(options.join),
           {.on_connected = [this] { on_connected(); },
            .on_frame = [this](std::string_view payload) { on_frame(payload); },
-           .on_disconnected = [this] { relay_.on_disconnected(); },
+           .on_disconnected = [this] { on_disconnected(); },
            .on_api_reply = [this](std::string_view payload) { on_api_reply(payload); },
            .on_rejected = [this](error why) { finish(std::move(why)); }}),
     store_(std::make_shared<remote_store>(std::bind_front(&member_link::call, &link_), session_)),
@@ -80,6 +78,7 @@ status executor_process::open_runners() {
   auto runs = runner_options_of(options_, directory_.path / "runs");
   if (pod_)
     runs.base_env.insert(runs.base_env.end(), pod_->variables.begin(), pod_->variables.end());
+  step_binary_ = runs.step_binary;
   auto isolation = node_isolation::open(options_, runs.step_binary);
   if (!isolation)
     return isolation.error();
@@ -110,7 +109,9 @@ status executor_process::open_runners() {
   open_log_uploads();
   open_relay();
   agent_.emplace(describe(), static_cast<agent_host&>(*this), *launcher_);
-  link_.hub().post([this] { watch_health(); });
+  // A pod has one job, whatever its health.
+  if (!pod_)
+    link_.hub().post([this] { watch_health(); });
   return unit{};
 }
 
@@ -146,7 +147,7 @@ void executor_process::open_relay() {
   const auto connections = std::clamp(connections_per_slot * options_.process_slots,
                                       connections_min, connections_max);
   if (auto url = relay_.open(directory_.path / "step-api", static_cast<std::size_t>(connections)))
-    credentials_->set_relay_url(std::move(*url));
+    credentials_->set_relay(std::move(*url), pod_ || options_.step_relay);
   else
     log::warning("step-api-not-started", {{"why", url.error().message}});
 }
@@ -203,11 +204,12 @@ void executor_process::on_api_reply(std::string_view payload) {
     link_.reconnect("it sent a frame that cannot be read");
 }
 
-void executor_process::leave_unhealthy_member() {
-  if (!link_.has_other_addresses() || steady_ms() < next_move_ms_)
-    return;
-  next_move_ms_ = steady_ms() + member_move_interval_ms;
-  link_.reconnect("it is not ready");
+void executor_process::on_disconnected() {
+  relay_.on_disconnected();
+  if (agent_->job_count() > 0 && !pod_ && !options_.step_relay && options_.step_server.empty())
+    log::warning("step-server-left",
+                 {{"why", "$TUTTI_SERVER of the running steps may name the member that this "
+                          "executor has left; set step-relay or step-server"}});
 }
 
 void executor_process::on_frame(std::string_view payload) {
@@ -217,8 +219,8 @@ void executor_process::on_frame(std::string_view payload) {
   const auto had_lease = agent_->has_lease();
   const auto* ack = std::get_if<jobs::pool::heartbeat_ack>(&frame->body);
   const auto is_ack = ack != nullptr;
-  if (is_ack && ack->is_member_unhealthy)
-    link_.hub().post([this] { leave_unhealthy_member(); });
+  if (is_ack)
+    link_.set_member_healthy(!ack->is_member_unhealthy);
   const auto ends_pod = pod_ && std::holds_alternative<jobs::pool::forget_request>(frame->body);
   agent_->on_frame(std::move(*frame));
   if (ends_pod || agent_->may_exit())
@@ -255,15 +257,22 @@ void executor_process::drain() {
     agent_->begin_shutdown();
     tick(++tick_series_);
     link_.hub().after(std::chrono::milliseconds{options_.drain_timeout_ms},
-                      [this] { evict_jobs(); });
+                      [this] { on_drain_timeout(); });
   });
 }
 
-/// A step that kept running unseen would do its work, and be retried after the lease all the same.
-void executor_process::evict_jobs() {
+void executor_process::on_drain_timeout() {
   if (agent_->job_count() == 0)
     return finish(unit{});
-  log::warning("drain-timed-out", {{"steps", std::to_string(agent_->job_count())}});
+  const auto stops_steps = pod_ || options_.drain_stops_steps;
+  log::warning("drain-timed-out",
+               {{"steps", std::to_string(agent_->job_count())},
+                {"why", stops_steps
+                          ? "they are stopped and retried"
+                          : "they keep running, and are retried unless this executor restarts "
+                            "within half of executor-lease; to stop them, set drain-stops-steps"}});
+  if (!stops_steps)
+    return finish(unit{});
   agent_->evict_all();
   link_.hub().after(pod_ ? pod_eviction_timeout : eviction_timeout, [this] { finish(unit{}); });
 }
@@ -275,14 +284,33 @@ void executor_process::watch_pod_contact() {
 }
 
 void executor_process::watch_health() {
-  check_health(!problem_.empty());
+  check_health();
   link_.hub().after(health_check_interval, [this] { watch_health(); });
 }
 
-void executor_process::check_health(bool tests_writing) {
+/// The fault may be the step's own, so a test decides. Many such steps cause few tests.
+void executor_process::on_start_failed() {
+  needs_start_test_ = true;
+  if (!pod_ && steady_ms() >= next_start_test_ms_)
+    check_health();
+}
+
+std::string executor_process::find_start_problem() const {
+  if (auto problem = find_write_problem(directory_.path); !problem.empty())
+    return problem;
+  if (auto problem = find_process_problem(step_binary_); !problem.empty())
+    return problem;
+  const auto isolated = isolation_->retest_sandbox(step_binary_, login_required_);
+  return isolated ? "" : "cannot create a sandbox: " + isolated.error().message;
+}
+
+void executor_process::check_health() {
   auto problem = find_disk_problem(directory_.path, options_.reserve_disk_bytes);
-  if (problem.empty() && tests_writing)
-    problem = find_write_problem(directory_.path);
+  if (problem.empty() && needs_start_test_) {
+    problem = find_start_problem();
+    next_start_test_ms_ = steady_ms() + health_check_interval.count();
+  }
+  needs_start_test_ = !problem.empty();
   if (problem.empty() && !problem_.empty())
     log::info("executor-healthy");
   else if (!problem.empty() && problem_.empty())
@@ -321,8 +349,9 @@ void executor_process::send(const jobs::pool::frame& frame) {
 void executor_process::post_update(engine::job_update update) {
   link_.hub().post([this, update = std::move(update)]() mutable {
     // Before the report frees the slot for the next step.
-    if (update.phase == engine::job_update::phase_type::failed_to_start)
-      check_health(true);
+    if (update.phase == engine::job_update::phase_type::failed_to_start
+        || update.phase == engine::job_update::phase_type::lost)
+      on_start_failed();
     agent_->on_update(std::move(update));
   });
 }
@@ -345,7 +374,11 @@ status executor_process::launch(const jobs::pool::run_request& request, std::int
   if (pod_)
     spec.env.emplace(spec.env.begin(), "PATH", pod_->search_path());
   credentials_->add(job.step_uuid, request.credentials, link_.address());
-  return launcher_->launch_for(request.order.step, job.credentials, job.isolation, std::move(spec));
+  auto launched = launcher_->launch_for(request.order.step, job.credentials, job.isolation,
+                                        std::move(spec));
+  if (!launched && launched.error().code != ec::overloaded)
+    on_start_failed();
+  return launched;
 }
 
 result<jobs::pool::log_piece> executor_process::read_log(const std::string& step_uuid,

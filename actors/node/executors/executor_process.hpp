@@ -41,8 +41,8 @@ public:
 
   status connect(const link::node_identity& identity);
 
-  /// Takes no more jobs. `outcome` is set when the others have finished. After `drain-timeout`,
-  /// they are stopped and reported as lost.
+  /// Takes no more jobs. `outcome` is set when the others have finished, or after `drain-timeout`.
+  /// With `drain-stops-steps`, they are first stopped and reported as lost.
   void drain();
 
   /// Set once the process should exit.
@@ -59,11 +59,13 @@ private:
   void open_log_uploads();
   void open_relay();
   void on_api_reply(std::string_view payload);
-  void leave_unhealthy_member();
+  void on_disconnected();
   void watch_pod_contact();
   void watch_health();
-  void check_health(bool tests_writing);
-  void evict_jobs();
+  void on_start_failed();
+  void check_health();
+  std::string find_start_problem() const;
+  void on_drain_timeout();
 
   std::int64_t steady_ms() const override;
   engine::time_ms wall_time() const override;
@@ -97,7 +99,9 @@ private:
   std::atomic<bool> login_required_{false};
   bool sandbox_warned_ = false;
   std::string problem_; ///< why it takes no jobs
-  std::int64_t next_move_ms_ = 0;
+  std::string step_binary_;
+  bool needs_start_test_ = false;
+  std::int64_t next_start_test_ms_ = 0;
   std::uint64_t tick_series_ = 0; ///< timers of earlier series are ignored
   std::int64_t connected_ms_ = 0;
   std::int64_t acknowledged_ms_ = 0;

@@ -7,7 +7,6 @@
 #include "actors/security/secrets/secret_store.hpp"
 #include "runtime/base/mail_address.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/params/interpolate.hpp"
 
@@ -58,9 +57,6 @@ public:
     else if (hook_.type == model::step_type::kubernetes
              && kubernetes_of(context_.options, real_surroundings()).api.empty())
       warn("the node has no Kubernetes cluster; set the node option kubernetes-api");
-    if (engine::pod_kind_of(hook_) == engine::pod_kind::executor
-        && context_.options.kubernetes_executor_image.empty())
-      warn("it needs a pod; set the server option kubernetes-executor-image");
   }
 
 private:

@@ -20,7 +20,7 @@ struct keepalive {
   std::chrono::milliseconds silence_max{5'000};
 };
 
-/// Executors are many, and their heartbeats also show whether a member responds.
+/// A member's side of the link to an executor. Those of release 0.3.0 ping only this often.
 inline constexpr keepalive executor_keepalive{std::chrono::seconds{3}, std::chrono::seconds{9}};
 
 /// Links between services and nodes, for either side: a node listens, a service dials. Frames go

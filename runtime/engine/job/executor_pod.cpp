@@ -7,6 +7,8 @@
 
 #include <boost/json/value.hpp>
 
+#include <algorithm>
+
 namespace tutti::engine {
 
 namespace {
@@ -34,12 +36,35 @@ void copy_container_field(const boost::json::value& from, boost::json::value& to
                           const std::string& pointer) {
   boost::system::error_code missing;
   const auto* value = from.find_pointer(pointer, missing);
-  if (value == nullptr)
+  if (value == nullptr || to.find_pointer(pointer, missing) != nullptr)
     return;
   auto* target = &to;
   for (const auto& key : split_list(pointer, '/'))
     target = &(target->is_object() ? target->get_object() : target->emplace_object())[key];
   *target = *value;
+}
+
+/// Many programs ignore `TMPDIR`, and Kubernetes mounts nothing there by itself.
+void add_writable_tmp(boost::json::object& spec) {
+  const auto has = [](const boost::json::value& owner, const char* pointer,
+                      const boost::json::value& expected) {
+    boost::system::error_code missing;
+    const auto* value = owner.find_pointer(pointer, missing);
+    return value != nullptr && *value == expected;
+  };
+  const auto is_tmp = [&](const boost::json::value& mount) {
+    return has(mount, "/mountPath", "/tmp") || has(mount, "/mountPath", "/tmp/");
+  };
+  auto& container = spec.at("containers").at(0);
+  auto& mounts = container.at("volumeMounts").as_array();
+  if (!has(container, "/securityContext/readOnlyRootFilesystem", true)
+      || std::ranges::any_of(mounts, is_tmp))
+    return;
+  constexpr auto name = "tutti-tmp";
+  mounts.emplace_back(boost::json::object{{"name", name}, {"mountPath", "/tmp"}});
+  boost::json::object volume{{"name", name}};
+  volume["emptyDir"].emplace_object();
+  spec.at("volumes").as_array().emplace_back(std::move(volume));
 }
 
 } // namespace
@@ -71,7 +96,7 @@ void add_executor_to_pod(boost::json::object& pod, const pod_rules& rules) {
   add_executor_fields(container);
   // The job does not start there, so a patch that sets it must be rejected.
   container["workingDir"] = "/";
-  boost::json::object init{{"name", executor_volume}, {"image", rules.executor_image.c_str()}};
+  boost::json::object init{{"name", pod_init_container}, {"image", rules.executor_image.c_str()}};
   init["command"] = boost::json::array{"tutti-step", pod_layout::install_flag,
                                        pod_layout::directory};
   init["securityContext"] = init_security_context();
@@ -85,14 +110,20 @@ void add_executor_to_pod(boost::json::object& pod, const pod_rules& rules) {
 void complete_executor_pod(boost::json::object& pod) {
   auto& spec = pod.at("spec").as_object();
   spec.emplace("terminationGracePeriodSeconds", executor_pod_grace_s);
+  add_writable_tmp(spec);
+  const auto& container = spec.at("containers").at(0);
+  auto& init = spec.at("initContainers").at(0);
   // Quotas and Pod Security judge each container. A pod reserves the larger of the two, not the
   // sum.
-  for (const auto* pointer : {"/resources/limits/cpu", "/resources/limits/memory",
-                              "/resources/limits/ephemeral-storage", "/resources/requests/cpu",
-                              "/resources/requests/memory", "/resources/requests/ephemeral-storage",
-                              "/securityContext/runAsUser", "/securityContext/runAsGroup",
+  if (!init.as_object().contains("resources"))
+    for (const auto* pointer :
+         {"/resources/limits/cpu", "/resources/limits/memory",
+          "/resources/limits/ephemeral-storage", "/resources/requests/cpu",
+          "/resources/requests/memory", "/resources/requests/ephemeral-storage"})
+      copy_container_field(container, init, pointer);
+  for (const auto* pointer : {"/securityContext/runAsUser", "/securityContext/runAsGroup",
                               "/securityContext/runAsNonRoot", "/securityContext/seccompProfile"})
-    copy_container_field(spec.at("containers").at(0), spec.at("initContainers").at(0), pointer);
+    copy_container_field(container, init, pointer);
 }
 
 } // namespace tutti::engine

@@ -15,6 +15,7 @@ inline constexpr char pod_label[] = "tutti-step";
 /// Annotation with the same value, which stays: it tells whose pod a name belongs to.
 inline constexpr char pod_owner[] = "step_uuid";
 inline constexpr char pod_container[] = "maestro-job";
+inline constexpr char pod_init_container[] = "tutti-executor";
 /// Label of the pods that run an executor.
 inline constexpr char executor_pod_label[] = "tutti-executor";
 

@@ -4,6 +4,7 @@
 #include "runtime/engine/job/pod_patch.hpp"
 #include "runtime/engine/step/state.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/coerce.hpp"
 
 #include <map>
@@ -66,10 +67,28 @@ pod_kind requested_pod_kind(const model::step& step, const model::param_map& par
 status check_executor_entry(const model::step_types::descriptor& type, const pod_entries& entries) {
   if (!entries.contains("executor"))
     return unit{};
-  if (type.pod != model::step_types::pod_support::optional_executor)
-    return bad_request("kubernetes.executor applies only to Jar and Notebook steps; remove it");
-  if (!executor_entry(entries))
+  using model::step_types::pod_support;
+  if (type.pod == pod_support::plain)
+    return bad_request("kubernetes.executor does not apply to a Kubernetes step; remove it");
+  const auto has_executor = executor_entry(entries);
+  if (!has_executor)
     return bad_request("kubernetes.executor must be true or false");
+  if (!*has_executor && type.pod == pod_support::executor)
+    return bad_request("kubernetes.executor can be false only in Jar and Notebook steps");
+  return unit{};
+}
+
+/// YAML moves such entries to `secrets`; JSON has no short form.
+status check_pod_variable_values(const pod_entries& entries) {
+  const auto env = entries.find("env");
+  const auto* variables = env != entries.end() && env->second ? env->second->as<model::param_map>()
+                                                              : nullptr;
+  if (variables == nullptr)
+    return unit{};
+  for (const auto& [name, variable] : *variables)
+    if (variable.type == model::param_type::map || variable.type == model::param_type::string_map)
+      return bad_request("kubernetes.env." + name
+                         + " must be a string; put a secret in the step's secrets");
   return unit{};
 }
 
@@ -82,7 +101,10 @@ pod_kind pod_kind_of(const model::step& step) {
 
 pod_kind pod_kind_of(const step_memory& memory, const engine_options& options) {
   static const model::param_map none;
-  const auto kind = requested_pod_kind(memory.definition(), memory.params ? *memory.params : none);
+  const auto& params = memory.params ? *memory.params : none;
+  if (!has_executor_pods(options) && has_optional_pod(memory.definition(), params))
+    return pod_kind::none;
+  const auto kind = requested_pod_kind(memory.definition(), params);
   const auto* type = model::step_types::find(memory.definition().type);
   if (type == nullptr || !type->prefers_pod)
     return kind;
@@ -90,6 +112,12 @@ pod_kind pod_kind_of(const step_memory& memory, const engine_options& options) {
   if (!options.kubernetes)
     return pod_kind::none;
   return kind == pod_kind::none && !has_executor_pods(options) ? pod_kind::plain : kind;
+}
+
+bool has_optional_pod(const model::step& step, const model::param_map& params) {
+  const auto entries = step.type == model::step_type::shell ? pod_entries_of(params) : std::nullopt;
+  return entries && entries->contains("image") && !executor_entry(*entries).value_or(false)
+         && model::step_types::find_strict_code(step) == nullptr;
 }
 
 status check_pod_settings(const model::step& step, const model::param_map& params) {
@@ -117,10 +145,12 @@ status check_pod_settings(const model::step& step, const model::param_map& param
     if (entries->contains(name))
       return bad_request("kubernetes." + name + " does not apply to a " + std::string{type.name}
                          + " step, whose pod runs an executor; remove it");
-  return unit{};
+  return check_pod_variable_values(*entries);
 }
 
 bool uses_executor_pod_settings(const model::step& step) {
+  if (step.params && has_optional_pod(step, *step.params))
+    return false;
   const auto kind = pod_kind_of(step);
   const auto entries = step.params ? pod_entries_of(*step.params) : std::nullopt;
   return kind == pod_kind::executor

@@ -26,6 +26,16 @@ pod_kind pod_kind_of(const model::step& step);
 /// What an attempt gets on this node.
 pod_kind pod_kind_of(const step_memory& memory, const engine_options& options);
 
+/// Whether a shell step names an image in a form that is also valid as an ordinary param: outside
+/// the strict format, and without `executor: true`. It gets a pod only where executor pods exist.
+bool has_optional_pod(const model::step& step, const model::param_map& params);
+
+/// The warning for such a step on any other server.
+inline constexpr char ignored_pod_note[]
+  = "kubernetes.image is ignored and the step runs on a node, because the server option "
+    "kubernetes-executor-image is not set. To require a pod, add executor: true to kubernetes. If "
+    "kubernetes is an ordinary param, rename it before that option is set";
+
 /// Rejects the settings that a step's pod would ignore. `params` may be evaluated.
 status check_pod_settings(const model::step& step, const model::param_map& params);
 

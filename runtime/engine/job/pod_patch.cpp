@@ -109,6 +109,11 @@ bool is_step_container(const json::value& container) {
   return map && (!name || *name == json::string_view{pod_container});
 }
 
+bool is_executor_installer(const json::value& container) {
+  const auto* name = container.is_object() ? container.get_object().if_contains("name") : nullptr;
+  return name && *name == json::string_view{pod_init_container};
+}
+
 status merge_pod_value(json::value& target, const json::value& patch, const std::string& field,
                        on_conflict policy);
 
@@ -135,7 +140,11 @@ status merge_pod_value(json::value& target, const json::value& patch, const std:
                                                           : status{pod_conflict(field, target)};
   auto& items = target.get_array();
   for (const auto& item : patch.get_array()) {
-    if (field != "spec.containers" || !is_step_container(item))
+    const auto extends_first = field == "spec.initContainers"
+                                 ? is_executor_installer(item) && !items.empty()
+                                     && is_executor_installer(items.front())
+                                 : field == "spec.containers" && is_step_container(item);
+    if (!extends_first)
       items.push_back(item);
     else if (auto ok = merge_pod_value(items.front(), item, field, policy); !ok)
       return ok;
@@ -200,8 +209,12 @@ status check_partial_pod(const json::value& manifest) {
 }
 
 void apply_pod_template(json::object& pod, const pod_rules& rules) {
+  const auto is_plain = !pod.at("spec").as_object().contains("initContainers");
   const auto merged = merge_pod_map(pod, rules.pod_template, {}, on_conflict::keep);
   invariant(merged.has_value(), "a template cannot conflict");
+  auto* added = pod.at("spec").as_object().if_contains("initContainers");
+  if (auto* list = is_plain && added ? added->if_array() : nullptr)
+    list->erase(std::remove_if(list->begin(), list->end(), is_executor_installer), list->end());
 }
 
 status apply_pod_patch(json::object& pod, json::value patch, const pod_rules& rules) {

@@ -30,6 +30,8 @@ struct executor_info {
   std::string problem{};
   /// The encoded `engine::pod_grant` of an executor pod. Its member replaces it with `is_pod`.
   std::string pod_grant{};
+  /// Counts the connections of this session. 0 before protocol 5.
+  std::uint64_t connection_count = 0;
   // The member that it is connected to fills in the rest.
   node_no node = 0;
   std::uint64_t link = 0;
@@ -48,7 +50,8 @@ struct executor_info {
       field(9, "link", &Self::link), field(10, "address", &Self::address),
       field(11, "running", &Self::running), field(680, "pod_grant", &Self::pod_grant),
       field(681, "is_pod", &Self::is_pod), field(12, "memory_used_mb", &Self::memory_used_mb),
-      field(590, "problem", &Self::problem));
+      field(590, "problem", &Self::problem),
+      field(591, "connection_count", &Self::connection_count));
   }
 };
 

@@ -35,6 +35,12 @@ public:
     start();
   }
 
+  void set_template(const std::string& spec) {
+    auto rules = *options().kubernetes_pod_rules;
+    rules.pod_template["spec"] = boost::json::parse(spec);
+    options().kubernetes_pod_rules = std::make_shared<const engine::pod_rules>(std::move(rules));
+  }
+
   std::string uuid() const { return pod_of("a").step_uuid; }
 
   boost::json::value manifest() const { return boost::json::parse(pod_of("a").manifest_json); }
@@ -263,10 +269,60 @@ TEST_CASE("a stopped job keeps its pod until it has ended, and another pod cance
   CHECK(w.deleted == std::vector{first, w.uuid()});
 }
 
-TEST_CASE("a step that names an image never runs on a node that cannot create its pod") {
+TEST_CASE("a shell step of Maestro's format keeps its param on a server without executor pods") {
   pod_world w;
   w.options().kubernetes_pod_rules.reset();
-  w.start_job();
+  w.start_job("type: shell, command: deploy, kubernetes: {image: web, namespace: prod}");
+  REQUIRE(w.launches.size() == 1);
+  CHECK(w.launches[0].env.contains("kubernetes"));
+  CHECK(w.step_tells("a", "kubernetes.image is ignored"));
+}
+
+TEST_CASE("secrets in env and in kubernetes.env reach the job, and not the manifest") {
+  pod_world w;
+  w.start_job("type: shell, command: work, env: {FIRST: {secret: one}}, "
+              "kubernetes: {image: trainer, env: {SECOND: {secret: two}, PLAIN: text}}");
+  CHECK(!includes(w.pod_of("a").manifest_json, "SECOND"));
+  w.run_job();
+  REQUIRE(w.launches.size() == 1);
+  CHECK(w.launches[0].credentials.secrets.contains("FIRST"));
+  CHECK(w.launches[0].credentials.secrets.contains("SECOND"));
+  CHECK(w.launches[0].env.contains("PLAIN"));
+}
+
+TEST_CASE("a read-only pod gets a volume at /tmp, unless it has one") {
+  for (const std::string mounts : {"", R"({"name": "own", "mountPath": "/tmp"})"}) {
+    pod_world w;
+    w.set_template(R"({"containers": [{"securityContext": {"readOnlyRootFilesystem": true},
+                       "volumeMounts": [)"
+                   + mounts + "]}]}");
+    w.start_job();
+    const auto all = w.manifest().at_pointer("/spec/containers/0/volumeMounts").as_array();
+    REQUIRE(all.size() == 2);
+    CHECK(all[1].at("mountPath") == "/tmp");
+  }
+}
+
+TEST_CASE("the template sets fields of the init container, which a plain pod does not have") {
+  const std::string spec = R"({"initContainers": [{"name": "tutti-executor",
+    "imagePullPolicy": "Never", "resources": {"limits": {"cpu": "1"}}}]})";
+  pod_world w;
+  w.set_template(spec);
+  w.start_job("type: shell, command: work, kubernetes: {image: trainer, cpu: 2, memory: 1Gi}");
+  const auto all = w.manifest().at_pointer("/spec/initContainers").as_array();
+  REQUIRE(all.size() == 1);
+  CHECK(all[0].at("imagePullPolicy") == "Never");
+  CHECK(boost::json::serialize(all[0].at("resources")) == R"({"limits":{"cpu":"1"}})");
+  pod_world plain;
+  plain.set_template(spec);
+  plain.start_job("type: kubernetes, kubernetes: {image: trainer}");
+  CHECK(!includes(plain.pod_of("a").manifest_json, "tutti-executor"));
+}
+
+TEST_CASE("a step that requires a pod never runs on a node that cannot create it") {
+  pod_world w;
+  w.options().kubernetes_pod_rules.reset();
+  w.start_job("type: shell, command: work, kubernetes: {image: trainer, executor: true}");
   CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
   CHECK(w.step_tells("a", "kubernetes-executor-image"));
   CHECK(w.launches.empty());

@@ -50,6 +50,17 @@ struct world {
     events.emplace(now + static_cast<std::int64_t>(ms), std::move(event));
   }
 
+  void run_next_event() {
+    auto next = events.extract(events.begin());
+    now = std::max(now, next.key());
+    next.mapped()();
+  }
+
+  void run_until(std::int64_t time_ms) {
+    while (now < time_ms)
+      run_next_event();
+  }
+
   void dispatch(const std::string& uuid);
   void update(const engine::job_update& update);
 };
@@ -153,9 +164,11 @@ struct machine final : actors::agent_host, worker::job_runner {
       all.after(static_cast<std::size_t>(agent->tick()), [this, of_session] { tick(of_session); });
   }
 
-  void connect() {
+  void connect() { connect_to(all.below(all.members.size())); }
+
+  void connect_to(std::size_t member_index) {
     disconnect();
-    gateway = all.members[all.below(all.members.size())].get();
+    gateway = all.members[member_index].get();
     link = ++all.last_number;
     const auto deliver = [this, on = link](const std::string& payload) {
       all.after(2, [this, on, payload] {
@@ -170,6 +183,15 @@ struct machine final : actors::agent_host, worker::job_runner {
   void disconnect() {
     if (gateway != nullptr)
       std::exchange(gateway, nullptr)->run([&](auto& pool) { pool.on_disconnected(link); });
+    link = 0;
+  }
+
+  /// The member notices only after its own limit of silence.
+  void disconnect_silently() {
+    if (gateway != nullptr)
+      all.after(12'000, [left = std::exchange(gateway, nullptr), on = link] {
+        left->run([&](auto& pool) { pool.on_disconnected(on); });
+      });
     link = 0;
   }
 
@@ -329,11 +351,15 @@ std::size_t simulate(std::uint64_t seed, std::size_t member_count, std::size_t e
     all.after(all.below(60'000), [&all] { crash_member(all); });
   for (std::size_t i = 0; i <= executor_count / 5; ++i)
     all.after(all.below(60'000), [&all] { disturb_executor(all); });
+  for (std::size_t i = 0; i <= executor_count / 5; ++i)
+    all.after(all.below(60'000), [&all] {
+      auto& mover = *all.machines[all.below(all.machines.size())];
+      mover.disconnect_silently();
+      mover.connect();
+    });
   while (all.ended < 10 * executor_count) {
     REQUIRE(all.now < 30 * simulated_lease_ms);
-    auto next = all.events.extract(all.events.begin());
-    all.now = std::max(all.now, next.key());
-    next.mapped()();
+    all.run_next_event();
   }
   return static_cast<std::size_t>(std::count_if(
     all.steps.begin(), all.steps.end(), [](const auto& x) { return x.second.end == phase::lost; }));
@@ -350,4 +376,22 @@ TEST_CASE("jobs on executors run at most once and finish, while frames and nodes
 
 TEST_CASE("the same holds for 15 members and 300 executors") {
   CHECK(simulate(1, 15, 300) > 0);
+}
+
+TEST_CASE("all members follow an executor that has moved, before its old connection times out") {
+  world all{std::mt19937_64{1}};
+  for (std::size_t i = 0; i < 3; ++i)
+    all.members.push_back(std::make_unique<member>(all, i));
+  auto& executor = *all.machines.emplace_back(std::make_unique<machine>(all, 1));
+  executor.connect_to(0);
+  all.run_until(2000);
+  executor.disconnect_silently();
+  all.steps["sent on the broken link"].leader = 0;
+  all.dispatch("sent on the broken link");
+  all.run_until(4000);
+  executor.connect_to(1);
+  all.run_until(10'000);
+  CHECK(all.steps.at("sent on the broken link").starts == 1);
+  for (const auto& one : all.members)
+    CHECK(one->pool->status().executors.at(0).node == 2);
 }

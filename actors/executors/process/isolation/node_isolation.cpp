@@ -180,6 +180,17 @@ void node_isolation::probe_sandboxes(const std::string& step_binary) {
   }
 }
 
+status node_isolation::retest_sandbox(const std::string& step_binary,
+                                      bool cluster_has_login) const {
+  if (lacking_.contains(feature::sandbox) || !is_isolated({}, cluster_has_login))
+    return unit{};
+  worker::sandbox_plan plan{.network = options_.sandbox_network};
+  view_.fill(plan, {});
+  if (auto limited = add_limits({}, plan); !limited)
+    return limited;
+  return try_sandbox(step_binary, {"/bin/sh", "-c", ":"}, std::move(plan));
+}
+
 void node_isolation::probe_podman(const std::string& step_binary) {
   for (const auto* name :
        {"PATH", "HOME", "USER", "XDG_RUNTIME_DIR", "XDG_CONFIG_HOME", "XDG_DATA_HOME",

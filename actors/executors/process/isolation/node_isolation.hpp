@@ -32,6 +32,10 @@ public:
   /// Whether `plan` looks up a user, a home or a folder of the owner, which may take long.
   bool plan_may_wait(const model::job_isolation& job, bool cluster_has_login) const;
 
+  /// Fails if all jobs need a sandbox, and one that worked at the start no longer does. It waits
+  /// for a process.
+  status retest_sandbox(const std::string& step_binary, bool cluster_has_login) const;
+
 private:
   status read_rules();
   status choose_mode(bool has_login);

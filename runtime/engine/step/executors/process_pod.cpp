@@ -36,6 +36,8 @@ std::string pod_start_timeout_text(const executor_pod_state& pod) {
 
 status process_executor::plan_pod(const std::string& job_uuid) {
   if (pod_kind_of(mem_, *ctx_.options) != pod_kind::executor) {
+    if (mem_.params && has_optional_pod(mem_.definition(), *mem_.params))
+      attempt_.note(model::log_level::warn, ignored_pod_note);
     process_.pod.reset();
     return unit{};
   }

@@ -35,9 +35,7 @@ const param_spec& kubernetes_param() {
        .in_form = false},
       {.name = "executor",
        .type = param_type::boolean,
-       .help
-       = "For Jar and Notebook steps: whether the pod runs an "
-         "[executor](../guide/pods.md#jar-and-notebook-steps). Default: if the step has a bundle",
+       .help = "For process steps: whether the pod runs an [executor](../guide/pods.md#settings)",
        .in_form = false},
       {.name = "pod", .type = param_type::map, .help = "Other pod fields", .in_form = false},
     }};

@@ -54,7 +54,7 @@ class StepServer(BlobStore):
         if not os.environ.get("TUTTI_SERVER"):
             raise TuttiError("the step needs its server for large values, signal events and the results of loops, but has no network access to it")
         environment = {name: value for name, value in os.environ.items() if name.startswith("TUTTI_") and name != "TUTTI_CONTEXT"}
-        return Connection(load_settings(environment=environment)), Api(_RETRY_SECONDS)
+        return Connection(load_settings(environment.get("TUTTI_RELAY_URL"), environment=environment)), Api(_RETRY_SECONDS)
 
     @functools.cached_property
     def _scope(self) -> BlobRef:
@@ -115,7 +115,8 @@ class StepServer(BlobStore):
         from tutti._http.events import read_events
 
         connection, api = self._link
-        return connection.run(read_events(api, workflow_id, instance_id, signal))
+        with _blaming_the_platform():
+            return connection.run(read_events(api, workflow_id, instance_id, signal))
 
     def iterations(self, run: list[Any], loop: str, steps: list[str], outputs: list[str]) -> Iterator[dict[str, Any]]:
         """The iterations of a loop in order, with some outputs of some steps. `run` is the workflow ID, the instance and the run."""

@@ -39,7 +39,7 @@ def _attach_cards(pathspec: str) -> None:
 
 def _run_number_from_server() -> int:
     """Inside a loop, expressions only know the runs of the iteration."""
-    with tutti.Client() as client:
+    with tutti.Client(os.environ.get("TUTTI_RELAY_URL")) as client:
         return client.get_run(tutti.current().workflow_id, tutti.current().instance_id).run_id
 
 
