@@ -117,6 +117,23 @@ def test_copy(pod_node, postgres):
     assert download(pod_node, "work", "people.csv").split() == [b"column1,column2", b"1,ana", b"2,bob"]
 
 
+@pytest.mark.parametrize("job", [{"sql": {"connection": "file", "query": "create table kept as select 1 as id"}},
+                                 {"copy": {"from": {"connection": "memory", "query": "select 1 as id"}, "to": {"path": "/tmp/kept.csv"}}}])
+def test_a_data_step_writes_files_only_to_a_persistent_volume(pod_node, tmp_path, job):
+    def with_volume(source):
+        return workflow(job, "python", pod={"spec": {"volumes": [{"name": "data"} | source],
+                                                     "containers": [{"volumeMounts": [{"name": "data", "mountPath": "/tmp"}]}]}})
+
+    for name, url in {"file": "sqlite:////tmp/kept.db", "memory": "sqlite:///:memory:"}.items():
+        pod_node.ok("POST", "/connections", {"connection": {"name": name, "url": url}})
+    for text in (workflow(job, "python"), with_volume({"emptyDir": {}})):
+        with pytest.raises(AssertionError, match="would be deleted with"):
+            run(pod_node, text)
+    (volume := tmp_path / "volume").mkdir()
+    run(pod_node, with_volume({"hostPath": {"path": str(volume)}}))
+    assert [path.stem for path in volume.iterdir()] == ["kept"]
+
+
 def test_dbt(pod_node, kubelet):
     kubelet.images.make_with_python("localhost/dbt", environment("dbt") / "bin/python")
     shutil.copytree(ROOT / "examples/dbt", pod_node.folder / "dbt")

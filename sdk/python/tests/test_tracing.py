@@ -189,6 +189,8 @@ MISTAKES = [
     ("tutti.http('http://a', memory_mb=1)()  # !", "does not apply"),
     ("add.options(kubernetes={'memory': '1Gi'})(1)  # !", "needs an image"),
     ("add.options(kubernetes={'image': 'a', 'gpus': 1})(1)  # !", "unknown entry gpus"),
+    ("add.options(kubernetes={'image': 'a', 'env': {'KEY': {'secret': 'key'}}})(1)  # !", "pass secrets with the option secrets"),
+    ("add.options(kubernetes={'image': 'a', 'env': ['KEY']})(1)  # !", "must be a dict"),
     ("add.options(kubernetes={'image': 'a'}, memory_mb=1)(1)  # !", "does not apply to a step in a pod"),
     ("tutti.wait_for('a', ratio=0.5)  # !", "must be an int"),
     ("for i in range(9):\n    if n > i:  # !\n        add(i)", "combinations of branches"),

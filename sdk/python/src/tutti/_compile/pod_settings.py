@@ -11,6 +11,9 @@ _ENTRIES = (*_STRING_ENTRIES, "env", "pod", "executor")
 
 
 def _string(value: Any) -> str:
+    if not isinstance(value, str | int | float):
+        raise ValueError(f"the option kubernetes has a {type(value).__name__} where a pod needs a constant string or number; "
+                         "pass secrets with the option secrets")
     return (json.dumps(value) if isinstance(value, bool) else str(value)).replace("$", "$$")
 
 
@@ -32,17 +35,25 @@ def _manifest_param(value: Any) -> dict[str, Any]:
         return {"type": "STRING_ARRAY", "value": [_string(item) for item in value]}
     if isinstance(value, int):
         return {"type": "BOOLEAN" if isinstance(value, bool) else "LONG", "value": value}
-    if not isinstance(value, str | float):
-        raise ValueError(f"the option kubernetes has the value {value!r}, which a pod manifest cannot hold")
     return {"type": "STRING", "value": _string(value)}
 
 
-def pod_param(settings: Any) -> dict[str, Any]:
+def _entry_param(name: str, value: Any) -> dict[str, Any]:
+    if name in ("env", "pod") and not isinstance(value, Mapping):
+        raise ValueError(f"the entry {name} of the option kubernetes must be a dict")
+    if name in _STRING_ENTRIES:
+        return {"type": "STRING", "value": _string(value)}
+    return _string_map(value) if name == "env" else _manifest_param(value)
+
+
+def pod_param(settings: Any, step_type: str = "Python") -> dict[str, Any]:
     """Raises ValueError for settings that no pod can have."""
     if not isinstance(settings, Mapping) or not settings.get("image"):
         raise ValueError('the option kubernetes needs an image, as in {"image": "trainer:1"}')
     if unknown := sorted(settings.keys() - set(_ENTRIES)):
         raise ValueError(f"the option kubernetes has the unknown entry {unknown[0]}; its entries are {', '.join(_ENTRIES)}")
-    entries = {name: _string_map(value) if name == "env" else _manifest_param(str(value) if name in _STRING_ENTRIES else value)
-               for name, value in settings.items() if value is not None}
+    entries = {name: _entry_param(name, value) for name, value in settings.items() if value is not None}
+    if step_type == "Shell":
+        # Without it, a server that has no pods would run the step on a node.
+        entries.setdefault("executor", _manifest_param(True))
     return {"type": "MAP", "value": entries}

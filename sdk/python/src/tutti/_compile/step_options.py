@@ -124,7 +124,7 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
                 raise ValueError("the option kubernetes sets the parameter kubernetes, which the step already has")
             if others := sorted(options.keys() & NODE_OPTIONS):
                 raise ValueError(f"the option {others[0]} does not apply to a step in a pod; use the entries of kubernetes instead")
-            params[name] = pod_param(value)
+            params[name] = pod_param(value, step_type)
         elif name in _PROCESS_PARAMS or name == "params":
             settings = value if name == "params" else {"worker_labels": value} if step_type == "Worker" else _PROCESS_PARAMS[name](value)
             if taken := settings.keys() & params.keys():

@@ -1,4 +1,4 @@
-"""Locates the file of a DuckDB or SQLite connection, and checks that a sandbox would not discard it."""
+"""Locates the file of a DuckDB or SQLite connection, and checks that a sandbox or a pod would not discard it."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from tutti._data.errors import DataError
 
 MEMORY = ":memory:"
 _SANDBOX_DIRECTORY = "/step/"
+_POD_DIRECTORY = "/tutti-executor/"
 
 
 def path_of(connection: Connection) -> str:
@@ -54,6 +55,17 @@ def check_persistent(path: str, what: str) -> None:
         raise DataError(f"{what}: the step runs in a sandbox, which does not have the node's file {path}; {sandbox_remedy(path)}")
 
 
+def check_outlives_pod(path: str, what: str) -> None:
+    """Fails if the step runs in a pod, and what it writes to `path` would be deleted with it. The step's own directories are accepted."""
+    if not os.environ.get("TUTTI_OUTPUT", "").startswith(_POD_DIRECTORY) or path == MEMORY:
+        return
+    path = os.path.realpath(path)
+    mount_point, source = _mount_of(path)
+    if not path.startswith(_POD_DIRECTORY) and (mount_point in ("/", "/dev", "/dev/shm") or "/kubernetes.io~empty-dir/" in source):
+        raise DataError(f"{what}: {path} would be deleted with the step's pod; mount a persistent volume at {os.path.dirname(path)}, "
+                        "or use a file in the step's working directory")
+
+
 def _mount_of(path: str) -> tuple[str, str]:
     """The mount point that contains `path`, and the directory of the file system that is mounted there."""
     found = ("/", "/")
@@ -69,6 +81,8 @@ def check_access(connection: Connection, path: str, *, read_only: bool) -> None:
     """Explains what the drivers would only report as "unable to open". A step that only reads does not create the file."""
     if path == MEMORY:
         return
+    if not read_only:
+        check_outlives_pod(path, f"connection {connection.name}")
     directory = os.path.dirname(path)
     if not os.path.isdir(directory):
         raise connection.error(f"cannot open {path}: the directory {directory} does not exist on this node")

@@ -76,4 +76,6 @@ def _postgresql(connection: Connection) -> dict[str, Any]:
 
 def _duckdb(connection: Connection) -> dict[str, Any]:
     options = {"autoinstall_known_extensions": False, **connection.options}
-    return {"type": "duckdb", "path": database_file.path_of(connection), "config_options": options}
+    path = database_file.path_of(connection)
+    database_file.check_outlives_pod(path, f"connection {connection.name}")
+    return {"type": "duckdb", "path": path, "config_options": options}
