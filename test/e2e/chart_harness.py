@@ -12,12 +12,12 @@ import subprocess
 import sys
 import threading
 
-from deployment_harness import CHART, container_environment, run_tool
+from deployment_harness import CHART, container_environment, run_tool, value_flags
 from harness import BIN, PATIENCE, eventually, free_address
 from login_harness import tutti_at
 
 # The mount paths of the volumes, longest first.
-MOUNTS = {"/run/tutti-bootstrap": "bootstrap", "/run/tutti": "join-token", "/var/lib/tutti": "volume"}
+MOUNTS = {"/run/tutti-bootstrap": "bootstrap", "/run/tutti-pod-template": "pod-template", "/run/tutti": "join-token", "/var/lib/tutti": "volume"}
 
 
 def replace_file(path, text):
@@ -62,6 +62,10 @@ class Pod:
         files = {"token": token, "namespace": self.release.namespace, "ca.crt": (self.release.api.folder / "tls.crt").read_text()}
         for name, text in (files | self.release.get("configmaps/tutti-bootstrap")["data"]).items():
             replace_file(self.folder / "bootstrap" / name, text)
+        for volume in (volume for volume in spec["volumes"] if "configMap" in volume):
+            data = self.release.get(f"configmaps/{volume['configMap']['name']}")["data"]
+            for item in volume["configMap"]["items"]:
+                replace_file(self.folder / volume["name"] / item["path"], data[item["key"]])
         (self.folder / "join-token/token").unlink(missing_ok=True)
         (self.folder / "bootstrap.log").write_text("")
         [init] = map(self.spawn, spec["initContainers"])
@@ -110,7 +114,7 @@ class Release(contextlib.ExitStack):
     def install(self, *settings):
         """Also upgrades. Returns the notes."""
         defaults = ("image=tutti", "bootstrap.enabled=true", f"blobStore={self.folder}/blobs", "members.options.shards=3")
-        return self.helm("upgrade", "--install", "tutti", CHART, *(f"--set={each}" for each in (*defaults, *settings)))
+        return self.helm("upgrade", "--install", "tutti", CHART, *value_flags(*defaults, *settings))
 
     def uninstall(self):
         for pod in self.pods:

@@ -17,10 +17,13 @@ def run_tool(name, *arguments):
     return subprocess.run([TOOLS / name, *arguments], capture_output=True, text=True, check=False)
 
 
-def helm_template(*settings, chart=CHART):
+def value_flags(*settings):
     """A setting is NAME=VALUE, or a map of values."""
-    flags = [f"--set-json={json.dumps(each)}" if isinstance(each, dict) else f"--set={each}" for each in settings]
-    return run_tool("helm", "template", "tutti", chart, *flags)
+    return [f"--set-json={json.dumps(each)}" if isinstance(each, dict) else f"--set={each}" for each in settings]
+
+
+def helm_template(*settings, chart=CHART):
+    return run_tool("helm", "template", "tutti", chart, *value_flags(*settings))
 
 
 def manifests(*settings, chart=CHART):

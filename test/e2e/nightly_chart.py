@@ -5,9 +5,11 @@ import re
 import types
 
 import pytest
+import yaml
 from chart_harness import Release
 from executor_harness import Executor
 from kubernetes_harness import running_kubernetes
+from test_kubernetes import TEMPLATE
 
 WORKFLOW = "workflow: {id: hello, owner: ana, jobs: [job: {id: a, type: shell, script: 'seq 5000 | tee numbers', output_files: [numbers]}]}"
 
@@ -53,6 +55,24 @@ def test_kubernetes_accepts_the_chart_and_its_pods_are_restricted(release, setti
                 name = claim["metadata"]["name"]
                 pod["spec"]["volumes"].append({"name": name, "persistentVolumeClaim": {"claimName": name}})
             release.api.ok("POST", f"/api/v1/namespaces/{release.namespace}/pods?fieldValidation=Strict", pod)
+
+
+def test_a_member_creates_the_pod_of_a_step_under_pod_security_and_a_quota(release):
+    member, path = release.pods[0], f"/api/v1/namespaces/{release.namespace}/resourcequotas"
+    hard = {"limits.cpu": "1", "limits.memory": "1Gi"}
+    release.api.ok("POST", path, {"metadata": {"name": "all"}, "spec": {"hard": hard}})
+    release.api.ok("PATCH", f"{path}/all/status", {"status": {"hard": hard, "used": dict.fromkeys(hard, "0")}})
+    # The test has no /var/run/secrets.
+    options = {"kubernetes-api": f"https://{release.api.address}", "kubernetes-namespace": release.namespace,
+               "kubernetes-token-file": "/run/tutti-bootstrap/token", "kubernetes-ca-file": "/run/tutti-bootstrap/ca.crt"}
+    release.install({"imagePullSecrets": [{"name": "registry"}], "imagePullPolicy": "Never",
+                     "members": {"replicas": 1, "createPods": True, "stepPodTemplate": yaml.safe_load(TEMPLATE), "options": options}})
+    member.start()
+    release.wait_until(lambda: "admin-token" in release.secret())
+    (release.folder / "hello.yaml").write_text(WORKFLOW.replace("shell,", "shell, kubernetes: {image: trainer, cpu: 1, memory: 1Gi},"))
+    member.tutti("run", release.folder / "hello.yaml", "--detach")
+    [pod] = release.wait_until(lambda: release.get("pods")["items"])
+    assert (pod["spec"]["imagePullSecrets"], pod["spec"]["initContainers"][0]["imagePullPolicy"]) == ([{"name": "registry"}], "Never")
 
 
 def test_the_members_create_one_cluster_and_never_a_second(release):

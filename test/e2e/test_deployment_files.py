@@ -6,7 +6,9 @@ import subprocess
 import pytest
 import yaml
 from deployment_harness import CHART, compose_services, container_environment, helm_template, manifests, pod_environment
+from files_harness import Run
 from harness import BIN
+from isolation_harness import job
 
 
 def configuration(environment):
@@ -48,6 +50,31 @@ def test_members_that_create_pods_have_the_role_and_the_options_for_it():
     assert "TUTTI_EXECUTOR_LISTEN" in pod_environment(manifests("members.createPods=true", "executors.enabled=false"), "StatefulSet")
 
 
+def test_the_pods_of_steps_get_the_template_and_the_pull_settings():
+    def render(template):
+        return manifests({"imagePullSecrets": [{"name": "ours"}], "imagePullPolicy": "Never",
+                          "members": {"createPods": True, "stepPodTemplate": template}})
+
+    rendered = render({"spec": {"imagePullSecrets": [{"name": "theirs"}], "securityContext": {"runAsUser": 1000680000}}})
+    pod = named(rendered, "StatefulSet")["tutti"]["spec"]["template"]["spec"]
+    source, mount = pod["volumes"][-1]["configMap"], pod["containers"][0]["volumeMounts"][-1]
+    [item] = source["items"]
+    assert yaml.safe_load(named(rendered, "ConfigMap")[source["name"]]["data"][item["key"]]) == {"spec": {
+        "imagePullSecrets": [{"name": "theirs"}, {"name": "ours"}], "securityContext": {"runAsUser": 1000680000},
+        "initContainers": [{"name": "tutti-executor", "imagePullPolicy": "Never"}]}}
+    path, other = (pod_environment(each, "StatefulSet")["TUTTI_KUBERNETES_POD_TEMPLATE"] for each in (rendered, render({})))
+    assert path == f"{mount['mountPath']}/{item['path']}" != other
+
+
+def test_steps_inherit_the_identity_of_their_pool_and_nothing_else(start_node, monkeypatch):
+    rendered = manifests("executors.serviceAccountName=etl,executors.automountServiceAccountToken=true,executors.options.step-variables=OWN")
+    for name in ("AWS_ROLE_ARN", "KUBERNETES_SERVICE_PORT", "OWN", "PRIVATE"):
+        monkeypatch.setenv(name, "set")
+    node = start_node("--shards", 1, "--step-variables", pod_environment(rendered, "Deployment")["TUTTI_STEP_VARIABLES"])
+    run = Run(node, job('echo "$AWS_ROLE_ARN,$KUBERNETES_SERVICE_PORT,$OWN,$PRIVATE"'))
+    assert run.succeeded().log() == "set,set,set,\n"
+
+
 def test_a_pool_inherits_from_the_default_executors():
     rendered = manifests({"executors": {
         "replicas": 5, "priorityClassName": "batch", "options": {"labels": "eu", "log-level": "debug"},
@@ -83,6 +110,7 @@ def test_the_usual_pod_fields_reach_members_executors_and_pools():
         assert pod.items() >= (pod_fields | {"securityContext": {"runAsUser": 7}}).items()
         assert pod["containers"][0].items() >= container_fields.items()
         assert pod["containers"][1:] == values["extraContainers"]
+        assert pod["containers"][0]["volumeMounts"][-1] == {"name": pod["volumes"][-1]["name"], "mountPath": "/tmp"}
 
 
 def test_the_chart_works_without_the_defaults_that_a_release_has_added(tmp_path):
@@ -105,7 +133,7 @@ BOOTSTRAP = "image=tutti,bootstrap.enabled=true,blobStore=database"
     ("image=tutti,bootstrap.enabled=true", "set blobStore"), ("image=tutti,blobStore=gs://bucket", "blobStore"),
     ("image=tutti,blobStore=/a,members.options.blob-store=/b", "both set"), ("image=tutti,bootstrap.restoreFrom=/a", "need bootstrap.enabled"),
     (f"{BOOTSTRAP},bootstrap.restoreAt=2h", "needs bootstrap.restoreFrom"), (f"{BOOTSTRAP},bootstrap.recoverFrom=tutti-3", "tutti-2"),
-    ("image=tutti,executors.pools.gpu.slot=1", "slot"),
+    ("image=tutti,executors.pools.gpu.slot=1", "slot"), ("image=tutti,members.stepPodTemplate.spec.hostname=a", "needs members.createPods"),
     ("image=tutti,executors.enabled=false,executors.pools.gpu.slots=1", "needs executors.enabled"),
     ("image=tutti,members.serviceAccountName=a,members.serviceAccountAnnotations.b=c", "serviceAccountAnnotations")])
 def test_the_chart_rejects_bad_values(settings, message):

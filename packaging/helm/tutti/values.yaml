@@ -44,6 +44,8 @@ members:
   serviceAccountAnnotations: {}
   # true: steps can run as pods. The members get the role and the options for that.
   createPods: false
+  # With createPods: a partial Pod manifest for the pods of steps. The chart adds imagePullSecrets, and imagePullPolicy for its image.
+  stepPodTemplate: {}
   # Options of tuttid, such as `backup-to: s3://backups/tutti`. They override those that the chart sets.
   options: {}
   env: []

@@ -22,6 +22,24 @@ app.kubernetes.io/component: {{ last . }}
 {{- end }}
 {{- end }}
 
+{{/* Takes the values of a component. Not empty if its containers could not write to /tmp. */}}
+{{- define "tutti.needsTmp" -}}
+{{- $paths := list }}
+{{- range .volumeMounts }}{{ $paths = append $paths (clean .mountPath) }}{{ end }}
+{{- if and (.securityContext).readOnlyRootFilesystem (not (has "/tmp" $paths)) }}true{{ end }}
+{{- end }}
+
+{{/* These two take the values of a component and an indentation. */}}
+{{- define "tutti.volumeMounts" -}}
+{{- if include "tutti.needsTmp" (first .) }}{{ "- {name: tutti-tmp, mountPath: /tmp}" | nindent (last .) }}{{ end }}
+{{- include "tutti.items" (list (first .).volumeMounts (last .)) }}
+{{- end }}
+
+{{- define "tutti.volumes" -}}
+{{- if include "tutti.needsTmp" (first .) }}{{ "- {name: tutti-tmp, emptyDir: {}}" | nindent (last .) }}{{ end }}
+{{- include "tutti.items" (list (first .).volumes (last .)) }}
+{{- end }}
+
 {{/* The URL at which steps reach the API. */}}
 {{- define "tutti.url" -}}
 {{ hasKey .Values.members.options "tls-cert" | ternary "https" "http" }}://{{ .Release.Name }}.{{ .Release.Namespace }}.svc:8080

@@ -25,7 +25,11 @@
 {{- $_ := set $options "kubernetes-executor-image" .Values.image }}
 {{- $_ := set $options "kubernetes-executor-join" (printf "%s.svc:7072" $service) }}
 {{- end }}
-{{- /* For the pods of steps. Without executors, a certificate may not name the Service, and the node takes a name from it. */}}
+{{- with include "tutti.stepPodTemplate" . }}
+{{- /* The node reads the file only at its start, so a change must also change the pod. */}}
+{{- $_ := set $options "kubernetes-pod-template" (printf "/run/tutti-pod-template/%s.yaml" (sha256sum . | trunc 16)) }}
+{{- end }}
+{{- /* For plain pods. Without executors, a certificate may not name the Service, and the node takes a name from it. */}}
 {{- if and (or $members.createPods $members.serviceAccountName) (or .Values.executors.enabled (not (hasKey $members.options "tls-cert"))) }}
 {{- $_ := set $options "step-server" (include "tutti.url" .) }}
 {{- end }}
@@ -66,5 +70,5 @@ env:
 volumeMounts:
   - {name: data, mountPath: /var/lib/tutti}
   - {name: bootstrap, mountPath: /run/tutti-bootstrap, readOnly: true}
-  {{- include "tutti.items" (list $root.Values.members.volumeMounts 2) }}
+  {{- include "tutti.volumeMounts" (list $root.Values.members 2) }}
 {{- end }}

@@ -12,11 +12,26 @@
   "step-server" (include "tutti.url" $root)
   "process-slots" $pool.slots
   "drain-timeout" (printf "%ds" (int $pool.drainSeconds))
+  "drain-stops-steps" true
   "sandbox" "off") $pool.options }}
 {{- with last . }}
 {{- $_ := set $options "labels" (list (printf "pool=%s" .) $options.labels | compact | join ",") }}
 {{- end }}
 {{- $account := $pool.serviceAccountName | default (empty $pool.serviceAccountAnnotations | ternary "" $name) }}
+{{- $inherited := list (get $options "step-variables") }}
+{{- if $account }}
+{{- /* What the admission webhooks of EKS and AKS add for the account's cloud identity. */}}
+{{- $inherited = concat $inherited (list
+  "AWS_ROLE_ARN" "AWS_WEB_IDENTITY_TOKEN_FILE" "AWS_REGION" "AWS_DEFAULT_REGION" "AWS_STS_REGIONAL_ENDPOINTS"
+  "AWS_CONTAINER_CREDENTIALS_FULL_URI" "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"
+  "AZURE_CLIENT_ID" "AZURE_TENANT_ID" "AZURE_FEDERATED_TOKEN_FILE" "AZURE_AUTHORITY_HOST") }}
+{{- end }}
+{{- if $pool.automountServiceAccountToken }}
+{{- $inherited = concat $inherited (list "KUBERNETES_SERVICE_HOST" "KUBERNETES_SERVICE_PORT") }}
+{{- end }}
+{{- with compact $inherited }}
+{{- $_ := set $options "step-variables" (join "," .) }}
+{{- end }}
 {{- include "tutti.serviceAccount" (list $root $pool $component $account) }}
 ---
 apiVersion: apps/v1
@@ -54,7 +69,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/tutti}
             - {name: token, mountPath: /run/tutti, readOnly: true}
-            {{- include "tutti.items" (list $pool.volumeMounts 12) }}
+            {{- include "tutti.volumeMounts" (list $pool 12) }}
         {{- include "tutti.items" (list $pool.extraContainers 8) }}
       volumes:
         - {name: data, emptyDir: {}}
@@ -64,7 +79,7 @@ spec:
           {{- else }}
           secret: {secretName: {{ $root.Release.Name }}-executor-token, defaultMode: 0440}
           {{- end }}
-        {{- include "tutti.items" (list $pool.volumes 8) }}
+        {{- include "tutti.volumes" (list $pool 8) }}
 {{- end }}
 
 {{- $defaults := .Values.executors }}

@@ -73,7 +73,10 @@ spec:
             {{- if .Values.secretKeySecret }}
             - {name: secret-key, mountPath: /run/tutti-key, readOnly: true}
             {{- end }}
-            {{- include "tutti.items" (list $members.volumeMounts 12) }}
+            {{- if include "tutti.stepPodTemplate" . }}
+            - {name: pod-template, mountPath: /run/tutti-pod-template, readOnly: true}
+            {{- end }}
+            {{- include "tutti.volumeMounts" (list $members 12) }}
         {{- if $bootstrap.enabled }}
         - {{ include "tutti.bootstrapContainer" (list . "tokens" "watch" ($bootstrap.resources | default dict)) | indent 10 | trim }}
         {{- end }}
@@ -98,7 +101,11 @@ spec:
         - name: secret-key
           secret: {secretName: {{ quote .Values.secretKeySecret }}, defaultMode: 0440}
         {{- end }}
-        {{- include "tutti.items" (list $members.volumes 8) }}
+        {{- with include "tutti.stepPodTemplate" . }}
+        - name: pod-template
+          configMap: {name: {{ $.Release.Name }}-pod-template, items: [{key: pod.yaml, path: {{ sha256sum . | trunc 16 }}.yaml}]}
+        {{- end }}
+        {{- include "tutti.volumes" (list $members 8) }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
