@@ -119,6 +119,9 @@ def build_push(state: Any, previous: Json, options: Options) -> tuple[Json, byte
                 "tags": list(options.tags),
                 "namespace": f"production:{token}" if options.user_namespace is None else options.user_namespace}
     lock = bundle.project_lock()
+    for node in state.graph:
+        if lock is None and _runs_in_pod(node, options):
+            pods.check_unlocked_image(node)
     code = bundle.build(state, settings, token, lock)
     pod_steps = {node.name: pods.pod_params(node, options.ignored_attributes) for node in state.graph if _runs_in_pod(node, options)}
     factory = StepFactory(code.sha256, _interpreter(state, options, lock is not None), _conda_interpreters(state), secrets, pod_steps)

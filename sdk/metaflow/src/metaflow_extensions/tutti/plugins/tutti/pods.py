@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection
 from typing import Any
 
 from metaflow.exception import MetaflowException
+from metaflow.metaflow_config import KUBERNETES_SECRETS
 from metaflow.plugins.kubernetes.kube_utils import qos_requests_and_limits
 
 from tutti._compile.pod_settings import pod_param
@@ -27,6 +29,13 @@ def check_attributes(node: Any, ignored: Collection[str]) -> None:
         options = " ".join(f"--ignore-attribute {name}" for name in names)
         raise MetaflowException(f"The step *{node.name}* sets *{', '.join(names)}* in *@kubernetes*, which its pod on Tutti cannot have. "
                                 f"If the step works without that, deploy with: {options}")
+
+
+def check_unlocked_image(node: Any) -> None:
+    """On Kubernetes, Metaflow installs its own dependencies at each start. Here they come from the image or the lock."""
+    if re.fullmatch(r"python:[\d.]+(-slim)?", image := pod_decorator(node).attributes["image"]):
+        raise MetaflowException(f"The step *{node.name}* would run in the image *{image}*, which lacks *requests* and *boto3*. Set an image "
+                                "that has them in *@kubernetes*, or lock them in the project with: uv add requests boto3")
 
 
 def _present(**fields: Any) -> dict[str, Any]:
@@ -57,8 +66,10 @@ def pod_params(node: Any, ignored: Collection[str]) -> dict[str, Any]:
     """Metaflow has merged its configuration and `@resources` into the attributes already."""
     attributes = {name: value for name, value in pod_decorator(node).attributes.items() if name in _REQUIRED or name not in ignored}
     volumes = _volumes(attributes)
+    # Metaflow adds the configured Secrets only when it creates a pod.
+    secrets = [] if "secrets" in ignored else [*_as_list(attributes.get("secrets")), *KUBERNETES_SECRETS.split(",")]
     container = _present(resources=_resources(attributes), imagePullPolicy=attributes.get("image_pull_policy"),
-                         envFrom=[{"secretRef": {"name": name}} for name in _as_list(attributes.get("secrets"))],
+                         envFrom=[{"secretRef": {"name": name}} for name in secrets if name],
                          volumeMounts=[{"name": volume["name"], "mountPath": path} for volume, path in volumes])
     spec = _present(containers=[container], volumes=[volume for volume, _ in volumes], nodeSelector=attributes.get("node_selector"),
                     tolerations=attributes.get("tolerations"), serviceAccountName=attributes.get("service_account"),
