@@ -119,7 +119,18 @@ def test_a_machine_that_never_reports_again_is_given_up_after_the_lease(pod_node
     assert (status, "unreachable" in timeline, events(shared)) == ("PLATFORM_FAILED", True, ["start 1", "start 2"])
 
 
-def test_a_container_without_memory_fails_its_step(pod_node, kubelet):
+def test_an_image_that_must_not_run_as_root_is_not_retried(pod_node, kubelet):
+    kubelet.schedules = False
+    run = Run(pod_node(), pod_job("true", retry=ONE_RETRY))
+    waiting = {"reason": "CreateContainerConfigError", "message": "container has runAsNonRoot and image will run as root"}
+    kubelet.space.set_status(kubelet.space.schedule_next(), "Pending", {"waiting": waiting})
+    status, timeline = result_of(run)
+    assert (status, "runAsNonRoot" in timeline) == ("FATALLY_FAILED", True)
+
+
+@pytest.mark.parametrize("sidecar", ["", ", {name: proxy, image: mesh}"])
+def test_a_container_without_memory_fails_its_step(pod_node, kubelet, template, sidecar):
+    template[1].write_text(template[1].read_text().removesuffix("]}") + sidecar + "]}")
     run = start_work(pod_node())
     kubelet.pods[0].kill("OOMKilled", 137)
     assert "raise kubernetes.memory" in run.failure()[1]
@@ -214,7 +225,8 @@ def test_a_pod_meets_restricted_pod_security_and_calls_the_api(platform, start_n
     (tmp_path / "restricted.yaml").write_text(TEMPLATE)
     read_only = {"pod": {"spec": {"containers": [{"securityContext": {"readOnlyRootFilesystem": True}}]}}}
     with running_kubelet(platform, RESTRICTED) as kubelet:
-        node = start_node(*kubelet.node_options(), "--kubernetes-pod-template", tmp_path / "restricted.yaml")
-        run = Run(node, pod_job("id -u; tutti signal from.pod > /dev/null", pod=read_only)).succeeded()
+        node = start_node(*kubelet.node_options(), "--kubernetes-pod-template", tmp_path / "restricted.yaml",
+                          "--step-server", f"http://{free_address()}")
+        run = Run(node, pod_job("id -u > /tmp/user; cat /tmp/user; tutti signal from.pod > /dev/null", pod=read_only)).succeeded()
         assert run.log() == "1000\n"
         assert node.get("/signals/from.pod/instances/latest")["seq_id"] == 1

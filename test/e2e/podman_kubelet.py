@@ -1,7 +1,8 @@
 """A scheduler and a kubelet for one namespace of a real API server. It runs the containers of each pod in Podman, on the host's network.
 
 It supports what the manifests of steps use: init containers, variables from values and Secrets, `emptyDir` and `hostPath` volumes, users,
-read-only root file systems, memory limits, grace periods and termination messages. It reports as a kubelet does."""
+read-only root file systems, memory limits, grace periods and termination messages. It reports as a kubelet does. A sidecar is not started,
+but keeps its pod in the phase Running."""
 
 import base64
 import datetime
@@ -33,6 +34,7 @@ class RunningPod(threading.Thread):
         self.pod_name = manifest["metadata"]["name"]
         self.path = f"{kubelet.space.path}/pods/{self.pod_name}"
         self.directory = pathlib.Path(tempfile.mkdtemp(dir=kubelet.images.folder))
+        self.volumes = self.directory / "kubernetes.io~empty-dir"
         self.states: Json = {}
         self.container = ""
         self.kill_time: float | None = None
@@ -59,6 +61,9 @@ class RunningPod(threading.Thread):
         self.kubelet.space.api.call("POST", f"{self.path}/binding", {"metadata": {"name": self.pod_name}, "target": {"name": "machine"}})
         self._report("Pending")
         succeeded = all(self._run_container(container) for container in [*self.spec.get("initContainers", []), self.spec["containers"][0]])
+        while len(self.spec["containers"]) > 1 and not self.kill_time:
+            self._report("Running")
+            time.sleep(1)
         self._report("Succeeded" if succeeded else "Failed")
 
     def _report(self, phase: str) -> None:
@@ -93,11 +98,11 @@ class RunningPod(threading.Thread):
         flags = []
         for mount in container.get("volumeMounts", []):
             volume = next(volume for volume in self.spec["volumes"] if volume["name"] == mount["name"])
-            source = self.directory / volume["name"]
+            source = self.volumes / volume["name"]
             if "hostPath" in volume:
                 source = pathlib.Path(volume["hostPath"]["path"])
             elif not source.exists():
-                source.mkdir()
+                source.mkdir(parents=True)
                 source.chmod(0o777)
             flags.append(f"--volume={source}:{mount['mountPath']}{':ro' if mount.get('readOnly') else ''}")
         return flags
@@ -111,7 +116,7 @@ class RunningPod(threading.Thread):
                     "--security-opt=no-new-privileges": security.get("allowPrivilegeEscalation") is False,
                     f"--memory={memory}".removesuffix("i").lower(): memory}
         return ["--network=host", "--pull=never", "--log-driver=none", "--http-proxy=false", "--passwd=false", "--pids-limit=-1",
-                "--cgroups=no-conmon", *_LIMITS,
+                "--cgroups=no-conmon", "--read-only-tmpfs=false", *_LIMITS,
                 f"--name={self.container}", f"--entrypoint={json.dumps(container['command'])}", f"--workdir={container.get('workingDir', '/')}",
                 *(f"--env={entry['name']}={self._variable(entry)}" for entry in container.get("env", [])),
                 *self._volume_flags(container), *(flag for flag, is_set in optional.items() if is_set)]

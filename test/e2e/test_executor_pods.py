@@ -41,7 +41,7 @@ def test_a_shell_step_runs_in_a_pod_as_on_a_node(tmp_path):
             (running,) = kubelet.pods
             assert running.pod_name in run.why()["message"]
             assert running.pod_name not in json.dumps(node.get("/executors"))
-            (running.directory / "scratch/continue").touch()
+            (running.volumes / "scratch/continue").touch()
             log = run.succeeded().log()
             assert log.startswith("*** yes too monday as 41001\n")
             assert ("\n2000\n" in log, "/usr/bin/tuttid" in log, "TUTTI_POD_" in log) == (True, False, False)
@@ -56,27 +56,39 @@ def test_a_shell_step_runs_in_a_pod_as_on_a_node(tmp_path):
             node.stop()
 
 
-@pytest.mark.parametrize("keys", [{"type": "shell", "script": "true"}, {"python": {"function": "os:getpid"}}, {"dbt": {"project": "/p"}}])
+@pytest.mark.parametrize("keys", [{"type": "shell", "script": "true", "kubernetes": {"image": "trainer", "executor": True}},
+                                  {"python": {"function": "os:getpid"}}, {"dbt": {"project": "/p"}}])
 def test_a_step_with_an_image_never_runs_on_the_node(node, keys):
     reason = Run(node, {"job": {"id": "a", "kubernetes": {"image": "trainer", "gpu": "1"}} | keys}).failure()[1]
     assert "kubernetes-executor-image" in reason
 
 
+def test_only_the_strict_format_requires_a_pod_for_a_shell_step(node):
+    run = Run(node, job('echo "$kubernetes"', kubernetes={"image": "web:3", "app.kubernetes.io/name": "web", "args": "-v"}, job_memory_mb=1))
+    assert json.loads(run.succeeded().log()) == {"image": "web:3", "app.kubernetes.io/name": "web", "args": "-v"}
+    assert "kubernetes.image is ignored" in run.timeline()
+    text = "tutti: 1\nworkflow: {id: required, owner: ana, jobs: [job: {id: a, type: shell, command: 'true', kubernetes: {image: web}}]}"
+    assert "needs a pod" in node.push(text).stderr
+    node.tutti("run", "required", code=None)
+    assert node.get("/workflows/required/instances/1")["status"] == "FAILED"
+
+
 @pytest.mark.parametrize(("pod", "keys", "named"), [
     ({"command": ["work"]}, {}, "kubernetes.command does not apply"),
-    ({"executor": True}, {}, "applies only to Jar and Notebook"),
+    ({"env": {"KEY": {"a": "b"}}}, {}, "kubernetes.env.KEY must be a string"),
     ({}, {"container": {"image": "other"}}, "container does not apply to a pod"),
     ({}, {"job_memory_mb": 100}, "job_memory_mb does not apply to a pod"),
     ({}, {"node_labels": ["gpu"]}, "node_labels does not apply to a pod"),
 ])
 def test_a_push_rejects_what_a_pod_would_ignore(node, pod, keys, named):
-    response = push(node, "wrong", [pod_job("true", pod=pod, **keys)])
+    response = push(node, "wrong", [pod_job("true", pod=pod | {"executor": True}, **keys)])
     assert (response.status, named in response.body.decode()) == (400, True), response.body
 
 
 @pytest.mark.parametrize(("text", "named"), [
     ("jobs: [job: {id: a, type: shell, command: x, kubernetes: {gpu: 1}}]", "it has no image"),
     ("jobs: [job: {id: a, type: shell, command: x, kubernetes: {image: i, memroy: 1Gi}}]", "memroy"),
+    ("jobs: [job: {id: a, type: shell, command: x, kubernetes: {image: i}}]", "kubernetes.image is ignored"),
     ("jobs: [job: {id: a, type: noop}], on_failure: {job: {type: shell, command: x, kubernetes: {image: i}}}", "kubernetes-executor-image"),
 ])
 def test_a_push_warns(node, text, named):
@@ -90,6 +102,7 @@ def test_the_strict_format_requires_the_image(node):
 
 @pytest.mark.parametrize(("options", "named"), [
     ([], "kubernetes-executor-join"),
+    (["--step-variables", "TUTTI_TOKEN"], "step-variables has 'TUTTI_TOKEN'"),
     (["--kubernetes-executor-join", "127.0.0.1"], "expected HOST:PORT"),
     (["--kubernetes-executor-join", LISTEN], "requires executor-listen"),
     (["--kubernetes-executor-join", LISTEN, "--executor-listen", LISTEN], "not connected to Kubernetes"),
