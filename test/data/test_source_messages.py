@@ -85,15 +85,13 @@ def test_messages_survive_a_wrong_pointer_and_a_crash(start_node):
     assert (kept_bodies(source), "message" in source.when(kept_count=0)) == ([], False)
 
 
-def test_a_full_source_stops_only_if_it_is_told_to_or_has_never_worked(node):
+def test_a_full_webhook_rejects_only_what_it_would_lose(node):
     source = Source(node, "full", **hook(params={"n": "/n"}))
     for _ in range(10):
         assert post(source, [0] * 1000).status == 200
     assert post(source, {}).status == 429
-    assert (post(source, {"n": 1}).status, post(source, {}).status) == (200, 200)
-    assert "skips further unreadable messages" in source.when(kept_count=10_000, unreadable_count=10_001)["message"]
-    source.push(**hook(params={"n": "/n"}, unreadable="keep"))
-    assert (post(source, {}).status, post(source, {"n": 2}).status) == (429, 200)
+    assert (post(source, {"n": 1}).status, post(source, {}).status) == (200, 429)
+    assert "no capacity" in source.when(health="failing", kept_count=10_000, unreadable_count=10_000)["message"]
     node.tutti("source", "discard", "full")
     assert post(source, {}).status == 200
     source.when(kept_count=1)

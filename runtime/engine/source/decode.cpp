@@ -247,6 +247,10 @@ void source_decoder::add_s3_notification(const std::string& id, const boost::jso
   const auto& notification = content ? *content : body;
   if (scalar_at(notification, "/Event") == "s3:TestEvent")
     return;
+  if (scalar_at(notification, "/source") == "aws.s3"
+      && value_at(notification, "/detail") != nullptr)
+    return reject("this is an event of EventBridge, not an S3 notification; use format: json with "
+                  "params such as {key: /detail/object/key}");
   const auto* found = value_at(notification, "/Records");
   const auto* records = found ? found->if_array() : nullptr;
   if (!records || records->size() > source_events_max)

@@ -105,22 +105,31 @@ status decode_kept_message(source_state& source, kept_messages& kept, const unre
   return send_source_events(source, found, ctx, out);
 }
 
-} // namespace
-
-bool drops_when_full(const source_state& source) {
-  const auto& definition = source.definition;
-  if (const auto policy = scalar_at(boost::json::value(settings_of(definition)), "/unreadable");
-      !policy.empty())
-    return policy == "skip";
-  // A source that sends events may be meant to ignore the other messages of its topic or sender.
-  return definition.type != "sqs" && source.status.last_event != 0;
+bool exceeds_kept_capacity(const source_state& source, const commit_source& found) {
+  return !found.unreadable.empty() && is_full(source.status.kept)
+         && !skips_unreadable(source.definition);
 }
+
+/// Stopping instead would hold up the readable messages, and Kafka would keep the others no longer.
+status mark_topic_overflow(source_state& source, const commit_source& found,
+                           const row_reader& reader) {
+  if (source.definition.type != "kafka" || source.status.overflow_cursor
+      || !exceeds_kept_capacity(source, found))
+    return unit{};
+  const auto cursor = reader.get(rows::source_cursor(source.definition.signal));
+  if (!cursor)
+    return cursor.error();
+  source.status.overflow_cursor = cursor->value_or("");
+  return unit{};
+}
+
+} // namespace
 
 std::optional<std::string> capacity_violation(const source_state& source,
                                               const commit_source& found) {
-  // A queue holds the messages that are not kept here.
-  if (found.unreadable.empty() || !is_full(source.status.kept) || source.definition.type == "sqs"
-      || drops_when_full(source))
+  // A queue or topic holds the messages that are not kept here.
+  const auto& type = source.definition.type;
+  if (type == "sqs" || type == "kafka" || !exceeds_kept_capacity(source, found))
     return std::nullopt;
   return fmt::format("a message is unreadable ({}), and the source has no capacity to keep it; "
                      "run 'tutti source decode' or 'tutti source discard' for the {} kept messages",
@@ -132,6 +141,8 @@ status store_findings(source_state& source, const commit_source& found, const su
   const auto& signal = source.definition.signal;
   if (auto sent = send_source_events(source, found, ctx, out); !sent)
     return sent;
+  if (auto marked = mark_topic_overflow(source, found, *ctx.rows); !marked)
+    return marked;
   if (found.cursor)
     out.rows.push_back({rows::source_cursor(signal), found.cursor});
   for (const auto& page : found.pages)

@@ -9,10 +9,6 @@
 /// What a source does with the events and the unreadable messages that it has found.
 namespace tutti::engine {
 
-/// Whether the source skips the unreadable messages that it has no capacity to keep. Otherwise it
-/// stops, or leaves them in their queue.
-bool drops_when_full(const source_state& source);
-
 /// Why the findings cannot be stored without losing a message.
 std::optional<std::string> capacity_violation(const source_state& source,
                                               const commit_source& found);

@@ -5,6 +5,7 @@
 #include "runtime/engine/messages/precondition.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/source/check.hpp"
+#include "runtime/engine/source/decode.hpp"
 #include "runtime/engine/source/findings.hpp"
 #include "runtime/engine/source/kept_messages.hpp"
 #include "runtime/engine/source/state.hpp"
@@ -13,6 +14,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace tutti::error_reason {
 
@@ -64,13 +66,11 @@ status erase_source_cursor(const std::string& signal, const row_reader& reader, 
   });
 }
 
-status erase_source_progress(source_state source, const row_reader& reader, outcome& out) {
+status erase_source_progress(const source_state& source, const row_reader& reader, outcome& out) {
   const auto& signal = source.definition.signal;
   for (std::int64_t i = 0; i < std::min(source.status.unreadable_count, unreadable_excerpts_max);
        ++i)
     out.rows.push_back({rows::source_unreadable(signal, i), std::nullopt});
-  if (auto removed = kept_messages{source, reader, out}.remove_all(); !removed)
-    return removed;
   return erase_source_cursor(signal, reader, out);
 }
 
@@ -78,14 +78,21 @@ status erase_source_progress(source_state source, const row_reader& reader, outc
 status inherit_source_progress(source_state& source, const source_state& before,
                                const surroundings& ctx, outcome& out) {
   auto& definition = source.definition;
-  if (before.definition.type != definition.type)
+  if (before.definition.type != definition.type) {
+    // The source may have the only copy of these messages.
+    source.status.kept = before.status.kept;
+    source.status.last_unreadable = before.status.last_unreadable;
     return erase_source_progress(before, *ctx.rows, out);
+  }
   source.status = before.status;
   source.status.rejection_streak = {};
+  if (skips_unreadable(definition))
+    source.status.overflow_cursor.reset();
   definition.create_time = before.definition.create_time;
   if (!definition.from_beginning || before.definition.from_beginning)
     return unit{};
   source.status.start.reset();
+  source.status.overflow_cursor.reset();
   source.status.replay_through = 0;
   return erase_source_cursor(definition.signal, *ctx.rows, out);
 }
@@ -102,6 +109,14 @@ result<std::optional<source_state>> required_source(const std::string& signal,
 void make_source_due(source_state& source, time_ms now, outcome& out) {
   erase_source_due(source, out);
   source.status.next_check = source.definition.every_ms == 0 ? 0 : now;
+}
+
+/// The source reads the messages again that it had no capacity to keep.
+void rewind_to_overflow(source_state& source, outcome& out) {
+  const auto cursor = std::exchange(source.status.overflow_cursor, std::nullopt);
+  out.rows.push_back(
+    {rows::source_cursor(source.definition.signal), cursor == "" ? std::nullopt : cursor});
+  ++source.status.fence;
 }
 
 status check_source_version(const std::string& signal, std::optional<std::int64_t> expected,
@@ -190,7 +205,7 @@ status change_source(const std::string& signal, const put_source& request, const
 
 status change_source(const std::string& signal, const delete_source& request,
                      const surroundings& ctx, outcome& out) {
-  const auto stored = read_source_state(*ctx.rows, signal);
+  auto stored = read_source_state(*ctx.rows, signal);
   if (!stored)
     return stored.error();
   if (auto ok = check_source_version(signal, request.expected_version, *stored); !ok) {
@@ -204,6 +219,8 @@ status change_source(const std::string& signal, const delete_source& request,
   erase_source_due(**stored, out);
   out.rows.push_back({rows::source(signal), std::nullopt});
   out.answer = workflow_acted{signal, (*stored)->definition.version, {}};
+  if (auto removed = kept_messages{**stored, *ctx.rows, out}.remove_all(); !removed)
+    return removed;
   return erase_source_progress(**stored, *ctx.rows, out);
 }
 
@@ -264,6 +281,7 @@ status change_source(const std::string& signal, const seek_source& request,
   if (!check.cursor.empty())
     out.rows.push_back({rows::source_cursor(signal), std::move(check.cursor)});
   source.status.start = check.source.status.start;
+  source.status.overflow_cursor.reset();
   source.status.replay_through = request.replay ? newest_event : 0;
   ++source.status.fence;
   make_source_due(source, ctx.now, out);
@@ -290,8 +308,11 @@ status change_source(const std::string& signal, const review_source_messages& re
   }
   if (auto reviewed = review_kept_messages(source, request, ctx, out); !reviewed)
     return reviewed;
+  const auto rewinds = source.status.overflow_cursor && !source.status.kept.is_under_review;
+  if (rewinds)
+    rewind_to_overflow(source, out);
   // It may have failed for lack of capacity.
-  if (source.status.failure_count > 0)
+  if (rewinds || source.status.failure_count > 0)
     make_source_due(source, ctx.now, out);
   write_source(source, out);
   return unit{};
@@ -306,7 +327,8 @@ status change_source(const std::string& signal, const count_source_rejections& r
   auto& streak = progress.rejection_streak;
   if (streak.length == 0)
     streak.since = ctx.now;
-  streak.length += request.count;
+  // A node writes its counts late, so the first one can include requests from before a good one.
+  streak.length += streak.length == 0 ? 1 : request.count;
   streak.cause = request.cause;
   progress.rejection_count += request.count;
   progress.last_rejection = ctx.now;

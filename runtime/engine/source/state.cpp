@@ -5,6 +5,8 @@
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
+#include "runtime/engine/source/decode.hpp"
+#include "runtime/engine/source/kept_messages.hpp"
 #include "runtime/model/sources/types.hpp"
 
 #include <fmt/core.h>
@@ -21,12 +23,17 @@ rows::key_builder source_key(char kind) {
 
 } // namespace
 
-source_streak failure_of(const source_status& progress) {
+source_streak failure_of(const model::source& definition, const source_status& progress) {
   if (progress.failure_count > 0)
     return {progress.failure_count, progress.failing_since, progress.error};
   if (const auto& streak = progress.rejection_streak; streak.length >= source_failing_streak)
     return {streak.length, streak.since,
             fmt::format("it has rejected the last {} requests: {}", streak.length, streak.cause)};
+  if (is_full(progress.kept) && !skips_unreadable(definition))
+    return {progress.kept.count, progress.last_unreadable,
+            fmt::format("it keeps {} unreadable messages and has no capacity for more; run 'tutti "
+                        "source decode' or 'tutti source discard', or set unreadable: skip",
+                        progress.kept.count)};
   const auto& streak = progress.unreadable_streak;
   if (streak.length < (progress.last_event == 0 ? 1 : source_failing_streak))
     return {};
@@ -38,7 +45,7 @@ source_streak failure_of(const source_status& progress) {
 
 std::string_view health_of(const model::source& definition, const source_status& progress,
                            time_ms now) {
-  if (failure_of(progress).length > 0)
+  if (failure_of(definition, progress).length > 0)
     return "failing";
   if (progress.next_check != 0 && now > progress.next_check + definition.timeout_ms)
     return "overdue";

@@ -75,6 +75,9 @@ struct source_status {
   source_streak rejection_streak{};
   std::int64_t rejection_count = 0;
   time_ms last_rejection = 0;
+  /// The cursor before the first unreadable message that a full source has left in its Kafka topic.
+  /// Empty if the source had no cursor then.
+  std::optional<std::string> overflow_cursor{};
 
   template <class Self = source_status>
   static constexpr auto fields() {
@@ -93,7 +96,8 @@ struct source_status {
       field(673, "unreadable_streak", &Self::unreadable_streak),
       field(674, "rejection_streak", &Self::rejection_streak),
       field(675, "rejection_count", &Self::rejection_count),
-      field(676, "last_rejection", &Self::last_rejection));
+      field(676, "last_rejection", &Self::last_rejection),
+      field(677, "overflow_cursor", &Self::overflow_cursor));
   }
 };
 
@@ -118,7 +122,7 @@ struct source_check {
 };
 
 /// Why a source is `failing`. Its length is 0 if it is not.
-source_streak failure_of(const source_status& progress);
+source_streak failure_of(const model::source& definition, const source_status& progress);
 
 /// `new`, `ok`, `failing`, `behind` or `overdue`.
 std::string_view health_of(const model::source& definition, const source_status& progress,

@@ -5,8 +5,6 @@
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/source/check.hpp"
 #include "runtime/engine/source/decode.hpp"
-#include "runtime/engine/source/findings.hpp"
-#include "runtime/engine/source/kept_messages.hpp"
 #include "runtime/engine/source/rules.hpp"
 #include "runtime/engine/views/size.hpp"
 #include "runtime/model/json.hpp"
@@ -103,7 +101,7 @@ boost::json::object source_json(const source_view& source, time_ms now) {
     out["from"] = definition.from_beginning ? "beginning" : "now";
   if (!definition.description.empty())
     out["description"] = definition.description;
-  if (const auto failure = failure_of(progress); failure.length > 0)
+  if (const auto failure = failure_of(definition, progress); failure.length > 0)
     out["error"] = failure.cause;
   if (progress.kept.is_under_review)
     out["reviewing"] = true;
@@ -185,13 +183,7 @@ std::optional<source_problem> problem_of(const source_view& source, time_ms now)
                                       last_good_check_text(source.status)),
                           since};
   };
-  if (progress.failure_count == 0 && is_full(progress.kept) && drops_when_full(source))
-    return problem(fmt::format("skips further unreadable messages, because it keeps the maximum "
-                               "({}): run 'tutti source decode' or 'tutti source discard'. With "
-                               "unreadable: keep, it stops instead",
-                               progress.kept.count),
-                   progress.last_unreadable);
-  if (const auto failure = failure_of(progress); failure.length > 0)
+  if (const auto failure = failure_of(definition, progress); failure.length > 0)
     return problem("is failing: " + failure.cause, failure.since);
   if (health == "behind")
     return problem(fmt::format("is behind by {} or more", progress.lag), progress.behind_since);
