@@ -10,8 +10,10 @@ import urllib.parse
 
 import pytest
 import standardwebhooks
+import stripe
 from harness import eventually
 from minio_harness import ACCESS_KEY, SECRET_KEY, Minio
+from slack_sdk.signature import SignatureVerifier
 from source_harness import Source
 
 from tutti._data import s3
@@ -45,14 +47,21 @@ def mac(text):
     return hmac.new(SECRET.encode(), text.encode(), hashlib.sha256).hexdigest()
 
 
-def from_stripe(body, age=0):
-    sent = int(time.time()) - age
-    return {"Stripe-Signature": f"t={sent},v1={mac('an earlier secret')},v1={mac(f'{sent}.{body}')},v0=00"}
+def from_stripe(body, age=0, key=SECRET):
+    header = stripe.WebhookSignature.generate_signature_header(body, key, int(time.time()) - age)
+    return {"Stripe-Signature": header.replace(",", f",v1={mac('an earlier secret')},") + ",v0=00"}
 
 
-def from_slack(body, age=0):
-    sent = int(time.time()) - age
-    return {"X-Slack-Request-Timestamp": str(sent), "X-Slack-Signature": "v0=" + mac(f"v0:{sent}:{body}")}
+def from_slack(body, age=0, key=SECRET):
+    sent = str(int(time.time()) - age)
+    return {"X-Slack-Request-Timestamp": sent, "X-Slack-Signature": SignatureVerifier(key).generate_signature(timestamp=sent, body=body)}
+
+
+def stripe_accepts(body, headers):
+    try:
+        return stripe.WebhookSignature.verify_header(body, headers.get("Stripe-Signature"), SECRET, stripe.Webhook.DEFAULT_TOLERANCE)
+    except stripe.SignatureVerificationError:
+        return False
 
 
 def s3_record(key, name="ObjectCreated:Put"):
@@ -95,6 +104,26 @@ def test_stripe_and_slack_sign_a_time_with_the_body(node, sign, settings):
     assert source.events(2) == [{"n": 1}, {"n": 2}]
 
 
+@pytest.mark.parametrize(("sender", "sign", "accepts"), [
+    ("stripe", from_stripe, stripe_accepts), ("slack", from_slack, SignatureVerifier(SECRET).is_valid_request)])
+def test_a_request_is_accepted_if_the_library_of_its_sender_accepts_it(node, sender, sign, accepts):
+    source, dice, accepted = webhook(node, f"hooks.library.{sender}", verify=sender, params={"text": "/text"}), random.Random(1), []
+    changes = [lambda value: value[:-1], lambda value: value.replace("v1=", "v0="), lambda value: ",".join(reversed(value.split(","))), str.upper]
+    for number in range(120):
+        text = "".join(dice.choices('aä€😀 +%&=/"\n', k=8))
+        body = json.dumps({"id": f"evt_{number}", "event_id": f"Ev{number}", "text": text}, ensure_ascii=dice.random() < 0.5,
+                          indent=dice.choice([None, 2])) + dice.choice(["", "\r\n"])
+        headers = sign(dice.choice([body, body, body.strip()]), dice.choice([0, 0, -100, 200, 310]), dice.choice([SECRET] * 5 + [SECRET[6:]]))
+        if dice.random() < 0.3:
+            name = dice.choice(list(headers))
+            headers[name] = dice.choice(changes)(headers[name])
+        is_authentic = accepts(body, headers)
+        assert post(source, body, headers).status == (200 if is_authentic else 401), (body, headers)
+        accepted += [{"text": text}] * is_authentic
+    assert 30 < len(accepted) < 90
+    assert source.events(len(accepted)) == accepted[-20:]
+
+
 def test_slack_verifies_the_url_and_sends_commands_as_forms(node):
     source = webhook(node, "hooks.slack", verify="slack")
     challenge, command = json.dumps({"type": "url_verification", "challenge": "3eZ"}), "command=%2Fload&text=a+%C3%A4"
@@ -105,7 +134,8 @@ def test_slack_verifies_the_url_and_sends_commands_as_forms(node):
 
 def test_github_sends_json_or_a_form(node):
     source = webhook(node, "hooks.github", verify="github")
-    body = '{"ref": "a b"}'
+    body, ping = '{"ref": "a b"}', '{"zen": "Keep it simple."}'
+    assert post(source, ping, {"X-Hub-Signature-256": f"sha256={mac(ping)}", "X-GitHub-Event": "ping"}).json == {"accepted": 0, "unreadable": []}
     for delivery, text, kind in [("1", body, "json"), ("1", body, "json"), ("2", urllib.parse.urlencode({"payload": body}), "x-www-form-urlencoded")]:
         headers = {"X-Hub-Signature-256": f"sha256={mac(text)}", "X-GitHub-Delivery": delivery, "Content-Type": f"application/{kind}"}
         assert post(source, text, headers).json["accepted"] == 1
@@ -174,6 +204,15 @@ def test_s3_notifications_of_aws_and_sns(node):
                  {"Type": "Notification", "Message": json.dumps({"Records": [s3_record("c")]})}]:
         assert post(source, body).json["unreadable"] == []
     assert [event["path"] for event in source.events(2)] == ["s3://b/a b+ä", "s3://b/c"]
+
+
+def test_an_s3_event_of_eventbridge_is_kept_until_the_format_is_corrected(node):
+    source = webhook(node, "hooks.bridge", format="s3")
+    event = {"source": "aws.s3", "detail-type": "Object Created", "detail": {"bucket": {"name": "b"}, "object": {"key": "a.csv"}}}
+    assert "/detail/object/key" in post(source, event).json["unreadable"][0]
+    webhook(node, source.signal, params={"key": "/detail/object/key"})
+    node.tutti("source", "decode", source.signal)
+    assert source.events(1) == [{"key": "a.csv"}]
 
 
 @pytest.mark.parametrize("seed", range(8))

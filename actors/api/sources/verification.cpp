@@ -156,10 +156,18 @@ std::string webhook_delivery_id(const request& req, const boost::json::value& se
   return id.empty() ? webhook_header(req, slack_signature_header) : id;
 }
 
-std::string webhook_challenge(const request& req, const boost::json::value& settings) {
-  if (webhook_scheme(settings) != "slack" || webhook_body_field(req, "/type") != "url_verification")
-    return {};
-  return webhook_body_field(req, "/challenge");
+std::optional<boost::json::object> webhook_handshake(const request& req,
+                                                     const boost::json::value& settings) {
+  const auto scheme = webhook_scheme(settings);
+  const auto is_ping = scheme == "github" && webhook_header(req, "X-GitHub-Event") == "ping";
+  const auto is_challenge = scheme == "slack"
+                            && webhook_body_field(req, "/type") == "url_verification";
+  if (!is_ping && !is_challenge)
+    return std::nullopt;
+  boost::json::object response{{"accepted", 0}, {"unreadable", boost::json::array{}}};
+  if (is_challenge)
+    response["challenge"] = webhook_body_field(req, "/challenge");
+  return response;
 }
 
 bool is_webhook_preset(const boost::json::value& settings) {

@@ -2,6 +2,7 @@
 
 #include "actors/api/api_parts.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,8 +16,9 @@ status verify_webhook(const request& req, const boost::json::value& settings,
 /// The ID that a repeat of the request also has. Empty if there is none.
 std::string webhook_delivery_id(const request& req, const boost::json::value& settings);
 
-/// What Slack expects back when it checks the URL. Empty for any other request.
-std::string webhook_challenge(const request& req, const boost::json::value& settings);
+/// The response to a request with which the sender only tests the URL. Such a request is no event.
+std::optional<boost::json::object> webhook_handshake(const request& req,
+                                                     const boost::json::value& settings);
 
 /// Whether `verify` names a sender.
 bool is_webhook_preset(const boost::json::value& settings);

@@ -160,9 +160,8 @@ void receive_webhook(const api_deps& deps, webhook_limits& limits, const request
   }
   if (const auto verified = verify_webhook(asked, settings, *secret, deps.now()); !verified)
     return reject_webhook(deps, limits, **source, verified.error(), to);
-  if (const auto challenge = webhook_challenge(asked, settings); !challenge.empty())
-    return to(json_response(boost::json::object{
-      {"challenge", challenge}, {"accepted", 0}, {"unreadable", boost::json::array{}}}));
+  if (const auto response = webhook_handshake(asked, settings))
+    return to(json_response(*response));
   // After the verification, so that strangers cannot use up the sender's rate.
   if (const auto rate = webhook_limit(settings, "max_rate", webhook_default_rate);
       !limits.rates.admit(signal, rate, deps.now()))
