@@ -24,6 +24,9 @@ CASES = [
     ("insert into mart select id from orders union all select * from (with orders as (select 1) select * from orders) x", "orders", "mart"),
     ("with a as (select * from b), b as (select * from a) select * from b", "b", ""),
     ("with recursive r(n) as (select 1 from a union all select n + 1 from r) select * from r", "a", ""),
+    ("with orders as (select * from archive union all select * from orders) select * from orders", "archive|orders", ""),
+    ("with recursive a as (select * from b), b as (select * from c) select * from a", "c", ""),
+    ("select * from ((a join b on a.k = b.k) join c using (k)), (with w as (select 1) select * from w) x", "a|b|c", ""),
     ("create table fresh as select id from orders; drop table mart; alter table fresh rename to mart", "orders", "mart"),
     ("create table s.n as select * from a; alter table s.m rename to o; alter table s.n rename to m; drop table s.o", "a", "s.m"),
     ("create table n as select * from a; rename table m to o, n to m", "a", "o|m"),
@@ -33,13 +36,17 @@ CASES = [
 ]
 
 
-def names(query):
-    return ["|".join(map(".".join, found)) for found in lineage_of(scanner.split(query, scanner.POSTGRESQL), lambda _: "s.bound")]
+def names(query, dialect=scanner.POSTGRESQL):
+    return ["|".join(map(".".join, found)) for found in lineage_of(scanner.split(query, dialect), lambda _: "s.bound", dialect)]
 
 
 @pytest.mark.parametrize(("query", "reads", "writes"), CASES)
 def test_the_tables_of_statements(query, reads, writes):
     assert names(query) == [reads, writes]
+
+
+def test_sqlite_needs_no_keyword_for_recursion():
+    assert names("with r(n) as (select 1 from a union all select n + 1 from r) select * from r", scanner.SQLITE) == ["a", ""]
 
 
 def test_no_sequence_of_tokens_fails_the_step():

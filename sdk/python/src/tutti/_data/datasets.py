@@ -31,7 +31,7 @@ def table(database: Database, name: str) -> Dataset:
 
 def of_statements(database: Database, statements: Sequence[Statement], bindings: Bindings) -> tuple[list[Dataset], list[Dataset]]:
     """What they read, and what they write. May run a query, like `table`."""
-    reads, writes = lineage_of(statements, lambda name: bindings[name])
+    reads, writes = lineage_of(statements, lambda name: bindings[name], database.dialect)
     datasets = _qualify(database, reads + writes)
     return datasets[:len(reads)], datasets[len(reads):]
 

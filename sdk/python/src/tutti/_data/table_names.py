@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from tutti._data.scanner import Statement, Token
+from tutti._data.scanner import OTHER, Dialect, Statement, Token
 
 Name = tuple[str, ...]
 
@@ -15,6 +15,9 @@ _QUERY_STARTS = frozenset({"select", "delete", "update", "merge"})
 _CLAUSES_AFTER_FROM = frozenset({"where", "group", "having", "order", "limit", "window", "qualify", "union", "except", "intersect", "returning",
                                  "set", "select", "for", "when", "conflict"})
 _NO_NAMES = frozenset({"select", "values", "set", "stdin"})
+_SUBQUERY_STARTS = frozenset({"select", "with", "values", "from", "pivot", "unpivot", "describe", "summarize", "show"})
+# In other databases, WITH can be recursive without the keyword.
+_EXPLICIT_RECURSION = frozenset({"postgresql", "duckdb", "mysql", "spark"})
 _DATA_KEYWORDS = frozenset({"select", "with", "from", "insert", "replace", "update", "delete", "merge", "create", "truncate"})
 
 
@@ -23,7 +26,7 @@ class Tables(NamedTuple):
     writes: list[Name]
 
 
-def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object]) -> Tables:
+def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object], dialect: Dialect = OTHER) -> Tables:
     """Unquoted names are in lower case. `resolve` gives the value of the param in `IDENTIFIER(:name)`."""
     reads: list[Name] = []
     writes: list[Name] = []
@@ -31,7 +34,7 @@ def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object])
     for statement in statements:
         if statement.keyword not in _DATA_KEYWORDS:
             continue
-        reader = _Reader(statement, resolve)
+        reader = _Reader(statement, resolve, dialect)
         reads += reader.reads
         writes += reader.writes
         if statement.keyword == "create" and not _TEMPORARY.isdisjoint(statement.words[1:4]):
@@ -39,9 +42,9 @@ def tables_of(statements: Sequence[Statement], resolve: Callable[[str], object])
     return Tables(*([name for name in dict.fromkeys(names) if name not in temporary] for names in (reads, writes)))
 
 
-def lineage_of(statements: Sequence[Statement], resolve: Callable[[str], object]) -> Tables:
+def lineage_of(statements: Sequence[Statement], resolve: Callable[[str], object], dialect: Dialect) -> Tables:
     """Like `tables_of`, but it follows renames, and leaves out the tables that the statements create and then rename or drop."""
-    reads, writes = tables_of(statements, resolve)
+    reads, writes = tables_of(statements, resolve, dialect)
     created: set[Name] = set()
     transient: set[Name] = set()
     renamed: list[Name] = []
@@ -81,7 +84,8 @@ def _identifier(token: Token) -> str | None:
 
 
 class _Reader:
-    def __init__(self, statement: Statement, resolve: Callable[[str], object]) -> None:
+    def __init__(self, statement: Statement, resolve: Callable[[str], object], dialect: Dialect = OTHER) -> None:
+        self._dialect = dialect
         self._tokens = statement.tokens
         self._resolve = resolve
         self.reads: list[Name] = []
@@ -117,6 +121,8 @@ class _Reader:
         word, before, scope = self._word(index), self._word(index - 1), self._scopes[-1]
         if word == "(":
             self._scopes.append("")
+            if scope == "from" and before in ("from", "join", ",", "(") and self._word(index + 1) not in _SUBQUERY_STARTS:
+                self._add_source(index)
         elif word == ")" and len(self._scopes) > 1:
             self._scopes.pop()
         elif before == ".":
@@ -125,12 +131,15 @@ class _Reader:
             self._add(self.writes, index + 1)
             self._scopes[-1] = "truncate" if keyword == "truncate" else "query"
         elif word == "join" or (word == "," and scope == "from") or self._starts_sources(index, keyword):
-            found: list[Name] = []
-            self._add(found, index + 1, is_source=True)
-            self.reads += [name for name in found if not any(name == common and index in scope for common, scope in self._common)]
-            self._scopes[-1] = "from"
+            self._add_source(index)
         elif word in _QUERY_STARTS or (word in _CLAUSES_AFTER_FROM and scope == "from"):
             self._scopes[-1] = "query"
+
+    def _add_source(self, index: int) -> None:
+        found: list[Name] = []
+        self._add(found, index + 1, is_source=True)
+        self.reads += [name for name in found if not any(name == common and index in scope for common, scope in self._common)]
+        self._scopes[-1] = "from"
 
     def _starts_target(self, index: int, keyword: str) -> bool:
         word, before = self._word(index), self._word(index - 1)
@@ -167,9 +176,12 @@ class _Reader:
         while self._word(start) not in ("(", ""):
             start += 1
         end = self._closing(start + 1)
-        # In its own query, it is the table unless the query is recursive. Some databases do without the keyword.
-        union = next((at for at in range(start, end) if self._word(at) == "union"), end)
-        return (_identifier(self._tokens[index]) or "",), range(union, self._closing(end + 1))
+        last = self._closing(end + 1)
+        # In its own query and in earlier ones, it is the table unless the clause is recursive.
+        first = next((at for at in range(index) if self._word(at) == "recursive" and self._closing(at) == last), end)
+        if first == end and self._dialect.name not in _EXPLICIT_RECURSION:
+            first = next((at for at in range(start, end) if self._word(at) == "union"), end)
+        return (_identifier(self._tokens[index]) or "",), range(first, last)
 
     def _closing(self, start: int) -> int:
         """The index of the first parenthesis that closes one from before `start`, or the end."""
