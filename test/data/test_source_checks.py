@@ -240,6 +240,18 @@ def test_staged_and_excluded_files_are_skipped(tmp_path):
     assert column(poller.drain(), "key") == ["20260105/part-0.parquet"]
 
 
+def test_an_excluded_directory_is_not_opened(tmp_path, monkeypatch):
+    """The source may lack the permission, as for lost+found."""
+    for name in ("lost+found/a", "day/tmp/b", "day/c", "flat/d", "flat/deep/e"):
+        write_file(tmp_path / name)
+    opened, scandir = [], os.scandir
+    poller = Poller(files.run, {"path": str(tmp_path), "settle_ms": 0, "exclude": ["lost+found/**", "**/tmp/**", "flat/*"]})
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "scandir", lambda path: opened.append(os.path.relpath(path, tmp_path)) or scandir(path))
+        assert column(poller.drain(), "key") == ["day/c", "flat/deep/e"]
+    assert sorted(opened) == [".", "day", "flat", "flat/deep"]
+
+
 def test_one_listing_serves_many_commits(tmp_path):
     for number in range(50):
         write_file(tmp_path / str(number))
@@ -301,6 +313,41 @@ def test_a_cursor_follows_its_table_to_another_database_and_no_further(tmp_path)
     poller.options["connection"] = Connection(**sqlite_database(tmp_path / "other.db", rows(3))[1])
     with pytest.raises(DataError, match=r"another database or table.* --to 6"):
         poller.check()
+
+
+def test_a_cursor_notices_another_database_or_schema_of_one_server(postgres):
+    table = "create table {}moved as select generate_series(1, {}) as id"
+    postgres.psql(f"create schema staged; create table kinds as select 1 as kind; {table.format('staged.', 3)}; {table.format('', 5)}")
+    postgres.psql("create database moved")
+    url = f"{postgres.url.rpartition('/')[0]}/moved"
+    with psycopg.connect(url, password=postgres.password) as other:
+        other.execute(f"create table kinds as select 1 as kind; {table.format('', 3)}")
+    settings = {"query": "select id from moved, kinds where id > :cursor", "cursor": "id", "start": 0}
+    for change in ({"settings": settings | {"query": settings["query"].replace("moved", "staged.moved")}},
+                   {"connection": Connection(**postgres.connection() | {"url": url})}):
+        poller = Poller(sql.run, settings, postgres.connection())
+        assert len(poller.drain()) == 5
+        poller.options |= change
+        with pytest.raises(DataError, match="another database or table"):
+            poller.check()
+
+
+@pytest.mark.parametrize(("query", "expected"), [
+    ("select max(id) as id from (select id from t where id > :cursor order by id limit 2) page having count(*) > 0", [2, 4, 5]),
+    ("select id from t where id > :cursor and id in (select id from t order by id limit 2)", [1, 2])])
+def test_a_limit_that_selects_rows_keeps_its_meaning(tmp_path, query, expected):
+    _, connection = sqlite_database(tmp_path / "d.db", rows(5))
+    assert column(Poller(sql.run, {"query": query, "cursor": "id", "start": 0}, connection).drain(), "id") == expected
+
+
+def test_a_position_needs_the_format_of_a_column_that_has_times_as_strings(tmp_path):
+    _, connection = sqlite_database(tmp_path / "d.db", "create table u(at); insert into u values ('2026-01-05 05:00:00'), ('2026-01-05 07:00:00')")
+    poller = Poller(sql.run, {"query": "select * from u where at > :cursor", "cursor": "at", "start": "2026-01-01"}, connection)
+    poller.seek("2026-01-05T06:00:00Z")
+    with pytest.raises(DataError, match="2026-01-05 05:00:00"):
+        poller.check()
+    poller.seek("2026-01-05 06:00:00")
+    assert poller.drain() == [{"at": "2026-01-05 07:00:00"}]
 
 
 def test_the_cleanup_of_a_delta_log_sends_no_other_partition(tmp_path):

@@ -19,6 +19,7 @@ from tutti._data.sources.check import Findings
 from tutti._data.sources.listing import File, Selection
 
 LOOKBACK_MS = 300_000
+NESTINGS = ["{}", "{}", "select * from ({}) page", "with page as ({}) select * from page", "select * from ({}) page order by at limit 2"]
 
 
 @pytest.fixture(autouse=True)
@@ -137,8 +138,10 @@ def test_a_query_with_a_cursor(seed, tmp_path):
     settings = {"cursor": "at", "start": 0} | ({"lookback": lookback} if lookback else {})
 
     def change_query(columns):
-        tail = dice.choice(["", "order by at limit 1", "order by at limit 4", "limit 5"])
+        tail = dice.choice(["", "order by at limit 1", "order by at limit 4", "limit 5", "order by at limit 3 offset 0", "order by at limit 0, 3"])
         settings["query"] = f"select {', '.join(columns)} from t where at {operator} :cursor {tail}"
+        if "order" in tail:
+            settings["query"] = dice.choice(NESTINGS).format(settings["query"])
         return columns
 
     def insert(count):

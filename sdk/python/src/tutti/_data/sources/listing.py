@@ -26,6 +26,7 @@ class Selection:
     def __init__(self, pattern: str, exclude: Sequence[str]) -> None:
         self.pattern = Pattern(pattern)
         self._excluded = [Pattern(text) for text in exclude]
+        self._excluded_trees = [Pattern(text) for text in exclude if text.endswith("**")]
         self._skips_staging = f"/{_STAGING_DIRECTORY}" not in f"/{pattern}"
 
     def match(self, key: str) -> dict[str, str] | None:
@@ -34,7 +35,9 @@ class Selection:
         return self.pattern.match(key)
 
     def may_be_below(self, directory: str) -> bool:
-        return not self._is_staged(f"{directory}/") and (self.pattern.depth is None or directory.count("/") < self.pattern.depth)
+        if self._is_staged(f"{directory}/") or any(tree.match(f"{directory}/") is not None for tree in self._excluded_trees):
+            return False
+        return self.pattern.depth is None or directory.count("/") < self.pattern.depth
 
     def _is_staged(self, key: str) -> bool:
         return self._skips_staging and f"/{_STAGING_DIRECTORY}" in f"/{key}"

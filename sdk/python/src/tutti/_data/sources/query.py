@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import decimal
+import urllib.parse
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
@@ -12,6 +13,8 @@ from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
 from tutti._data.results import to_text
 from tutti._data.sources.check import Param, digest, parse_time, to_param
+from tutti._data.sources.limits import find_limits
+from tutti._data.sources.seen import SEEN_MAX
 from tutti._data.table_names import tables_of
 
 _NO_LIMIT = 2**31 - 1
@@ -44,18 +47,42 @@ class Query:
         self._statement = statements[0]
         if self.column and "cursor" not in self._statement.names:
             raise DataError(f"the query does not use :cursor; add a condition such as WHERE {self.column} > :cursor")
-        self.tables = [name[-1] for name in tables_of(statements, str).reads]
-        limit, self.has_inner_limit, order = _find_limits(self._statement.tokens)
-        self._limit = limit if self.column and "desc" not in order and "offset" not in order else None
-        key = " ".join(order).rpartition(". ")[2].split()
-        is_ordered = len(key) > 1 and key[0].strip('"`[]') == str(self.column).lower() and key[1] in ("asc", "limit", "fetch", "nulls", "$")
-        self.page_size = int(self._limit.text) if self._limit and is_ordered else None
+        self.database = _location_of(database)
+        self.tables = [".".join(name) for name in tables_of(statements, str, database.dialect).reads]
+        limits = list(find_limits(self._statement.tokens)) if self.column else []
+        self.has_inner_limit = not all(limit.is_outermost for limit in limits)
+        self._pages = sorted((limit for limit in limits if limit.is_page), key=lambda limit: -limit.count.start)
+        self.page_size = next((int(page.count.text) for page in self._pages if page.is_outermost and page.order == str(self.column).lower()), None)
 
     def rows(self, value: Any, size: int = _NO_LIMIT, *, looks_back: bool = True) -> Iterator[Row]:
         """`size` replaces `page_size`."""
-        statement = self._statement
-        if self._limit:
-            (statement,) = scanner.split(f"{statement.text[:self._limit.start]}{size}{statement.text[self._limit.end:]}", self._database.dialect)
+        if all(page.is_outermost for page in self._pages):
+            return self._run(value, size, 1, looks_back=looks_back)
+        return iter(self._completed_page(value, size, looks_back=looks_back))
+
+    def _completed_page(self, value: Any, size: int, *, looks_back: bool) -> list[Row]:
+        """The limit of a subquery may cut rows with one value apart, or be used up by rows that were sent. Larger limits find the rest.
+
+        They add no later rows, because the outer query may aggregate a page."""
+        rows: dict[str, Row] = {}
+        last, count, scale = None, 0, 1
+        while True:
+            page = list(self._run(value, size, scale, looks_back=looks_back))
+            if last is None:
+                last = max((row.position for row in page if is_after(row.position, value)), default=None)
+            taken = [row for row in page if last is None or row.position <= last]
+            rows.update((row.digest, row) for row in taken)
+            if len(taken) < len(page) or len(page) <= count:
+                return page if len(taken) >= size else list(rows.values())
+            if scale > 1 and len(page) > SEEN_MAX:
+                raise DataError(f"more than {SEEN_MAX:,} rows have the same {self.column} or are within the lookback")
+            count, scale = len(page), scale * 2
+
+    def _run(self, value: Any, size: int, inner_scale: int, *, looks_back: bool) -> Iterator[Row]:
+        text = self._statement.text
+        for count, is_outermost, *_ in self._pages:
+            text = f"{text[:count.start]}{size if is_outermost else min(int(count.text) * inner_scale, _NO_LIMIT)}{text[count.end:]}"
+        (statement,) = scanner.split(text, self._database.dialect) if self._pages else (self._statement,)
         bound = self._look_back(value) if looks_back else value
         result = self._database.run(statement, binding.Bindings({"cursor": bound} if self.column else {}))
         names = self.columns = [each.name for each in result.columns]
@@ -85,21 +112,11 @@ class Query:
         return moment.isoformat(value[10]) if len(value) > 10 else moment.date().isoformat()
 
 
-def _find_limits(tokens: Sequence[scanner.Token]) -> tuple[scanner.Token | None, bool, list[str]]:
-    """The number in LIMIT, FETCH FIRST or TOP of the outermost query, whether a subquery has such a clause, and the words from the first
-    key of ORDER BY up to the next key. `$` stands for the end of the key."""
-    words = ["", "", *(token.text.lower() for token in tokens), ""]
-    limit, has_inner_limit, depth = None, False, 0
-    outer_words = []
-    for index, token in enumerate(tokens):
-        second_last, last, word, following = words[index:index + 4]
-        depth += (word == "(") - (word == ")")
-        outer_words += [word] if depth == 0 else []
-        in_parentheses = (second_last, last) == ("top", "(")
-        if word.isdecimal() and int(word) > 0 and following != "percent" and (last in ("limit", "top") or second_last == "fetch" or in_parentheses):
-            has_inner_limit |= depth > in_parentheses
-            limit = token if depth == in_parentheses and following != "," else limit
-    return limit, has_inner_limit, [*" ".join(outer_words).partition(" order by ")[2].partition(" ,")[0].split(), "$"]
+def _location_of(database: Database) -> str:
+    """The namespace of a server does not name the database. Only the digest of that part is shown, because a URL may have credentials."""
+    connection = database.connection
+    names = [str(connection.options.get(name, "")) for name in ("database", "dbname", "schema")]
+    return f"{database.namespace} {digest([urllib.parse.urlsplit(connection.url).path.strip('/'), *names])}"
 
 
 def to_json(position: Any) -> Any:

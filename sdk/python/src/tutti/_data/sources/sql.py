@@ -54,7 +54,7 @@ def run(check: Check) -> Findings:
         else:
             cursor = Cursor(**check.cursor)
             before = load_seen(check) | dict.fromkeys(cursor.known.split())
-            _check_cursor(check, query, cursor, database.namespace)
+            _check_cursor(check, query, cursor)
         text = digest([check.settings["query"]])
         cursor.is_caught_up &= cursor.query == text
         findings.is_recurrence = cursor.is_caught_up and check.settings.get("returning_rows") == "send"
@@ -62,7 +62,7 @@ def run(check: Check) -> Findings:
     if check.pages is not None:
         store_seen(findings, [name for name in before if name in known] + [name for name in known if name not in before])
     findings.cursor = dataclasses.asdict(dataclasses.replace(
-        cursor, known=" ".join(sorted(known)) if check.pages is None else "", columns=query.columns, query=text, database=database.namespace,
+        cursor, known=" ".join(sorted(known)) if check.pages is None else "", columns=query.columns, query=text, database=query.database,
         tables=query.tables, is_caught_up=cursor.is_caught_up or not findings.lag))
     return findings
 
@@ -86,6 +86,7 @@ def _first_cursor(check: Check, query: Query) -> tuple[Cursor, dict[str, None]]:
         return cursor, known
     if check.position is not None:
         cursor.value = _parse_position(check)
+        _check_time_format(query, cursor.value)
     while check.position is None and query.column:
         past = (row for row in query.rows(cursor.value, looks_back=False) if not is_in_future(row.position))
         if not _advance(cursor, max(past, key=lambda row: row.position, default=None)) or not query.has_inner_limit:
@@ -109,6 +110,15 @@ def _parse_position(check: Check) -> Any:
     return text
 
 
+def _check_time_format(query: Query, value: Any) -> None:
+    """A database compares strings by their characters, so `2026-01-05T06:00` is after `2026-01-05 23:00`."""
+    if not isinstance(value, str) or len(value) <= 10 or not parse_time(value):
+        return
+    first = min((row.position for row in query.rows(value[:10], looks_back=False)), default=None)
+    if isinstance(first, str) and first[10:11] not in ("", value[10]):
+        raise DataError(f"the column {query.column} has strings, so expected a time in their format, as {first!r:.100}; found {value!r:.100}")
+
+
 def _advance(cursor: Cursor, row: Row | None) -> bool:
     if row is None or to_json(row.position) == cursor.value or not is_after(row.position, cursor.value):
         return False
@@ -116,7 +126,7 @@ def _advance(cursor: Cursor, row: Row | None) -> bool:
     return True
 
 
-def _check_cursor(check: Check, query: Query, cursor: Cursor, namespace: str) -> None:
+def _check_cursor(check: Check, query: Query, cursor: Cursor) -> None:
     """Fails unless the value of the cursor means the same for this query and database."""
     if cursor.column != query.column:
         raise DataError(f"the cursor column has changed from {cursor.column or 'none'} to {query.column or 'none'}, so the source cannot tell "
@@ -126,8 +136,8 @@ def _check_cursor(check: Check, query: Query, cursor: Cursor, namespace: str) ->
     if is_in_future(cursor.value, dt.timedelta(days=366)):
         raise DataError(f"the cursor is at {cursor.value}, in the future, so new rows are missed. Run '{check.seek_command('VALUE')}' with the "
                         f"{cursor.column} of the last row that was sent")
-    has_other_tables = cursor.tables and query.tables and set(cursor.tables).isdisjoint(query.tables)
-    if cursor.database in (None, namespace) and not has_other_tables:
+    has_other_tables = cursor.tables and query.tables and not set(cursor.tables) <= set(query.tables)
+    if cursor.database in (None, query.database) and not has_other_tables:
         return
     if not cursor.anchor or not sum(row.digest_of(cursor.columns or ()) == cursor.anchor[1] for row in query.rows(cursor.anchor[0])):
         raise DataError(f"the query reads another database or table, and the last row that was sent is not found there. To continue after "

@@ -1,0 +1,57 @@
+"""Finds the clauses that limit the rows of a query: LIMIT, FETCH FIRST and TOP."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from tutti._data.scanner import Token
+
+
+class Limit(NamedTuple):
+    count: Token
+    is_outermost: bool
+    # It takes the first rows after :cursor. Any other limit selects rows, such as the newest ones or one for each group.
+    is_page: bool
+    order: str  # the column that the rows are first sorted by; empty for an expression
+
+
+def find_limits(tokens: Sequence[Token]) -> Iterator[Limit]:
+    words = [token.text.lower() for token in tokens]
+    for start, own in _queries(words):
+        clause = " ".join(words[index] for index in own)
+        key = clause.partition(" order by ")[2].partition(" ,")[0].rpartition(". ")[2].split()
+        is_column = bool(key) and key[1:2] in ([], ["asc"], ["limit"], ["fetch"], ["offset"], ["nulls"])
+        is_table = start == 0 or (start > 1 and words[start - 2] in ("from", "join", "as", "materialized"))
+        skips = any(words[index] == "offset" and _word(words, index + 1).isdecimal() and int(words[index + 1]) for index in own)
+        for index in own:
+            if (at := _count_after(words, index)) is not None:
+                is_page = is_table and ":cursor" in words[start:own[-1] + 1] and "desc" not in key and not skips
+                yield Limit(tokens[at], start == 0, is_page, key[0].strip('"`[]') if is_column else "")
+
+
+def _word(words: Sequence[str], index: int) -> str:
+    return words[index] if index < len(words) else ""
+
+
+def _queries(words: Sequence[str]) -> Iterator[tuple[int, list[int]]]:
+    """For the statement and each pair of parentheses: where its content starts, and its words outside further parentheses."""
+    enclosing: list[tuple[int, list[int]]] = [(0, [])]
+    for index, word in enumerate(words):
+        if word == ")" and len(enclosing) > 1:
+            yield enclosing.pop()
+        enclosing[-1][1].append(index)
+        if word == "(":
+            enclosing.append((index + 1, []))
+    yield enclosing[0]
+
+
+def _count_after(words: Sequence[str], index: int) -> int | None:
+    """The index of the number of rows, if a limit starts here."""
+    if words[index] not in ("limit", "top", "fetch"):
+        return None
+    at = index + 1 + (words[index] == "fetch" or list(words[index:index + 2]) == ["top", "("])
+    if list(words[index:index + 3]) == ["limit", "0", ","]:
+        at += 2
+    following = _word(words, at + 1 + (_word(words, at - 1) == "("))
+    return at if _word(words, at).isdecimal() and int(words[at]) > 0 and following not in ("percent", ",") else None
