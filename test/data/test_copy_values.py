@@ -183,6 +183,26 @@ def test_maps_with_nested_keys_keep_their_released_spelling(copy, request, tmp_p
     assert 'row 1, column "c0"' in copy.error(duck.place("maps"), duck.place("twin"), mode="replace")
 
 
+# What release 0.3.0 writes for them.
+UNIONS = {
+    "union_value(a := 1)": "1", "union_value(s := 'x')::union(a int, s text)": "x", "union_value(a := null::int)": None,
+    "union_value(l := ['x'])": '["x"]', "union_value(d := 1.50)": "1.50", "[union_value(a := 1), null]": [1, None],
+    "{'u': union_value(a := union_value(b := 2))}": {"u": 2}, "map {1: union_value(i := interval 1 day)}": {"1": "1 day, 0:00:00"},
+}
+
+
+def test_a_union_has_its_tag_only_in_a_column_of_unions(copy, request, tmp_path):
+    duck = client_of("duckdb", request, tmp_path)
+    selected = ", ".join(f"{value} as c{index}" for index, value in enumerate(UNIONS))
+    duck.run(f"create table unions as select {selected}; insert into unions (c0) values (null); create table twin as from unions limit 0")
+    for table in ("twin", "created"):
+        copy(duck.place("unions"), duck.place(table), mode="replace")
+    assert duck.fetch("select to_json(twin) from twin") == duck.fetch("select to_json(unions) from unions")
+    for table in ("unions", "created"):
+        assert [list(record.values()) for record in copy.records(duck.place(table))] == [list(UNIONS.values()), [None] * len(UNIONS)]
+    assert copy.records(duck.place("unions"), columns={"c0": "integer"})[0]["c0"] == 1
+
+
 def test_times_inside_a_duckdb_list_are_kept_or_rejected(copy, request, tmp_path):
     duck = client_of("duckdb", request, tmp_path)
     duck.run("create table lists (i interval[], t timestamp[])")

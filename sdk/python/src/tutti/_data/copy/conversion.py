@@ -160,9 +160,25 @@ def with_zones_of(old: Rows, rows: Rows) -> Rows:
     return dataclasses.replace(rows, declared_types=declared)
 
 
+def _without_union_tags(rows: Rows, targets: list[Column]) -> Rows:
+    """Only a union needs the tag. Other targets get the value, as text."""
+    unions = {index: column.respell for index, (column, target) in enumerate(zip(rows.columns, targets, strict=True))
+              if column.respell and column.is_union and not target.is_union}
+    if not unions:
+        return rows
+
+    def batches() -> Iterator[Batch]:
+        for batch in rows.batches():
+            yield Batch([unions[index](array) if index in unions else array for index, array in enumerate(batch.arrays)], batch.row_numbers)
+
+    columns = [Column(column.name, "text") if index in unions else column for index, column in enumerate(rows.columns)]
+    return dataclasses.replace(rows, columns=columns, batches=batches)
+
+
 def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | None = None, conventions: Conventions | None = None) -> Rows:
     """Rows with checked values. A column gets the type of its target, else the declared type, else its own, else an inferred one."""
     targets = targets or [Column(column.name) for column in rows.columns]
+    rows = _without_union_tags(rows, targets)
     conventions = conventions or Conventions(rows)
     readers = [CellReader(rows, index, conventions) for index in range(len(targets))]
     read_columns = _read_columns(rows, targets, readers)

@@ -68,6 +68,10 @@ class Column:
         """Whether the native type is an array, a struct, a tuple, a map or a union."""
         return self.native_type.endswith("]") or self.native_type.startswith(("STRUCT(", "TUPLE(", "MAP(", "UNION("))
 
+    @property
+    def is_union(self) -> bool:
+        return self.native_type.startswith("UNION(") and self.native_type.endswith(")")
+
 
 @dataclasses.dataclass
 class Batch:

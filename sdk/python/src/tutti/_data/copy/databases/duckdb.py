@@ -121,7 +121,8 @@ class DuckTable(Table):
                     # A part of the type JSON is a string with JSON in it.
                     parsed = f"CAST(CAST({field.name} AS JSON) AS {with_varchar(native, ['JSON'])})"
                     from_json, from_text = (f"TRY(CAST({cell} AS {native}))" for cell in (parsed, field.name))
-                    value = f"CASE WHEN json_valid({field.name}) THEN {from_json} ELSE {from_text} END"
+                    # A cast of NULL to a union would give it a tag.
+                    value = f"CASE WHEN json_valid({field.name}) THEN {from_json} WHEN {field.name} IS NOT NULL THEN {from_text} END"
                 # A failing INSERT would not name the row.
                 query = f"SELECT {ROW_NUMBER}, {field.name} FROM {_BATCH} WHERE {field.name} IS NOT NULL AND ({value}) IS NULL ORDER BY 1 LIMIT 1"
                 for number, cell in list(self.database.execute(query).rows):

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from tutti._data.copy import intervals
-from tutti._data.copy.arrays import Array, JsonNumber, mapped, to_text, typed_if_possible
+from tutti._data.copy.arrays import Array, JsonNumber, mapped, strings, to_text, typed_if_possible
 from tutti._data.copy.databases.duckdb_maps import has_nested_keys
 
 _CLOCK = re.compile(r"(.*?\d\d:\d\d:\d\d)(\.\d+)?(?:([-+]\d\d)([:\d]*))?")
@@ -33,9 +33,15 @@ def padded_clock(text: str) -> str:
 
 
 def nested_respelling(duckdb_type: Any, *, is_from_json: bool) -> Callable[[Array], Array]:
-    """For lists, structs and maps. `is_from_json` says that DuckDB's `to_json` has written them."""
+    """For lists, structs, maps and unions. `is_from_json` says that DuckDB's `to_json` has written them."""
     write = _writer(duckdb_type, is_from_json)
+    if duckdb_type.id == "union":
+        return lambda array: strings([text and _as_cell(write(DECODER.decode(text))) for text in to_text(array).to_pylist()])
     return lambda array: typed_if_possible(mapped(to_text(array), lambda text: write(DECODER.decode(text))), array.type)
+
+
+def _as_cell(text: str) -> str | None:
+    return None if text == "null" else json.loads(text) if text.startswith('"') else text
 
 
 def _writer(duckdb_type: Any, is_from_json: bool) -> _Writer:
@@ -48,6 +54,9 @@ def _writer(duckdb_type: Any, is_from_json: bool) -> _Writer:
     if kind in ("struct", "tuple"):
         fields = [_writer(child, is_from_json) for _, child in duckdb_type.children]
         return lambda value: to_json(value, fields.__getitem__)
+    if kind == "union":
+        members = {tag: _writer(child, is_from_json) for tag, child in duckdb_type.children[1:]}
+        return lambda value: members[value[0][0]](value[0][1]) if value else "null"
     leaf: Callable[[str], object]
     if kind == "interval":
         leaf = intervals.as_days_and_time
