@@ -80,6 +80,27 @@ def test_a_target_is_a_file_of_the_run_and_a_bad_cell_is_final(node, tmp_path):
     assert any('row 2, column "id"' in event.get("message", "") for event in failed["timeline"])
 
 
+def test_a_relative_source_comes_from_the_bundle_unless_the_step_has_it(copy, tmp_path_factory, monkeypatch):
+    bundle = tmp_path_factory.mktemp("bundle")
+    (bundle / "seeds/day=1").mkdir(parents=True)
+    for name in ("in.csv", "seeds/day=1/a.csv"):
+        (bundle / name).write_text("n\n1\n")
+    monkeypatch.setenv("TUTTI_BUNDLE", str(bundle))
+    assert [copy.records({"path": path}) for path in ("in.csv", "*.csv", "seeds")] == [[{"n": 1}], [{"n": 1}], [{"n": 1, "day": 1}]]
+    assert copy({"path": "in.csv"}, {"path": "out.jsonl"})["reads"] == [{"namespace": "file", "name": "in.csv"}]
+    assert copy.records(copy.file("n\n2\n")) == [{"n": 2}]
+    assert copy.error({"path": "other.csv"}, preview=True).startswith("other.csv does not exist")
+    monkeypatch.setenv("TUTTI_WORK_DIR", str(tmp_path_factory.mktemp("work")))  # as with working_dir
+    assert "does not exist" in copy.error({"path": "seeds"}, preview=True)
+
+
+def test_a_source_in_the_bundle_on_a_node(node, tmp_path):
+    (tmp_path / "in.csv").write_text("n\n1\n")
+    (tmp_path / "flow.yaml").write_text(workflow("copy-bundle", "id: a, bundle: ., copy: {from: {path: in.csv}, to: {path: out.csv}}"))
+    node.tutti("run", tmp_path / "flow.yaml")
+    assert download(node, "copy-bundle", "out.csv") == b"n\n1\n"
+
+
 def test_partitions_cursors_and_directories_on_a_node(node, tmp_path):
     (tmp_path / "in.csv").write_text("day,id\n2026-01-15,1\n2026-01-15,2\n")
     node.push(f"connection: {{name: copy-days, url: 'sqlite:///{tmp_path}/days.db'}}")

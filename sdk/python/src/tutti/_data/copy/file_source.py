@@ -25,8 +25,22 @@ _FILES_MAX = 100_000
 _DEPTH_MAX = 32
 
 
+class _NoFilesError(DataError):
+    """The path names no file in this store."""
+
+
 def read(location: Location, limit: int | None) -> tuple[Rows, Dataset]:
-    store = storage.open_store(location)
+    try:
+        return _read_from(storage.open_store(location), location, limit)
+    except _NoFilesError:
+        bundle = os.environ.get("TUTTI_BUNDLE")
+        # With working_dir, the path is that of a file on the node, which a sample in the bundle must not replace.
+        if not bundle or location.connection or os.path.isabs(location.path) or not os.path.samefile(".", os.environ.get("TUTTI_WORK_DIR", ".")):
+            raise
+    return _read_from(storage.LocalStore(location, bundle), location, limit)
+
+
+def _read_from(store: storage.Store, location: Location, limit: int | None) -> tuple[Rows, Dataset]:
     if store.is_file(location.path):
         file = store.file(location.path)
         location = settings.with_format(location, location.format or settings.format_of("from", location.path))
@@ -74,7 +88,7 @@ def _list(store: storage.Store, location: Location) -> tuple[str, list[str]]:
         is_relative = not location.connection and not os.path.isabs(location.path)
         hint = ". A relative path must be a file of the step's input_files or bundle" if is_relative else ""
         problem = "matches no file" if is_glob else "has no files" if not location.connection and os.path.isdir(directory) else "does not exist"
-        raise DataError(f"{name} {problem}{hint}", retryable=not is_relative)
+        raise _NoFilesError(f"{name} {problem}{hint}", retryable=not is_relative)
     # The listing leaves out what is beside a glob.
     if is_glob and any(store.walk(posixpath.join(directory, "_temporary"), _DEPTH_MAX)):
         raise _unfinished_error(name)

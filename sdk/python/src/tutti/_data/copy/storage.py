@@ -52,26 +52,31 @@ class Store(Protocol):
 
 
 class LocalStore:
-    def __init__(self, location: Location) -> None:
+    """Relative paths start at `root`."""
+
+    def __init__(self, location: Location, root: str = ".") -> None:
         if "://" in location.path:
             raise DataError(f"copy.{location.side}.path is a URL. For S3 and SFTP, set copy.{location.side}.connection; other URLs are not supported")
         self._location = location
+        self._root = root
 
     def file(self, path: str) -> File:
-        return LocalFile(dataclasses.replace(self._location, path=path))
+        return LocalFile(dataclasses.replace(self._location, path=path), self._root)
 
     def is_file(self, path: str) -> bool:
-        return os.path.exists(path) and not os.path.isdir(path)
+        return os.path.exists(found := os.path.join(self._root, path)) and not os.path.isdir(found)
 
     def describe(self, path: str) -> tuple[str, Dataset]:
         database_file.check_persistent(os.path.realpath(path), f"copy.{self._location.side}.path")
+        if self._location.side == "to":
+            database_file.check_outlives_pod(path, "copy.to.path")
         return path, Dataset("file", os.path.realpath(path) if os.path.isabs(path) else path)
 
     def walk(self, directory: str, depth: int, prefix: str = "", above: Sequence[str] = ()) -> Iterator[str]:
-        if not os.path.isdir(directory or "."):
+        if not os.path.isdir(found := os.path.join(self._root, directory)):
             return
         visited = [*above, self.real_path(directory)]
-        with os.scandir(directory or ".") as entries:
+        with os.scandir(found) as entries:
             for entry in (entry for entry in entries if entry.name.startswith(prefix)):
                 if not entry.is_dir():
                     yield entry.name
@@ -79,12 +84,12 @@ class LocalStore:
                     yield from (f"{entry.name}/{name}" for name in self.walk(entry.path, depth - 1, above=visited))
 
     def real_path(self, path: str) -> str:
-        return os.path.realpath(path)
+        return os.path.realpath(os.path.join(self._root, path))
 
 
 class LocalFile:
-    def __init__(self, location: Location) -> None:
-        self._path = os.path.realpath(location.path)
+    def __init__(self, location: Location, root: str) -> None:
+        self._path = os.path.realpath(os.path.join(root, location.path))
         self.name, self.dataset = LocalStore(location).describe(location.path)
         if os.path.exists(self._path) and not os.path.isfile(self._path):
             raise DataError(f"{self.name} is not a regular file")

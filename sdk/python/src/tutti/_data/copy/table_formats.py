@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import posixpath
 from collections.abc import Iterable
 
@@ -22,7 +21,7 @@ def reject_tables_around(store: Store, name: str, directories: Iterable[str]) ->
     """A listing leaves out what is beside a glob, and above its directory."""
     seen = set()
     for own in set(directories):
-        directory = os.path.realpath(own) if isinstance(store, LocalStore) else own.rstrip("/")
+        directory = store.real_path(own) if isinstance(store, LocalStore) else own.rstrip("/")
         while directory not in seen:
             seen.add(directory)
             if "=" not in posixpath.basename(directory) and (table := _table_at(store, directory)):
