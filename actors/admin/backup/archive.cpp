@@ -176,7 +176,7 @@ public:
         if (const auto& key = page->keys[i];
             !visit(key.substr(std::min(base.size(), key.size())), page->sizes[i]))
           return unit{};
-      if (!page->is_truncated || page->keys.empty())
+      if (!page->is_truncated)
         return unit{};
       last = page->keys.back();
     }

@@ -7,12 +7,14 @@
 #include "actors/transport/http_client/percent_encode.hpp"
 #include "runtime/base/base64.hpp"
 #include "runtime/base/md5.hpp"
+#include "runtime/base/text.hpp"
 
 #include <boost/property_tree/xml_parser.hpp>
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <random>
@@ -24,10 +26,12 @@ namespace tutti::blobs {
 namespace {
 
 constexpr long s3_status_partial = 206;
+constexpr long s3_status_moved = 301;
 constexpr long s3_status_bad_request = 400;
 constexpr long s3_status_not_found = 404;
 constexpr long s3_status_wrong_method = 405;
 constexpr long s3_status_past_end = 416;
+constexpr long s3_status_internal_error = 500;
 constexpr long s3_status_not_implemented = 501;
 constexpr long s3_status_no_space = 507;
 
@@ -50,10 +54,33 @@ error s3_failure(const s3_request& request, const s3_response& response) {
   auto message = fmt::format("{} returned status {}", subject, response.status);
   if (details)
     message += fmt::format(" ({})", describe_s3_error(*details));
+  if (response.status == s3_status_moved || code == "AuthorizationHeaderMalformed"
+      || code == "IllegalLocationConstraintException")
+    message += "; set s3-region to the region of the bucket";
   if (code == "NoSuchKey" || (request.method == "HEAD" && response.status == s3_status_not_found))
     return {ec::not_found, std::move(message)};
   const auto is_full = response.status == s3_status_no_space || code.ends_with("QuotaExceeded");
   return {is_full ? ec::disk_full : ec::unavailable, std::move(message)};
+}
+
+/// S3 can fail after it has sent status 200. The body is then an error, or is cut off.
+bool has_late_error(const s3_request& request, const s3_response& response) {
+  const auto body = trimmed(response.body);
+  if (!response.is_success() || !request.range.empty()
+      || !(body.starts_with("<?xml") || body.starts_with("<Error")))
+    return false;
+  const auto document = parse_s3_document(response.body, "");
+  return !document || document->empty() || document->count("Error") > 0;
+}
+
+s3_client::key_page key_page_of(const s3_document& listing) {
+  s3_client::key_page page{.is_truncated = listing.get("IsTruncated", "") == "true"};
+  for (const auto& [name, element] : listing)
+    if (name == "Contents") {
+      page.keys.push_back(element.get("Key", ""));
+      page.sizes.push_back(element.get("Size", std::int64_t{-1}));
+    }
+  return page;
 }
 
 /// The response to `HEAD` has no error code.
@@ -165,20 +192,28 @@ result<s3_client::key_page> s3_client::list(const std::string& prefix,
   auto query = "list-type=2&prefix=" + client::percent_encode(prefix);
   if (!start_after.empty())
     query += "&start-after=" + client::percent_encode(start_after);
-  const auto response = send({.url = settings_.bucket_url + "/?" + query}, sha256_hex({}));
-  if (!response)
-    return response.error();
-  const auto listing = parse_s3_document(response->body, "ListBucketResult");
-  if (!listing)
-    return error{ec::unavailable,
-                 fmt::format("{} did not return an S3 listing", settings_.bucket_url)};
-  key_page page{.is_truncated = listing->get("IsTruncated", "") == "true"};
-  for (const auto& [name, element] : *listing)
-    if (name == "Contents") {
-      page.keys.push_back(element.get("Key", ""));
-      page.sizes.push_back(element.get("Size", std::int64_t{-1}));
-    }
-  return page;
+  // In a bucket with many delete markers, any number of pages can be empty.
+  constexpr auto empty_pages_max = 100'000;
+  std::string continuation;
+  for (auto pages = 0; pages < empty_pages_max; ++pages) {
+    const auto response = send(
+      {.url = fmt::format("{}/?{}{}", settings_.bucket_url, continuation, query)}, sha256_hex({}));
+    if (!response)
+      return response.error();
+    const auto listing = parse_s3_document(response->body, "ListBucketResult");
+    if (!listing)
+      return error{ec::unavailable,
+                   fmt::format("{} did not return an S3 listing", settings_.bucket_url)};
+    if (auto page = key_page_of(*listing); !page.keys.empty() || !page.is_truncated)
+      return page;
+    const auto token = listing->get("NextContinuationToken", "");
+    auto next = fmt::format("continuation-token={}&", client::percent_encode(token));
+    if (token.empty() || next == continuation)
+      break;
+    continuation = std::move(next);
+  }
+  return error{ec::unavailable, fmt::format("{} returned an incomplete listing of {}",
+                                            settings_.bucket_url, prefix)};
 }
 
 status s3_client::erase(const std::vector<std::string>& keys) {
@@ -202,11 +237,16 @@ status s3_client::erase(const std::vector<std::string>& keys) {
   if (!report)
     return error{ec::unavailable,
                  fmt::format("{} did not confirm a deletion", settings_.bucket_url)};
-  if (const auto failure = report->get_child_optional("Error"))
-    return error{ec::unavailable,
-                 fmt::format("cannot delete {}/{} ({})", settings_.bucket_url,
-                             failure->get("Key", ""), describe_s3_error(*failure))};
-  return unit{};
+  std::vector<std::string> remaining;
+  for (const auto& [name, failure] : *report) {
+    if (name != "Error")
+      continue;
+    const auto& key = remaining.emplace_back(failure.get("Key", ""));
+    if (!is_retryable(*response, failure.get("Code", "")) || std::ranges::count(keys, key) == 0)
+      return error{ec::unavailable, fmt::format("cannot delete {}/{} ({})", settings_.bucket_url,
+                                                key, describe_s3_error(failure))};
+  }
+  return erase_one_by_one(remaining);
 }
 
 status s3_client::erase_one_by_one(const std::vector<std::string>& keys) {
@@ -230,6 +270,8 @@ result<s3_response> s3_client::send_with_retries(const s3_request& request,
                                                  const std::string& body_sha256) {
   constexpr auto attempts_min = 3;
   const auto deadline = std::chrono::steady_clock::now() + settings_.retry_period;
+  // Enough for the backoff to exceed the time for which new credentials are not replaced.
+  auto renewals_left = 4;
   for (auto attempt = 1;; ++attempt) {
     auto response = send_once(request, body_sha256);
     if (!response)
@@ -238,9 +280,10 @@ result<s3_response> s3_client::send_with_retries(const s3_request& request,
       has_responded_ = true;
     if (response->is_success())
       return response;
-    const auto may_succeed = is_retryable(*response, s3_error_code(*response))
-                             || (identity_ && attempt < attempts_min
-                                 && has_outdated_credentials(request, *response));
+    const auto needs_renewal = identity_ && has_outdated_credentials(request, *response);
+    renewals_left -= needs_renewal ? 1 : 0;
+    const auto may_succeed = needs_renewal ? renewals_left >= 0
+                                           : is_retryable(*response, s3_error_code(*response));
     // An endpoint that has never responded is more likely mistyped than busy.
     const auto has_time = (attempt < attempts_min && !response->timed_out)
                           || (has_responded_ && std::chrono::steady_clock::now() < deadline);
@@ -260,6 +303,8 @@ result<s3_response> s3_client::send_once(s3_request request, const std::string& 
   auto handle = take_handle();
   auto response = perform_s3_request(handle, settings_.route, request, stopping_);
   return_handle(std::move(handle));
+  if (response && has_late_error(request, *response))
+    response->status = s3_status_internal_error;
   if (identity_ && response && has_outdated_credentials(request, *response))
     identity_->discard(keys->access_key_id);
   return response;

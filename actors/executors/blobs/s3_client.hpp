@@ -38,7 +38,8 @@ public:
   /// Returns fewer than `length` bytes only at the end of the object. @pre `length` is positive
   result<std::string> read(const std::string& key, std::int64_t offset, std::int64_t length);
 
-  /// Up to 1,000 keys with a prefix, in order, after the key `start_after`.
+  /// Up to 1,000 keys with a prefix, in order, after the key `start_after`. A truncated page is
+  /// never empty.
   result<key_page> list(const std::string& prefix, const std::string& start_after = {});
 
   /// Deletes up to 1,000 objects. A missing key is not an error.

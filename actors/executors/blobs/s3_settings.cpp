@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <fstream>
 #include <map>
 
@@ -190,7 +191,17 @@ bool is_header_value(std::string_view text) {
 }
 
 std::string_view aws_domain_of(std::string_view region) {
-  return region.starts_with("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
+  constexpr auto partitions = std::to_array<std::pair<std::string_view, std::string_view>>(
+    {{"cn-", "amazonaws.com.cn"},
+     {"eusc-", "amazonaws.eu"},
+     {"eu-isoe-", "cloud.adc-e.uk"},
+     {"us-iso-", "c2s.ic.gov"},
+     {"us-isob-", "sc2s.sgov.gov"},
+     {"us-isof-", "csp.hci.ic.gov"}});
+  for (const auto& [prefix, domain] : partitions)
+    if (region.starts_with(prefix))
+      return domain;
+  return "amazonaws.com";
 }
 
 } // namespace tutti::blobs
