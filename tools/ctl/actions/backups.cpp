@@ -44,6 +44,8 @@ std::vector<flag> with_s3_flags(std::vector<flag> flags) {
                 {"s3-ca-file", 0, "FILE", "CAs to trust for S3; default: those of the system"},
                 {"s3-identity", 0, "KIND", "keys (default), web-identity, container or instance"},
                 {"s3-identity-endpoint", 0, "URL", "service that issues the credentials"},
+                {"outbound-proxy", 0, "URL", "HTTP proxy for S3 and STS"},
+                {"outbound-proxy-auth-file", 0, "FILE", "USER:PASSWORD for the proxy"},
                 {"concurrency", 0, "N", "files to transfer at a time; 32 by default"}});
   return flags;
 }
@@ -68,6 +70,10 @@ result<std::shared_ptr<backup::archive>> open_backup_location(const invocation& 
       return bad_request("--concurrency " + count.error().message);
     access.concurrency = *count;
   }
+  access.proxy = std::make_shared<const remote::outbound_proxy>(remote::outbound_proxy{
+    call.given.text("outbound-proxy"), call.given.text("outbound-proxy-auth-file")});
+  if (auto ok = access.proxy->validate(); !ok)
+    return ok.error();
   access.spool_directory = call.given.text("data");
   return backup::open_archive(location, access);
 }
@@ -110,7 +116,8 @@ std::string resume_instructions(const std::string& data) {
          + shell_word(data)
          + "\n"
            "     For a cluster, add --listen and join the other nodes with empty directories.\n"
-           "  3. Run: tutti cluster resume\n";
+           "  3. Run: tutti cluster resume\n"
+           "     With --dry-run, it only lists what will fire or repeat.\n";
 }
 
 exit_code report_file_error(const invocation& call, error failure) {
