@@ -17,22 +17,8 @@ bool is_membership_row(std::string_view key) {
 }
 
 std::optional<model::blob_ref> object_of_row(const storage::row_op& row) {
-  if (row.what != storage::row_op::kind::put || !engine::rows::table_named("blobs").owns(row.key))
-    return std::nullopt;
-  const auto parts = engine::rows::after_table(row.key);
-  const auto separator = std::min(parts.find('\0'), parts.size());
-  model::blob_ref blob;
-  blob.workflow_id = parts.substr(0, separator);
-  blob.instance_id = static_cast<std::int64_t>(engine::rows::read_number(parts, separator + 1));
-  const auto prefix = engine::blob_manifest_key(blob.scope(), {});
-  if (!row.key.starts_with(prefix))
-    return std::nullopt;
-  const auto stored = model::decode<engine::blob_manifest>(row.value);
-  if (!stored || !stored->is_object)
-    return std::nullopt;
-  blob.sha256 = row.key.substr(prefix.size());
-  blob.size = stored->size;
-  return blob;
+  return row.what == storage::row_op::kind::put ? engine::object_of_blob_row(row.key, row.value)
+                                                : std::nullopt;
 }
 
 void message_counters::observe(const storage::row_op& row) {

@@ -1,5 +1,6 @@
 #include "actors/executors/blobs/owned_store.hpp"
 
+#include "actors/executors/blobs/blob_names.hpp"
 #include "actors/shard/records/cluster_id.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/reason.hpp"
@@ -17,6 +18,7 @@ constexpr auto store_claim_table = "blob-store";
 constexpr auto store_claim_key = "claim";
 /// After this time, another location may replace one whose marker was never written.
 constexpr std::int64_t store_claim_timeout_ms = 30'000;
+constexpr std::int64_t store_sample_interval_ms = 600'000;
 
 /// Says that the cluster has a blob store. It precedes the marker, so that two members with
 /// different locations do not both mark theirs. Stored: append members only.
@@ -57,12 +59,13 @@ status owned_store::verify() {
   // Callers that waited for a check share its result, or an outage would delay each in turn.
   if (is_verified_ || finished_checks_ != checks_before)
     return last_check_;
-  last_check_ = check_owner();
+  const auto is_marked = check_owner();
+  last_check_ = is_marked ? status{unit{}} : is_marked.error();
   ++finished_checks_;
   if (last_check_) {
     const std::lock_guard rejection_guard{rejection_lock_};
     rejection_.reset();
-    is_verified_ = true;
+    is_verified_ = *is_marked;
   } else if (last_check_.error().code != ec::disk_full) {
     last_check_ = with_reason({ec::unavailable, last_check_.error().message},
                               error_reason::blob_store_unavailable);
@@ -70,7 +73,7 @@ status owned_store::verify() {
   return last_check_;
 }
 
-status owned_store::check_owner() {
+result<bool> owned_store::check_owner() {
   // Before the marker is read: a claim that is marked then proves that the marker was there.
   const auto stored = deps_.records->get(store_claim_table, store_claim_key);
   if (!stored)
@@ -82,7 +85,7 @@ status owned_store::check_owner() {
     return id.error();
   const auto owner = owner_in_marker(*marker);
   if (owner == *id)
-    return claim->is_marked ? unit{} : record_claim(true);
+    return claim->is_marked ? true : finish_claim();
   if (!owner.empty())
     return reject(foreign_store_message(deps_.location));
   if (deps_.in_cluster && claim->is_marked)
@@ -94,14 +97,48 @@ status owned_store::check_owner() {
   if (deps_.in_cluster && *stored && claim->location != deps_.location
       && deps_.now_ms() - claim->time_ms < store_claim_timeout_ms)
     return error{ec::unavailable, "another member is setting up the blob store " + claim->location};
+  if (deps_.in_cluster)
+    if (auto is_plausible = has_most_objects(); !is_plausible || !*is_plausible)
+      return is_plausible;
   if (!*stored || claim->location != deps_.location) {
     auto ok = record_claim(false, *stored ? (*stored)->version : 0);
     // Members usually start together, and find each other's claim for the same location.
     if (!ok)
-      return ok.error().code == ec::conflict ? check_owner() : ok;
+      return ok.error().code == ec::conflict ? check_owner() : ok.error();
   }
   const auto ok = store_->write_marker(*id + '\n');
-  return ok ? record_claim(true) : ok;
+  return ok ? finish_claim() : ok.error();
+}
+
+/// An upgraded cluster has blobs but no marker. A member with a mistyped location has only the
+/// share that it has stored itself. That alone rejects nothing, because the blobs may be lost.
+result<bool> owned_store::has_most_objects() {
+  if (deps_.now_ms() < next_sample_ms_)
+    return false;
+  const auto sample = deps_.sample_objects();
+  if (!sample)
+    return sample.error();
+  std::size_t found = 0;
+  for (const auto& blob : *sample) {
+    const auto size = store_->size_of(object_directory(blob.scope()) + '/' + blob.sha256);
+    if (size)
+      ++found;
+    else if (size.error().code != ec::not_found)
+      return size.error();
+  }
+  if (sample->empty() || 2 * found > sample->size())
+    return true;
+  next_sample_ms_ = deps_.now_ms() + store_sample_interval_ms;
+  log::warning("blob-store-not-marked",
+               {{"why", fmt::format("{} has only {} of {} sampled blobs of this cluster; check the "
+                                    "option blob-store and the mount",
+                                    deps_.location, found, sample->size())}});
+  return false;
+}
+
+result<bool> owned_store::finish_claim() {
+  const auto ok = record_claim(true);
+  return ok ? result<bool>{true} : ok.error();
 }
 
 status owned_store::record_claim(bool is_marked, std::optional<std::int64_t> version) {

@@ -2,6 +2,7 @@
 
 #include "actors/executors/blobs/object_store.hpp"
 #include "actors/shard/records/record_store.hpp"
+#include "runtime/model/blob.hpp"
 
 #include <atomic>
 #include <mutex>
@@ -14,6 +15,8 @@ struct owner_deps {
   std::shared_ptr<actors::record_store> records{};
   /// False while some member runs an older release.
   std::function<bool()> is_enabled{};
+  /// Some of the blobs that the store of this cluster has.
+  std::function<result<std::vector<model::blob_ref>>()> sample_objects{};
   std::function<std::string()> make_uuid{};
   std::function<std::int64_t()> now_ms{};
 };
@@ -25,7 +28,7 @@ public:
   owned_store(std::unique_ptr<markable_store> store, owner_deps deps);
 
   /// Compares the store's marker with the cluster's ID, and marks the store if the cluster has none
-  /// yet. After a success it returns immediately.
+  /// yet. Once the marker is there, it returns immediately.
   status verify();
 
   bool is_verified() const { return is_verified_; }
@@ -42,7 +45,10 @@ public:
   void stop() override;
 
 private:
-  status check_owner();
+  /// False if the store stays without a marker, and may be used until another one is marked.
+  result<bool> check_owner();
+  result<bool> has_most_objects();
+  result<bool> finish_claim();
   status record_claim(bool is_marked, std::optional<std::int64_t> version = {});
   error reject(std::string message);
 
@@ -55,6 +61,7 @@ private:
   std::atomic<std::uint64_t> finished_checks_{0};
   std::mutex check_lock_;
   status last_check_ = unit{};
+  std::int64_t next_sample_ms_ = 0;
   mutable std::mutex rejection_lock_;
   std::optional<error> rejection_;
 };

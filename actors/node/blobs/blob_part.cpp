@@ -5,6 +5,7 @@
 #include "actors/node/blobs/upload_router.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
+#include "actors/node/node_reads.hpp"
 #include "actors/node/proxy_settings.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
@@ -12,6 +13,7 @@
 #include "config/load/environment.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/views/survey/object_sample.hpp"
 
 #include <fmt/format.h>
 
@@ -91,6 +93,7 @@ blobs::owner_deps store_owner_deps(node& owner, const config::node_options& opti
             [&owner] {
               return !owner.cluster() || owner.cluster()->protocol() >= engine::protocol_5;
             },
+          .sample_objects = [&owner] { return read_shards(owner, engine::views::sample_objects); },
           .make_uuid = [] { return uuid_source{}(); },
           .now_ms = wall_ms};
 }

@@ -71,6 +71,27 @@ bool is_blob_usage_key(std::string_view key) {
          && rows::read_number(key, instance_at) != 0;
 }
 
+model::blob_scope scope_of_blob_key(std::string_view key) {
+  const auto parts = rows::after_table(key);
+  const auto workflow_id = parts.substr(0, parts.find('\0'));
+  return {std::string{workflow_id},
+          static_cast<std::int64_t>(rows::read_number(parts, workflow_id.size() + 1))};
+}
+
+std::optional<model::blob_ref> object_of_blob_row(std::string_view key, std::string_view value) {
+  if (!blobs_table.owns(key))
+    return std::nullopt;
+  const auto scope = scope_of_blob_key(key);
+  const auto prefix = blob_manifest_key(scope, {});
+  if (!key.starts_with(prefix))
+    return std::nullopt;
+  const auto stored = model::decode<blob_manifest>(value);
+  if (!stored || !stored->is_object)
+    return std::nullopt;
+  return model::blob_ref{scope.workflow_id, scope.instance_id,
+                         std::string{key.substr(prefix.size())}, stored->size};
+}
+
 std::string blob_totals_key() {
   return rows::key_builder{blob_ledger_table}.key + 't';
 }

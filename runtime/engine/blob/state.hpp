@@ -19,7 +19,9 @@ namespace tutti::engine {
 inline constexpr std::int64_t blob_chunk_bytes = std::int64_t{256} << 10U;
 /// Limits for values that are stored as rows: of one, and of all in a shard.
 inline constexpr std::int64_t row_blob_max_bytes = std::int64_t{4} << 20U;
-inline constexpr std::int64_t shard_row_blobs_max_bytes = std::int64_t{256} << 20U;
+inline constexpr std::int64_t shard_row_blobs_max_bytes = std::int64_t{512} << 20U;
+/// A shard with this many bytes takes no more logs, so that logs cannot displace files and values.
+inline constexpr std::int64_t shard_row_logs_max_bytes = std::int64_t{256} << 20U;
 
 struct blob_manifest {
   std::int64_t size = 0;
@@ -101,6 +103,10 @@ std::string blob_chunk_key(const model::blob_scope& scope, std::string_view sha2
 std::string blob_summary_key(const model::blob_scope& scope);
 /// Whether a row is the `blob_usage` of an instance.
 bool is_blob_usage_key(std::string_view key);
+/// @pre the key is in the table `blobs`
+model::blob_scope scope_of_blob_key(std::string_view key);
+/// The blob that a row of any table refers to, if its bytes are in the object store.
+std::optional<model::blob_ref> object_of_blob_row(std::string_view key, std::string_view value);
 std::string blob_totals_key();
 std::string blob_deletion_key(const model::blob_scope& scope);
 
