@@ -177,15 +177,6 @@ bool is_data_directory(const std::filesystem::path& path) {
   return std::filesystem::is_directory(path / "store", ignored);
 }
 
-time_ms last_write_time_of(const std::filesystem::path& path) {
-  constexpr time_ms ms_per_second = 1000;
-  time_ms latest = 0;
-  for (const auto& file : directory_content(path / "store"))
-    if (struct stat facts = {}; ::stat(file.c_str(), &facts) == 0)
-      latest = std::max<time_ms>(latest, facts.st_mtime * ms_per_second);
-  return latest;
-}
-
 result<stopped_node> open_stopped_node(const std::filesystem::path& path) {
   // Opening would create them.
   for (const auto* name : {"format", "store/CURRENT"})

@@ -40,9 +40,6 @@ status write_rows(storage::node_store& store, shard_no shard, std::vector<storag
 status start_paused_shards(storage::node_store& store, const std::vector<log_position>& positions,
                            time_ms down_since);
 
-/// When the store of a stopped node was last written; 0 if unknown. Opening the store changes it.
-time_ms last_write_time_of(const std::filesystem::path& path);
-
 struct stopped_node {
   std::filesystem::path path{};
   shard_no shards = 0;

@@ -152,9 +152,6 @@ status copy_node_files(const std::vector<stopped_node>& nodes, const std::filesy
 
 result<recovery_report> recover_cluster(const std::vector<std::filesystem::path>& survivors,
                                         const std::filesystem::path& data, time_ms now) {
-  time_ms down_since = 0;
-  for (const auto& path : survivors)
-    down_since = std::max(down_since, last_write_time_of(path));
   const auto group = open_survivors(survivors);
   if (!group)
     return group.error();
@@ -178,7 +175,8 @@ result<recovery_report> recover_cluster(const std::vector<std::filesystem::path>
   if (!channels)
     return channels.error();
   auto affected = runs.repair(target.store(), counters);
-  ok = affected ? start_paused_shards(target.store(), positions, down_since) : affected.error();
+  ok = affected ? start_paused_shards(target.store(), positions, runs.last_activity())
+                : affected.error();
   if (ok)
     ok = copy_node_files(group->nodes, data);
   if (ok)

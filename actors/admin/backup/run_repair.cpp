@@ -7,6 +7,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/run/state.hpp"
+#include "runtime/engine/step/state.hpp"
 #include "runtime/engine/workflow/state.hpp"
 
 #include <unordered_set>
@@ -218,8 +219,14 @@ private:
 } // namespace
 
 void run_repair::observe(const storage::row_op& row) {
-  if (row.what != storage::row_op::kind::put
-      || !engine::rows::table_named("run_specs").owns(row.key))
+  if (row.what != storage::row_op::kind::put)
+    return;
+  if (engine::rows::table_named("attempts").owns(row.key)) {
+    const auto step = model::decode<engine::step_state>(row.value);
+    if (const auto time = step ? step->state.modify_time.value_or(0) : 0; time <= now_)
+      last_activity_ = std::max(last_activity_, time);
+  }
+  if (!engine::rows::table_named("run_specs").owns(row.key))
     return;
   if (const auto run = engine::rows::parse_run_key(row.key);
       run && !engine::is_inline(run->workflow_id)) {

@@ -31,6 +31,10 @@ public:
   /// Takes every row that is written to the store.
   void observe(const storage::row_op& row);
 
+  /// When a step last changed its status; 0 if none has. The times of files say nothing, because a
+  /// survivor keeps writing without a majority, and its directory may have been copied.
+  engine::time_ms last_activity() const { return last_activity_; }
+
   /// Changes the store so that no workflow waits for a run forever or reuses an instance number.
   result<std::vector<affected_run>> repair(storage::node_store& store,
                                            const std::vector<message_counters>& counters) const;
@@ -38,6 +42,7 @@ public:
 private:
   engine::shard_no shards_;
   engine::time_ms now_;
+  engine::time_ms last_activity_ = 0;
   std::map<std::string, std::int64_t> highest_instances_; ///< by workflow, as the runs say
 };
 
