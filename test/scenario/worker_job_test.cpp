@@ -255,6 +255,23 @@ TEST_CASE("a result counts if the timeout passed while the node was down") {
   CHECK(w.run() == "SUCCEEDED");
 }
 
+TEST_CASE("after a restore, a worker's job has the time that was left at the backup") {
+  worker_world w;
+  w.start_job("timeout: 5s");
+  CHECK(w.accepts(report_status::running));
+  const extend_timeouts downtime{.from = w.now, .until = w.now + 3'600'000};
+  w.now = downtime.until;
+  // A new leader resumes a step before it delivers any other message to it.
+  w.post(w.offer().job.step, make_message(resume_entity{}));
+  w.post(w.offer().job.step, make_message(downtime));
+  w.settle();
+  w.pass(4);
+  CHECK(w.accepts(report_status::running));
+  w.pass(1);
+  CHECK(!w.accepts(report_status::succeeded));
+  CHECK(w.steps() == "a#1 TIMED_OUT");
+}
+
 TEST_CASE("a timeout that fires late gets one grace period") {
   worker_world w;
   w.start_job("timeout: 3s");

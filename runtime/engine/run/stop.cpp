@@ -1,4 +1,5 @@
 #include "runtime/base/not_found.hpp"
+#include "runtime/engine/census/downtime.hpp"
 #include "runtime/engine/run/processor.hpp"
 
 #include <algorithm>
@@ -96,7 +97,7 @@ status run_processor::on(const timer_fired& x) {
 
 status run_processor::on(const extend_timeouts& downtime) {
   auto& state = mem_.state;
-  const auto extension_ms = downtime.remainder_ms(state.timeouts_extended_until);
+  const auto extension_ms = downtime.remainder_ms(downtime_counts_from(state));
   if (state.timeout_due == 0 || extension_ms == 0)
     return unit{};
   disarm(timer_kind::run_timeout, state.timeout_due);

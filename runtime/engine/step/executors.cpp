@@ -1,6 +1,7 @@
 #include "runtime/engine/step/executors.hpp"
 
 #include "runtime/base/invariant.hpp"
+#include "runtime/engine/census/downtime.hpp"
 #include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/step/executors/approval.hpp"
 #include "runtime/engine/step/executors/http.hpp"
@@ -188,7 +189,7 @@ void step_executors::on(const worker_report& report) {
 }
 
 void step_executors::on(const extend_timeouts& downtime) {
-  const auto extension_ms = downtime.remainder_ms(state_.timeouts_extended_until);
+  const auto extension_ms = downtime.remainder_ms(downtime_counts_from(state_));
   if (extension_ms == 0 || state_.attempt == 0 || attempt_.over())
     return;
   if (state_.timeout_due != 0)

@@ -16,9 +16,11 @@ constexpr std::int64_t day_s = 86'400;
 class restored_world : public world {
 public:
   /// Pauses all shards with the present state, and moves the clock without firing a timer.
-  void restore_after(std::int64_t seconds) {
+  /// What has happened since `backup_time` counts as having happened during the pause.
+  void restore_after(std::int64_t seconds, std::optional<time_ms> backup_time = {}) {
     for (shard_no shard = 0; shard < options().shards; ++shard)
-      rows_of_shard(shard).items[std::string{pause_key}] = model::encode(pause_state{now});
+      rows_of_shard(shard).items[std::string{pause_key}]
+        = model::encode(pause_state{backup_time.value_or(now)});
     // A node has its timers in rows.
     for (const auto& [entity, timer] : timers())
       rows_of_shard(shard_of(entity, options().shards))
@@ -130,6 +132,50 @@ TEST_CASE("the downtime of a restore does not approve an approval") {
   CHECK(w.steps() == "a#1 RUNNING");
   w.pass(1);
   CHECK(w.run() == "SUCCEEDED");
+}
+
+TEST_CASE("what starts during the pause has its whole timeout after the resume, and no more") {
+  restored_world w;
+  w.push("timeout: 40\ndag: sequential\njobs: [job: {id: a, approval: {prompt: Pay, timeout: 30s, "
+         "on_timeout: approve}}, job: {id: b, type: shell, command: work}]");
+  const auto backup_time = w.now;
+  w.now += day_s * 1000;
+  w.start();
+  w.restore_after(100, backup_time);
+  CHECK(w.plan() == doctest::Contains("APPROVED 30 s after the resume"));
+  CHECK(w.plan() == doctest::Contains("times out 40 s after the resume"));
+  w.resume_cluster();
+  w.pass(29);
+  CHECK(w.attempts("a") == "#1 RUNNING");
+  w.pass(1);
+  CHECK(w.attempts("a") == "#1 SUCCEEDED");
+  w.pass(10);
+  CHECK(w.run() == "TIMED_OUT");
+}
+
+TEST_CASE("the plan names the run around a loop") {
+  restored_world w;
+  w.push("jobs: [foreach: {id: each, loop_params: {i: [1]}, "
+         "jobs: [job: {id: a, type: shell, command: work}]}]");
+  w.start();
+  w.restore_after(10);
+  const auto plan = views::resume_plan(w.reader(), w.now, 100);
+  REQUIRE(plan.has_value());
+  const auto& item = plan->at("elements").at(0);
+  CHECK(item.at("workflow_id") == "wf");
+  CHECK(item.at("loop_step_id") == "each");
+  CHECK(item.at("step_id") == "a");
+  w.resume_cluster();
+}
+
+TEST_CASE("the plan does not say that a wait for the previous run ends") {
+  restored_world w;
+  w.push("run_strategy: parallel\n" + one_job("depends_on_past: true"));
+  w.starts(2);
+  REQUIRE(w.steps(2) == "a#1 WAITING_FOR_SIGNALS");
+  w.restore_after(day_s);
+  CHECK(w.plan() != doctest::Contains("timer: "));
+  w.resume_cluster();
 }
 
 TEST_CASE("the downtime of a restore counts toward a sleep") {

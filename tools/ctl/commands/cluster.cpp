@@ -145,13 +145,19 @@ std::string resume_plan_page(const json_value& plan, const look& how) {
     out += "The restored state is " + duration_text(downtime_ms)
            + " old. Timeouts are extended by that time.\n";
   table page{{"KIND", "RUN", "STEP", "WHAT HAPPENS"}, {}};
-  for (const auto& item : elements_of(plan, "elements"))
-    page.rows.push_back({text_of(item, "kind"), run_label(item), one_line(text_of(item, "step_id")),
+  for (const auto& item : elements_of(plan, "elements")) {
+    const auto loop = text_of(item, "loop_step_id");
+    page.rows.push_back({text_of(item, "kind"), run_label(item),
+                         one_line(text_of(item, "step_id") + (loop.empty() ? "" : " in " + loop)),
                          one_line(text_of(item, "message"))});
-  out += page.rows.empty() ? "Nothing fires or repeats at the resume.\n" : render(page, how);
+  }
+  const auto is_incomplete = text_of(plan, "incomplete") == "true";
+  out += page.rows.empty() && !is_incomplete ? "Nothing fires or repeats at the resume.\n"
+                                             : render(page, how);
   if (const auto more = number_of(plan, "count") - std::ssize(page.rows); more > 0)
-    out += (text_of(plan, "incomplete") == "true" ? "and more than " : "and ")
-           + counted(more, "further item") + "\n";
+    out += (is_incomplete ? "and at least " : "and ") + counted(more, "further item") + "\n";
+  else if (is_incomplete)
+    out += "There are too many timers to check them all.\n";
   return out + "Nothing was changed. Resume with: tutti cluster resume\n";
 }
 

@@ -114,7 +114,9 @@ private:
   }
 
   void extend_and_kill(const engine::entity_id& step, const engine::step_state& state) {
-    constexpr engine::extend_timeouts downtime{.from = 1'000, .until = 8'000};
+    // Only a downtime after the start of the step counts.
+    constexpr auto far_future = std::int64_t{1} << 50U;
+    constexpr engine::extend_timeouts downtime{.from = far_future, .until = far_future + 7'000};
     if (state.timeout_due != 0 && state.timeouts_extended_until == 0) {
       original_due_ = state.timeout_due;
       if (server().now() < next_extension_time_)

@@ -61,7 +61,9 @@ void worker_executor::resume() {
     return attempt_.wake_after(outage_grace_ms);
   job.grace = {};
   extend_lease(outage_grace_ms + job.lease_ms);
-  if (mem_.state.timeout_due != 0 && mem_.state.timeout_due < ctx_.now + outage_grace_ms)
+  // An overdue timeout gets its grace when it fires. After a restore, it is extended before that.
+  if (const auto due = mem_.state.timeout_due;
+      due != 0 && due > ctx_.now - short_delay_ms && due < ctx_.now + outage_grace_ms)
     attempt_.time_out_after(outage_grace_ms);
 }
 

@@ -1,10 +1,13 @@
 #include "runtime/engine/views/survey/resume_plan.hpp"
 
 #include "runtime/engine/approval/state.hpp"
+#include "runtime/engine/census/downtime.hpp"
 #include "runtime/engine/census/pause.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/rows.hpp"
-#include "runtime/model/stored.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/views/rows.hpp"
 
 #include <boost/json.hpp>
 
@@ -29,15 +32,20 @@ std::string remaining_time_text(time_ms ms) {
 
 class resume_planner {
 public:
-  resume_planner(time_ms now, std::size_t first) : now_(now), first_(first) {}
+  resume_planner(const shard_reader& rows, time_ms now, std::size_t first)
+    : rows_(rows),
+      now_(now),
+      first_(first) {}
 
-  status add_approvals(const row_reader& shard, time_ms downtime_ms) {
+  status add_approvals(const row_reader& shard, const extend_timeouts& downtime) {
     auto end = open_approvals_prefix();
     ++end.back();
     return scan<open_approval>(shard, open_approvals_prefix(), end, [&](const open_approval& row) {
-      approval_steps_.insert(to_string(row.step));
+      listed_steps_.insert(to_string(row.step));
       std::string message = "waits for approval again; an answer after the backup is forgotten";
-      const auto expires = row.expire_time == 0 ? 0 : row.expire_time + downtime_ms;
+      const auto expires = row.expire_time == 0
+                             ? 0
+                             : row.expire_time + extension_of(row.step, row.attempt, downtime);
       if (expires != 0)
         message += fmt::format(". Without an answer it is {} {}",
                                row.request.approves_on_timeout ? "APPROVED" : "rejected",
@@ -46,19 +54,21 @@ public:
     });
   }
 
-  status add_interrupted_steps(const row_reader& shard, time_ms /*downtime_ms*/) {
+  status add_interrupted_steps(const row_reader& shard, const extend_timeouts& /*downtime*/) {
     const auto [first, end] = rows::table('X');
     return scan<entity_id>(shard, first, end, [&](const entity_id& step) {
-      if (step.kind == entity_kind::step)
-        add("interrupted", step,
-            "was in progress, and may have finished since; it runs again unless its job is found");
+      if (step.kind != entity_kind::step)
+        return;
+      listed_steps_.insert(to_string(step));
+      add("interrupted", step,
+          "was in progress, and may have finished since; it runs again unless its job is found");
     });
   }
 
-  status add_due_timers(const row_reader& shard, time_ms downtime_ms) {
+  status add_due_timers(const row_reader& shard, const extend_timeouts& downtime) {
     const auto end = rows::key_builder{'T'}.number(now_ + 1).key;
     return scan<rows::stored_timer>(shard, rows::table('T').first, end, [&](const auto& row) {
-      add_timer(row.entity, row.timer, downtime_ms);
+      add_timer(row.entity, row.timer, downtime);
     });
   }
 
@@ -71,36 +81,64 @@ public:
   }
 
 private:
+  /// Visits the rows after the scan, because a visitor reads others.
   template <class Row, class Visitor>
   status scan(const row_reader& shard, const std::string& first, const std::string& end,
               Visitor visit) {
-    std::size_t count = 0;
-    return shard.scan(first, end, [&](std::string_view /*key*/, std::string_view value) {
-      const auto row = ++count <= resume_plan_rows_max ? model::decode<Row>(value) : error{};
-      if (row)
-        visit(*row);
-      is_incomplete_ = is_incomplete_ || !row;
-      return count <= resume_plan_rows_max;
+    std::vector<Row> found;
+    auto ok = scan_rows<Row>(shard, first, end, [&](std::string_view /*key*/, Row row) {
+      found.push_back(std::move(row));
+      return found.size() < resume_plan_rows_max;
     });
+    if (!ok)
+      return ok;
+    is_incomplete_ = is_incomplete_ || found.size() == resume_plan_rows_max;
+    for (const auto& row : found)
+      if (reads_)
+        visit(row);
+    return reads_;
   }
 
-  void add_timer(const entity_id& owner, const timer_fired& timer, time_ms downtime_ms) {
+  template <class Row>
+  Row read(const entity_id& owner, const std::string& key) {
+    auto row = read_row<Row>(rows_.of(owner), key);
+    if (!row)
+      reads_ = row.error();
+    return row && *row ? std::move(**row) : Row{};
+  }
+
+  time_ms extension_of(const entity_id& owner, std::int64_t attempt,
+                       const extend_timeouts& downtime) {
+    // The item is only counted.
+    if (count_ >= first_)
+      return 0;
+    if (owner.kind == entity_kind::step)
+      return downtime.remainder_ms(
+        downtime_counts_from(read<step_state>(owner, rows::step(owner, attempt))));
+    const auto key = rows::run_state(owner.workflow_id, owner.instance_id, owner.run_id);
+    return downtime.remainder_ms(downtime_counts_from(read<run_state>(owner, key)));
+  }
+
+  void add_timeout(const entity_id& owner, time_ms due) {
+    add("timeout", owner, "times out " + remaining_time_text(due - now_) + " unless it finishes",
+        due);
+  }
+
+  void add_timer(const entity_id& owner, const timer_fired& timer,
+                 const extend_timeouts& downtime) {
     const auto is_step = owner.kind == entity_kind::step;
     if (timer.kind == timer_kind::run_timeout || timer.kind == timer_kind::step_timeout)
-      add("timeout", owner,
-          "times out " + remaining_time_text(timer.due + downtime_ms - now_)
-            + " unless it finishes",
-          timer.due + downtime_ms);
+      add_timeout(owner, timer.due + extension_of(owner, timer.generation, downtime));
     else if (timer.kind == timer_kind::time_trigger)
       add("schedule", owner,
-          "catches up on its missed times, including those whose runs started after the backup",
+          "handles its missed times by its catch-up setting, also those that ran after the backup",
           timer.due);
     else if (timer.kind == timer_kind::deadline)
       add("deadline", owner, "checks its deadlines, which may run its on_late hooks", timer.due);
     else if (is_step && timer.kind == timer_kind::retry)
       add("retry", owner, "starts its next attempt immediately", timer.due);
-    else if (is_step && timer.kind == timer_kind::sleep
-             && !approval_steps_.contains(to_string(owner)))
+    else if (is_step && timer.kind == timer_kind::sleep && !listed_steps_.contains(to_string(owner))
+             && !read<step_state>(owner, rows::step(owner, timer.generation)).awaits_past)
       add("timer", owner, "ends its wait immediately", timer.due);
   }
 
@@ -108,11 +146,14 @@ private:
            time_ms time = 0) {
     if (++count_ > first_)
       return;
-    boost::json::object item{{"kind", kind}, {"workflow_id", subject.workflow_id}};
-    if (subject.run_id != 0) {
-      item["workflow_instance_id"] = subject.instance_id;
-      item["workflow_run_id"] = subject.run_id;
+    const auto root = outermost_of(subject);
+    boost::json::object item{{"kind", kind}, {"workflow_id", root.workflow_id}};
+    if (root.run_id != 0) {
+      item["workflow_instance_id"] = root.instance_id;
+      item["workflow_run_id"] = root.run_id;
     }
+    if (root.workflow_id != subject.workflow_id)
+      item["loop_step_id"] = root.step_id;
     if (subject.kind == entity_kind::step)
       item["step_id"] = subject.step_id;
     if (time != 0)
@@ -121,34 +162,46 @@ private:
     elements_.push_back(std::move(item));
   }
 
+  /// The outermost loop around a step, or the subject itself.
+  entity_id outermost_of(const entity_id& subject) {
+    if (!is_inline(subject.workflow_id))
+      return subject;
+    const auto loop = read_loop_view(rows_, subject.workflow_id);
+    if (!loop)
+      reads_ = loop.error();
+    return loop && *loop ? defining_step((*loop)->spec) : subject;
+  }
+
+  const shard_reader& rows_;
   time_ms now_;
   std::size_t first_;
   std::size_t count_ = 0;
   bool is_incomplete_ = false;
-  std::set<std::string> approval_steps_;
+  std::set<std::string> listed_steps_;
+  status reads_ = unit{};
   boost::json::array elements_;
 };
 
 } // namespace
 
 json_result resume_plan(const shard_reader& from, time_ms now, std::size_t first) {
-  std::vector<std::pair<shard_no, time_ms>> downtimes;
+  std::vector<std::pair<shard_no, extend_timeouts>> downtimes;
   for (shard_no shard = 0; shard < from.shards; ++shard) {
     const auto pause = read_pause(from.rows(shard));
     if (!pause)
       return pause.error();
     if (*pause)
-      downtimes.emplace_back(shard, (*pause)->down_since == 0
-                                      ? 0
-                                      : std::max<time_ms>(0, now - (*pause)->down_since));
+      downtimes.emplace_back(
+        shard, extend_timeouts{(*pause)->down_since == 0 ? now : (*pause)->down_since, now});
   }
-  resume_planner planner{now, first};
+  resume_planner planner{from, now, first};
   for (const auto add : {&resume_planner::add_approvals, &resume_planner::add_interrupted_steps,
                          &resume_planner::add_due_timers})
-    for (const auto& [shard, downtime_ms] : downtimes)
-      if (const auto added = (planner.*add)(from.rows(shard), downtime_ms); !added)
+    for (const auto& [shard, downtime] : downtimes)
+      if (const auto added = (planner.*add)(from.rows(shard), downtime); !added)
         return added.error();
-  return planner.finish(downtimes.empty() ? 0 : downtimes.front().second, !downtimes.empty());
+  return planner.finish(downtimes.empty() ? 0 : downtimes.front().second.remainder_ms(0),
+                        !downtimes.empty());
 }
 
 } // namespace tutti::engine::views
