@@ -74,6 +74,7 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
                        const auto& request) { return locate(request.step, request.files.inputs); },
     .plan_sandbox = with.plan_sandbox,
     .call_aside = [this](std::function<void()> call) { call_aside(std::move(call)); },
+    .call_later = std::bind_front(&file_part::call_later, this),
     .parked = parked_,
     .storage_timeout_ms = options.result_storage_timeout_ms,
     .on_preparing =
@@ -108,11 +109,21 @@ void file_part::call_aside(std::function<void()> call) {
   (*pool_)(std::move(call));
 }
 
+void file_part::call_later(std::chrono::milliseconds delay, std::function<void()> call) {
+  const std::scoped_lock guard{mutex_};
+  if (stopping_)
+    return;
+  if (!timer_)
+    timer_.emplace();
+  (*timer_)(delay, std::move(call));
+}
+
 void file_part::stop() {
   {
     const std::scoped_lock guard{mutex_};
     stopping_ = true;
   }
+  timer_.reset();
   parked_->stop();
   if (pool_)
     pool_->stop();

@@ -3,6 +3,7 @@
 #include "actors/executors/files/staging_runner.hpp"
 #include "actors/executors/pool/store_calls.hpp"
 #include "actors/node/threads/call_pool.hpp"
+#include "actors/node/threads/later.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/engine/messages/message.hpp"
 
@@ -42,6 +43,9 @@ public:
   /// Makes a call that may block on one of the threads.
   void call_aside(std::function<void()> call);
 
+  /// Makes a call that does not block after a delay, unless the node stops first.
+  void call_later(std::chrono::milliseconds delay, std::function<void()> call);
+
 private:
   std::size_t thread_count_;
   std::shared_ptr<files::parked_uploads> parked_;
@@ -49,6 +53,7 @@ private:
   std::mutex mutex_;
   bool stopping_ = false;
   std::optional<call_pool> pool_;
+  std::optional<later> timer_;
 };
 
 } // namespace tutti::actors

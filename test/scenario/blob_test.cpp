@@ -132,12 +132,28 @@ TEST_CASE("a shard takes a limited amount of values as rows, and retention frees
   const model::blob_scope scope{"wf", w.start()};
   for (auto number = 0; number < shard_row_blobs_max_bytes / row_blob_max_bytes; ++number)
     REQUIRE(put_rows(w, scope, number, row_blob_max_bytes, {}));
-  const auto rejected = put_rows(w, scope, 100, 1, "x");
+  const auto rejected = put_rows(w, scope, 1000, 1, "x");
   REQUIRE_FALSE(rejected);
   CHECK(rejected.error().reason == error_reason::blob_store_required);
   pass_days(w, 2);
   CHECK(totals_of(w, scope) == blob_totals{});
   CHECK_FALSE(put_rows(w, scope, 100, 1, "x"));
+}
+
+TEST_CASE("a shard that is full of logs still takes values") {
+  world w;
+  w.push("jobs: [job: {id: a, type: noop}]");
+  const model::blob_scope scope{"wf", w.start()};
+  const auto put_log = [&](int number) {
+    return w.ask(blob_owner(scope, w.options().shards), put_blob_rows{.scope = scope,
+                                                                      .sha256 = digest_of(number),
+                                                                      .size = row_blob_max_bytes,
+                                                                      .is_log = true});
+  };
+  for (auto number = 0; number < shard_row_logs_max_bytes / row_blob_max_bytes; ++number)
+    REQUIRE(put_log(number));
+  CHECK_FALSE(put_log(1000));
+  CHECK(put_rows(w, scope, 1000, row_blob_max_bytes, {}));
 }
 
 TEST_CASE("recording a value costs the same however many there are") {

@@ -315,7 +315,7 @@ void job_agent::on_logs_delayed(const std::string& step_uuid, const std::string&
 }
 
 void job_agent::release_slot(const std::string& uuid, job& target, const std::string& obstacle) {
-  if (!target.storage_obstacle.empty())
+  if (target.storage_obstacle == obstacle)
     return;
   target.storage_obstacle = obstacle;
   places_.free(uuid);

@@ -10,6 +10,14 @@
 
 namespace tutti::actors {
 
+std::shared_ptr<remote_store> remote_store::for_logs() const {
+  const auto call_for_log = [call = call_](store_call request) {
+    request.is_log = true;
+    return call(std::move(request));
+  };
+  return std::make_shared<remote_store>(call_for_log, session_);
+}
+
 result<std::int64_t> remote_store::size_of(const model::blob_scope& scope,
                                            const std::string& sha256) {
   const auto reply = call_({.scope = scope, .sha256 = sha256});
@@ -58,7 +66,8 @@ result<model::blob_ref> remote_store::store_file(const model::blob_scope& scope,
   if (::fstat(fd, &facts) != 0 || !S_ISREG(facts.st_mode))
     return bad_request("only a regular file can be stored as a blob");
   const std::int64_t size = facts.st_size;
-  return upload(scope, size, [fd, size](std::int64_t offset) {
+  // A retry continues the same upload, or each would leave a copy on the member's disk.
+  return upload(scope, size, fmt::format("f{}", facts.st_ino), [fd, size](std::int64_t offset) {
     return blobs::read_at(fd, "the file", offset,
                           std::min(size - offset, model::blob_piece_max_bytes));
   });
@@ -66,12 +75,15 @@ result<model::blob_ref> remote_store::store_file(const model::blob_scope& scope,
 
 result<model::blob_ref> remote_store::store_bytes(const model::blob_scope& scope,
                                                   std::string_view bytes) {
-  return upload(scope, std::ssize(bytes), [bytes](std::int64_t offset) -> result<std::string> {
-    return std::string{bytes.substr(static_cast<std::size_t>(offset), model::blob_piece_max_bytes)};
-  });
+  return upload(scope, std::ssize(bytes), std::to_string(++upload_count_),
+                [bytes](std::int64_t offset) -> result<std::string> {
+                  return std::string{
+                    bytes.substr(static_cast<std::size_t>(offset), model::blob_piece_max_bytes)};
+                });
 }
 
 result<model::blob_ref> remote_store::upload(const model::blob_scope& scope, std::int64_t size,
+                                             const std::string& source_id,
                                              const piece_source& source) {
   blobs::sha256_hasher hasher;
   for (std::int64_t offset = 0; offset < size; offset += model::blob_piece_max_bytes) {
@@ -81,7 +93,7 @@ result<model::blob_ref> remote_store::upload(const model::blob_scope& scope, std
     hasher.add(*piece);
   }
   const model::blob_ref ref{scope.workflow_id, scope.instance_id, hasher.finish(), size};
-  const auto upload_id = fmt::format("{:x}-{}", session_, ++upload_count_);
+  const auto upload_id = fmt::format("{:x}-{}", session_, source_id);
   for (std::int64_t offset = 0;;) {
     auto piece = source(offset);
     const auto reply = piece ? call_({.kind = store_call::kind_type::upload_piece,

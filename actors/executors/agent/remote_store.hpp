@@ -4,6 +4,7 @@
 #include "runtime/engine/blob/client.hpp"
 
 #include <atomic>
+#include <memory>
 
 namespace tutti::actors {
 
@@ -14,6 +15,9 @@ public:
 
   /// `session` keeps the uploads of this process apart from all others.
   remote_store(caller call, std::uint64_t session) : call_(std::move(call)), session_(session) {}
+
+  /// The same store, whose uploads count as logs.
+  std::shared_ptr<remote_store> for_logs() const;
 
   result<std::int64_t> size_of(const model::blob_scope& scope, const std::string& sha256) override;
   result<std::string> read(const model::blob_scope& scope, const std::string& sha256,
@@ -32,7 +36,7 @@ private:
   status read_pieces(const model::blob_scope& scope, const std::string& sha256, std::int64_t offset,
                      std::int64_t length, const std::function<status(std::string_view)>& sink);
   result<model::blob_ref> upload(const model::blob_scope& scope, std::int64_t size,
-                                 const piece_source& source);
+                                 const std::string& source_id, const piece_source& source);
 
   caller call_;
   std::uint64_t session_;

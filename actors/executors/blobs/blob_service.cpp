@@ -239,7 +239,7 @@ result<upload_progress> blob_service::continue_upload(const upload_piece& piece,
     staged.reset();
     return digest_mismatch(piece.sha256, "its bytes have the digest " + actual);
   }
-  if (auto ok = commit(piece.scope, *staged); !ok)
+  if (auto ok = commit(piece.scope, *staged, piece.is_log); !ok)
     return ok.error();
   return complete;
 }
@@ -282,21 +282,23 @@ result<bool> blob_service::reuse_existing(const model::blob_scope& scope, const 
   return found && *found == size;
 }
 
-status blob_service::commit(const model::blob_scope& scope, const staged_blob& staged) {
-  auto ok = scope.holds_bundles() || !objects_ ? commit_rows(scope, staged)
+status blob_service::commit(const model::blob_scope& scope, const staged_blob& staged,
+                            bool is_log) {
+  auto ok = scope.holds_bundles() || !objects_ ? commit_rows(scope, staged, is_log)
                                                : commit_object(scope, staged);
   if (ok)
     counters_.written_bytes += staged.size();
   return ok;
 }
 
-status blob_service::commit_rows(const model::blob_scope& scope, const staged_blob& staged) {
+status blob_service::commit_rows(const model::blob_scope& scope, const staged_blob& staged,
+                                 bool is_log) {
   for (std::int64_t offset = 0;;) {
     auto bytes = staged.read(offset, std::min(model::blob_piece_max_bytes, staged.size() - offset));
     if (!bytes)
       return bytes.error();
-    const auto stored
-      = catalog_.put_rows({scope, staged.sha256(), staged.size(), offset, std::move(*bytes)});
+    const auto stored = catalog_.put_rows(
+      {scope, staged.sha256(), staged.size(), offset, std::move(*bytes), is_log});
     if (!stored)
       return stored.error();
     if (*stored == staged.size())

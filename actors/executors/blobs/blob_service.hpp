@@ -25,6 +25,7 @@ struct upload_piece {
   std::int64_t size = 0;   ///< of the whole blob
   std::int64_t offset = 0;
   std::string bytes{};
+  bool is_log = false;
 };
 
 struct upload_progress {
@@ -91,9 +92,9 @@ private:
   status check_capacity(const model::blob_scope& scope, std::int64_t size) const;
   result<bool> reuse_existing(const model::blob_scope& scope, const std::string& sha256,
                               std::int64_t size);
-  status commit_rows(const model::blob_scope& scope, const staged_blob& staged);
+  status commit_rows(const model::blob_scope& scope, const staged_blob& staged, bool is_log);
   status commit_object(const model::blob_scope& scope, const staged_blob& staged);
-  status commit(const model::blob_scope& scope, const staged_blob& staged);
+  status commit(const model::blob_scope& scope, const staged_blob& staged, bool is_log = false);
   status delete_objects(const model::blob_scope& scope);
   error count_failure(error failure);
 

@@ -20,6 +20,8 @@ namespace {
 
 constexpr std::size_t uploads_max = 1024;
 constexpr std::chrono::minutes upload_idle_timeout{10};
+/// For a complete upload that the store did not take, so that an outage does not fill the disk.
+constexpr std::chrono::seconds unstored_upload_idle_timeout{30};
 
 } // namespace
 
@@ -134,10 +136,14 @@ std::int64_t staging_area::received_bytes(const std::string& key) const {
 void staging_area::discard_abandoned() {
   // Declared first, so that the files are deleted after the lock is released.
   std::vector<std::unique_ptr<staged_blob>> abandoned;
-  const auto limit = std::chrono::steady_clock::now() - upload_idle_timeout;
+  const auto now = std::chrono::steady_clock::now();
   const std::lock_guard guard{lock_};
   for (auto at = uploads_.begin(); at != uploads_.end();) {
-    if (at->second.blob && at->second.last_use < limit) {
+    const auto& blob = at->second.blob;
+    const std::chrono::seconds timeout = blob && blob->received() == blob->size()
+                                           ? unstored_upload_idle_timeout
+                                           : upload_idle_timeout;
+    if (blob && now - at->second.last_use > timeout) {
       abandoned.push_back(std::move(at->second.blob));
       at = uploads_.erase(at);
     } else {

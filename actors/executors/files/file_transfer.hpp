@@ -39,4 +39,9 @@ bool is_outage(const error& failure);
 /// the leader. Then they are parked.
 inline constexpr std::chrono::seconds first_upload_timeout{2};
 
+/// A store that hangs returns no error for a long time, so results also count as waiting for it
+/// when their upload takes this long.
+inline constexpr std::chrono::seconds slow_upload_time{10};
+inline constexpr auto slow_upload_obstacle = "the upload has taken more than 10 s";
+
 } // namespace tutti::files

@@ -212,6 +212,24 @@ void staging_runner::on_job_ended(const std::string& uuid, const worker::job_end
   const auto deadline = clock::now() + storage_timeout_of(succeeded, deps_.storage_timeout_ms);
   deps_.call_aside(
     [this, one, ended, deadline] { store_results(one, ended, deadline, first_upload_timeout); });
+  deps_.call_later(slow_upload_time, [this, uuid, start_time = how.start_time] {
+    report_slow_upload(uuid, start_time);
+  });
+}
+
+void staging_runner::report_slow_upload(const std::string& uuid, std::int64_t start_time) {
+  const std::scoped_lock guard{mutex_};
+  if (const auto found = jobs_.find(uuid); found != jobs_.end() && !stopping_
+                                           && found->second->state == phase::collecting
+                                           && found->second->storage_obstacle.empty())
+    report_obstacle(*found->second, start_time, slow_upload_obstacle);
+}
+
+void staging_runner::report_obstacle(job& one, std::int64_t start_time,
+                                     const std::string& obstacle) const {
+  one.storage_obstacle = obstacle;
+  one.start_time = start_time;
+  deps_.on_storing(one.uuid, start_time, obstacle);
 }
 
 void staging_runner::store_results(const job_ptr& one, const worker::job_ended& ended,
@@ -225,11 +243,8 @@ void staging_runner::store_results(const job_ptr& one, const worker::job_ended& 
     const auto retry = [this, one, ended, deadline] { store_results(one, ended, deadline, {}); };
     const std::scoped_lock guard{mutex_};
     if (!one->canceled && !stopping_ && deps_.parked->park(one->uuid, deadline, retry)) {
-      if (one->storage_obstacle.empty()) {
-        one->storage_obstacle = stored.outage;
-        one->start_time = ended.result.start_time;
-        deps_.on_storing(one->uuid, one->start_time, stored.outage);
-      }
+      if (!std::exchange(one->was_parked, true))
+        report_obstacle(*one, ended.result.start_time, stored.outage);
       return;
     }
   }

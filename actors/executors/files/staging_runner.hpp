@@ -30,6 +30,8 @@ struct staging_deps {
     plan_sandbox{};
   /// Makes a call on a thread that may block; not at all once the node stops.
   std::function<void(std::function<void()>)> call_aside{};
+  /// Makes a call that does not block after a delay; likewise.
+  std::function<void(std::chrono::milliseconds, std::function<void()>)> call_later{};
   std::shared_ptr<parked_uploads> parked{};
   std::int64_t storage_timeout_ms = 0;
   /// None of these may block.
@@ -96,7 +98,8 @@ private:
     bool awaits_environment = false;   ///< mutex
     std::int64_t lease_ms = 0;         ///< constant
     clock::time_point lease_renewed{}; ///< mutex
-    std::string storage_obstacle{};    ///< mutex; the first one, once it has been parked
+    bool was_parked = false;           ///< mutex
+    std::string storage_obstacle{};    ///< mutex; set once it has been reported
     std::int64_t start_time = 0;       ///< mutex; likewise
   };
 
@@ -109,6 +112,9 @@ private:
   void on_job_ended(const std::string& uuid, const worker::job_ended& ended);
   void store_results(const job_ptr& one, const worker::job_ended& ended, clock::time_point deadline,
                      std::chrono::milliseconds transfer_timeout);
+  void report_slow_upload(const std::string& uuid, std::int64_t start_time);
+  /// @pre the mutex is held
+  void report_obstacle(job& one, std::int64_t start_time, const std::string& obstacle) const;
   void report_end(job& one, const worker::job_ended& ended, model::job_file_report report);
 
   // staging_steps.cpp

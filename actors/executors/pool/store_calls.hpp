@@ -42,7 +42,8 @@ struct store_call {
                       field(3, "scope", &Self::scope), field(4, "sha256", &Self::sha256),
                       field(5, "offset", &Self::offset), field(6, "size", &Self::size),
                       field(7, "upload_id", &Self::upload_id), field(8, "bytes", &Self::bytes),
-                      field(9, "step", &Self::step), field(10, "inputs", &Self::inputs), field(11, "is_log", &Self::is_log));
+                      field(9, "step", &Self::step), field(10, "inputs", &Self::inputs),
+                      field(11, "is_log", &Self::is_log));
   }
 };
 

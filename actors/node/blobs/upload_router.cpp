@@ -27,6 +27,7 @@ struct upload_router::request_frame {
   std::int64_t size = 0;
   std::int64_t offset = 0;
   std::string bytes{};
+  bool is_log = false;
 
   template <class Self = request_frame>
   static constexpr auto fields() {
@@ -34,7 +35,8 @@ struct upload_router::request_frame {
     return field_list(field(1, "number", &Self::number), field(2, "is_search", &Self::is_search),
                       field(3, "scope", &Self::scope), field(4, "sha256", &Self::sha256),
                       field(5, "upload_id", &Self::upload_id), field(6, "size", &Self::size),
-                      field(7, "offset", &Self::offset), field(8, "bytes", &Self::bytes));
+                      field(7, "offset", &Self::offset), field(8, "bytes", &Self::bytes),
+                      field(9, "is_log", &Self::is_log));
   }
 };
 
@@ -106,7 +108,8 @@ void upload_router::send_and_wait(routed_piece waiting) {
                         piece.upload_id,
                         piece.size,
                         piece.offset,
-                        waiting.is_searching ? std::string{} : piece.bytes};
+                        waiting.is_searching ? std::string{} : piece.bytes,
+                        piece.is_log};
   const auto receivers = waiting.awaited;
   {
     const std::scoped_lock guard{mutex_};
@@ -141,9 +144,13 @@ void upload_router::on_request(cluster::node_no from, request_frame request) {
       response.failure = carried(progress.error());
     self->deps_.send(from, shard_word::upload_response, model::encode(response));
   };
-  blobs::upload_piece piece{
-    std::move(request.scope), std::move(request.sha256), std::move(request.upload_id), request.size,
-    request.offset,           std::move(request.bytes)};
+  blobs::upload_piece piece{std::move(request.scope),
+                            std::move(request.sha256),
+                            std::move(request.upload_id),
+                            request.size,
+                            request.offset,
+                            std::move(request.bytes),
+                            request.is_log};
   if (request.is_search)
     return respond(blobs::upload_progress{false, deps_.service->received_bytes(piece)});
   if (pieces_of_others_ >= pieces_of_others_max)

@@ -184,7 +184,8 @@ private:
   static void upload(node& member, store_call call,
                      const std::function<void(store_reply)>& respond) {
     member.blob_store().uploads()->upload(
-      {call.scope, call.sha256, call.upload_id, call.size, call.offset, std::move(call.bytes)},
+      {call.scope, call.sha256, call.upload_id, call.size, call.offset, std::move(call.bytes),
+       call.is_log},
       [respond](const result<blobs::upload_progress>& progress) {
         if (progress)
           respond({.next_offset = progress->next_offset, .is_complete = progress->is_complete});

@@ -118,7 +118,7 @@ status executor_process::open_runners() {
 void executor_process::open_log_uploads() {
   log_uploads_.emplace(log_uploads::dependencies{
     .runs_directory = directory_.path / "runs",
-    .blobs = store_,
+    .blobs = store_->for_logs(),
     .parked = &files_->parked(),
     .storage_timeout_ms = options_.result_storage_timeout_ms,
     .logs_of =
@@ -126,6 +126,7 @@ void executor_process::open_log_uploads() {
         return log_reader{std::bind_front(&executor_process::read_log, this, job)};
       },
     .call_aside = std::bind_front(&file_part::call_aside, files_.get()),
+    .call_later = std::bind_front(&file_part::call_later, files_.get()),
     .on_delayed =
       [this](const std::string& job, const std::string& obstacle) {
         log::warning("step-results-waiting", {{"job", job}, {"why", obstacle}});

@@ -18,6 +18,12 @@ void log_uploads::store(const std::string& job, const model::blob_scope& scope,
   const auto deadline = files::parked_uploads::clock::now()
                         + files::storage_timeout_of(has_succeeded, deps_.storage_timeout_ms);
   deps_.call_aside([this, first = upload{job, scope, deadline}] { attempt(first); });
+  in_first_try_.insert(job);
+  deps_.call_later(files::slow_upload_time, [this, job] {
+    const std::scoped_lock timer_guard{mutex_};
+    if (in_first_try_.contains(job))
+      deps_.on_delayed(job, files::slow_upload_obstacle);
+  });
 }
 
 void log_uploads::abandon(const std::string& job) {
@@ -30,6 +36,7 @@ void log_uploads::attempt(const upload& next) {
   auto archive = send(next);
   {
     const std::scoped_lock guard{mutex_};
+    in_first_try_.erase(next.job);
     const auto retry = [this, again = upload{next.job, next.scope, next.deadline, true}] {
       attempt(again);
     };

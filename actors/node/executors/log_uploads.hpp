@@ -20,7 +20,8 @@ public:
     std::int64_t storage_timeout_ms = 0;
     std::function<log_reader(const std::string& job)> logs_of{};
     std::function<void(std::function<void()>)> call_aside{};
-    /// Neither may block. The first is called at most once for a job, and before the second.
+    std::function<void(std::chrono::milliseconds, std::function<void()>)> call_later{};
+    /// Neither may block. The first is never called for a job after the second.
     std::function<void(const std::string& job, const std::string& obstacle)> on_delayed{};
     std::function<void(const std::string& job, model::log_archive)> on_stored{};
   };
@@ -50,6 +51,7 @@ private:
   std::atomic<bool> stopping_{false};
   std::mutex mutex_;
   std::set<std::string> may_wait_; ///< the open uploads that are not abandoned
+  std::set<std::string> in_first_try_;
 };
 
 } // namespace tutti::actors

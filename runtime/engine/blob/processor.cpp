@@ -31,8 +31,7 @@ public:
     if (auto violation = blob_part_violation(part, *manifest))
       return refuse(std::move(*violation));
     if (!*manifest) {
-      if (part.size > row_blob_max_bytes
-          || totals_.row_bytes + part.size > shard_row_blobs_max_bytes)
+      if (part.size > row_blob_max_bytes || totals_.row_bytes + part.size > shard_limit_for(part))
         return refuse(no_capacity(part));
       add(std::move(**usage), part.size, 0);
     }
@@ -133,15 +132,18 @@ private:
     return {ec::not_found, model::to_string(scope) + " does not exist"};
   }
 
+  static std::int64_t shard_limit_for(const put_blob_rows& part) {
+    return part.is_log ? shard_row_logs_max_bytes : shard_row_blobs_max_bytes;
+  }
+
   error no_capacity(const put_blob_rows& part) const {
     return with_reason(
       {ec::too_large,
        "cannot store a blob of " + std::to_string(part.size) + " bytes for "
          + model::to_string(part.scope) + ": a cluster without a blob store keeps at most "
-         + std::to_string(shard_row_blobs_max_bytes >> 20U) + " MiB of blobs in a shard, and "
+         + std::to_string(shard_limit_for(part) >> 20U) + " MiB of blobs in a shard, and "
          + std::to_string(totals_.row_bytes) + " bytes are in use; set the option blob-store"},
-      error_reason::blob_store_required,
-      {{"size", part.size}, {"limit", shard_row_blobs_max_bytes}});
+      error_reason::blob_store_required, {{"size", part.size}, {"limit", shard_limit_for(part)}});
   }
 
   blob_totals& totals_;

@@ -22,6 +22,7 @@ struct put_blob_rows {
   std::int64_t size = 0;
   std::int64_t offset = 0;
   std::string bytes{}; ///< whole chunks, or the end of the blob
+  bool is_log = false; ///< older releases ignore it, and have one limit for all blobs
 
   bool operator==(const put_blob_rows&) const = default;
 
@@ -30,7 +31,8 @@ struct put_blob_rows {
     using model::field;
     return field_list(field(1, "scope", &Self::scope), field(2, "sha256", &Self::sha256),
                       field(3, "size", &Self::size), field(4, "offset", &Self::offset),
-                      field(5, "bytes", &Self::bytes, model::emit::stored_only));
+                      field(5, "bytes", &Self::bytes, model::emit::stored_only),
+                      field(6, "is_log", &Self::is_log));
   }
 };
 

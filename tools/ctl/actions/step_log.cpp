@@ -221,7 +221,8 @@ status print_step_log(const invocation& call, const server_link& link, const run
   for (const auto& printer : printers)
     if (printer.bytes_dropped > 0)
       call.err() << "tutti: the log exceeded its size limit: " << printer.bytes_dropped
-                 << " bytes are missing from the middle\n";
+                 << " bytes are missing from the middle. An executor also cuts a log that the "
+                    "blob store does not take\n";
   return done;
 }
 

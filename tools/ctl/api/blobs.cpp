@@ -13,7 +13,7 @@ namespace tutti::ctl {
 
 status upload_bundle(const server_link& link, const std::string& workflow_id,
                      const std::string& sha256, std::string_view bytes) {
-  // A node that has restarted, or another node, asks for the first piece again.
+  // A node that has lost the upload asks for the first piece again.
   constexpr int restarts_max = 3;
   const auto target = workflow_path(workflow_id) + "/blobs/" + client::percent_encode(sha256)
                       + "?size=" + std::to_string(bytes.size()) + "&upload=" + new_uuid()
@@ -33,8 +33,8 @@ status upload_bundle(const server_link& link, const std::string& workflow_id,
     restarts += next <= offset ? 1 : 0;
     offset = next;
   }
-  return error{ec::io, "the upload of the bundle keeps starting over; send all requests to one "
-                       "node, not through a load balancer"};
+  return error{ec::io, "the upload of the bundle keeps starting over; try again. Until all members "
+                       "are upgraded, send it to one node, not through a load balancer"};
 }
 
 status download_blob(const server_link& link, const std::string& target, std::int64_t size,
