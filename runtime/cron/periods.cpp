@@ -24,6 +24,17 @@ std::string period_offset_text(std::int64_t offset_s) {
          + period_digits(minutes % 60);
 }
 
+/// `Z`, `+01:00`, `+0100` or `+01`.
+std::optional<std::int64_t> period_offset_of(std::string_view text) {
+  if (text != "Z" && (text.size() < 3 || (text[0] != '+' && text[0] != '-')))
+    return std::nullopt;
+  // `2026-01-05-07-15` has minutes, not an offset.
+  if (text.size() == 3 && text[0] == '-')
+    return std::nullopt;
+  const auto fixed = find_zone(text);
+  return fixed ? std::optional<std::int64_t>{fixed->span_at(0).offset_s} : std::nullopt;
+}
+
 } // namespace
 
 std::vector<std::int64_t> period_calendar::instants_of(std::int64_t local_s) const {
@@ -81,20 +92,26 @@ result<std::int64_t> period_calendar::parse_hour(std::string_view value) const {
     return malformed();
   const auto hour = (rest[0] - '0') * 10 + (rest[1] - '0');
   rest.remove_prefix(2);
-  for (auto part = 0; part < 2 && rest.starts_with(":00"); ++part)
+  auto local_s = *day * period_day_s + hour * period_hour_s;
+  if (rest.starts_with(':') && digits_at(rest, 1) == 2 && rest[1] < '6') {
+    local_s += std::int64_t{(rest[1] - '0') * 10 + (rest[2] - '0')} * 60;
     rest.remove_prefix(3);
-  if (!rest.empty() && rest != "Z" && rest[0] != '+' && rest[0] != '-')
+  }
+  for (const std::string_view zeros : {":00", ".000", "000"})
+    rest.remove_prefix(rest.starts_with(zeros) ? zeros.size() : 0);
+  const auto offset_s = period_offset_of(rest);
+  if (!offset_s && (!rest.empty() || local_s % period_hour_s != 0))
     return malformed();
   // The last second of the hour exists even if a change of half an hour cuts off its start.
-  auto instants = instants_of(*day * period_day_s + (hour + 1) * period_hour_s - 1);
+  if (offset_s) {
+    const auto last_s = local_s - *offset_s + period_hour_s - 1;
+    if (next(start_of(last_s)) != last_s + 1)
+      return bad_request("is not the start of an hour in the time zone of the signal");
+    return start_of(last_s);
+  }
+  const auto instants = instants_of(local_s + period_hour_s - 1);
   if (instants.empty())
     return bad_request("is an hour that the clock skips");
-  if (!rest.empty())
-    std::erase_if(instants, [&](std::int64_t instant) {
-      return period_offset_text(zone_.span_at(instant).offset_s) != (rest == "Z" ? "+00:00" : rest);
-    });
-  if (instants.empty())
-    return bad_request("has another offset than the time zone of the signal");
   if (instants.size() > 1)
     return bad_request("is an hour that repeats; write " + key(start_of(instants.front())) + " or "
                        + key(start_of(instants.back())));
@@ -119,6 +136,13 @@ std::vector<std::string> period_calendar::keys_in(const model::day_window& days)
     if (start >= first)
       keys.push_back(key(start));
   return keys;
+}
+
+std::size_t period_calendar::count_in(const model::day_window& days) const {
+  const auto seconds = start_of_day(days.last + 1) - start_of_day(days.first);
+  if (unit_ == model::period_unit::hour && seconds % period_hour_s == 0)
+    return static_cast<std::size_t>(seconds / period_hour_s);
+  return keys_in(days).size();
 }
 
 } // namespace tutti::cron

@@ -32,11 +32,14 @@ public:
   std::string key(std::int64_t start_s) const;
 
   /// Reads a result of `key`, an ISO date, and hours such as `2026-01-05-07`, `2026010507` or
-  /// `2026-01-05T07:00:00+01:00`. An error continues the sentence "the value ...".
+  /// `2026-01-05T06:00:00Z`, with any offset. An error continues the sentence "the value ...".
   result<std::int64_t> parse(std::string_view value) const;
 
   /// The keys of the periods that start on these days, in order.
   std::vector<std::string> keys_in(const model::day_window& days) const;
+
+  /// The size of `keys_in`.
+  std::size_t count_in(const model::day_window& days) const;
 
 private:
   /// The instants at which the clock shows a local time: none, one or two.

@@ -303,12 +303,10 @@ json::value signal_list(const node& x, const path& where, const form_context& ct
                                     : signal_param(*key, item, here, ctx, false);
       }
       json::object made{{"name", signal.key.text}};
-      const auto has_equality = waits && std::ranges::any_of(params, [](const auto& condition) {
-                                  return condition.value().at("operator") == "=";
-                                });
+      const auto has_conditions = waits && !params.empty();
       if (!params.empty())
         made[waits ? "match_params" : "params"] = std::move(params);
-      if (has_equality)
+      if (has_conditions)
         made["any_date_format"] = true;
       all.push_back(std::move(made));
     }

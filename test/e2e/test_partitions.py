@@ -77,14 +77,19 @@ def test_exactly_the_stale_runs_are_rerun_in_order_on_three_nodes(cluster):
     assert stale(node, "workflow:report", "&downstream=false") == expected[2:]
     assert stale(node, "signal:raw", "&from=2025-01-03") == []
     assert states(node, "mart") == dict(zip(DAYS, ("present", "stale", "present"), strict=True))
-    assert "Runs 3 stale keys of 3 workflows" in node.tutti("partitions", "raw", "--rerun", "-o", "text").stdout
+    assert "To rerun 3 runs, add --yes" in node.tutti("partitions", "raw", "--rerun", "-o", "text").stdout
 
-    preview = json.loads(node.tutti("partitions", "raw", "--rerun").stdout)
-    assert len(preview["runs"]) == 3
-    summary = json.loads(node.tutti("partitions", "raw", "--rerun", "--plan", preview["plan"]["plan_id"]).stdout)
-    assert (summary["refreshed"], summary["restarted"], summary["still_stale"]) == (3, ["clean/4", "report/4"], [])
+    summary = json.loads(node.tutti("partitions", "raw", "--rerun", "--yes").stdout)
+    assert summary == {"refreshed": 3, "restarted": ["clean/2", "report/2"], "still_stale": []}
     for name in ("clean", "mart", "report"):
         assert wait_for_runs(node, name, 4) == ["SUCCEEDED"] * 4
+    assert stale(node, "signal:raw") == []
+
+    send(node, "raw", "again", day=DAYS[0])
+    plan = json.loads(node.tutti("partitions", "raw", "--run", "stale").stdout)
+    assert plan["summary"] == "Runs 3 stale keys of 3 workflows."
+    action = json.loads(node.tutti("partitions", "raw", "--run", "stale", "--plan", plan["plan_id"]).stdout)
+    assert [(item["workflow_id"], item["instance_ids"]) for item in action["items"]] == [("clean", [4]), ("mart", []), ("report", [4])]
     assert stale(node, "signal:raw") == []
 
 
@@ -98,9 +103,9 @@ def test_a_failed_rerun_leaves_its_consumers_alone(node, tmp_path):
     (tmp_path / "broken").touch()
     send(node, "f/in", "repaired", day=DAYS[0])
     summary = json.loads(node.tutti("partitions", "f/in", "--rerun", "--yes", code=1).stdout)
-    assert (summary["restarted"], len(summary["still_stale"])) == (["fragile/2"], 2)
+    assert (summary["restarted"], len(summary["still_stale"])) == (["fragile/1"], 2)
     (tmp_path / "broken").unlink()
-    assert json.loads(node.tutti("partitions", "f/out", "--rerun", "--yes").stdout)["restarted"] == ["fragile/3", "after/2"]
+    assert json.loads(node.tutti("partitions", "f/out", "--rerun", "--yes").stdout)["restarted"] == ["fragile/1", "after/1"]
 
 
 def test_a_rerun_follows_a_signal_that_a_subworkflow_announces(node):
@@ -114,7 +119,7 @@ def test_a_rerun_follows_a_signal_that_a_subworkflow_announces(node):
         run_days(node, name, DAYS[:1])
     send(node, "s/in", "repaired", day=DAYS[0])
     summary = json.loads(node.tutti("partitions", "s/in", "--rerun", "--yes").stdout)
-    assert (summary["restarted"], summary["still_stale"]) == (["caller/2", "reader/2"], [])
+    assert (summary["restarted"], summary["still_stale"]) == (["caller/1", "reader/1"], [])
 
 
 def test_a_backfilled_day_is_stale_after_an_event_that_its_trigger_missed(node):
@@ -180,8 +185,8 @@ def test_a_region_that_has_failed_is_shown_and_rerun_only_on_request(node, tmp_p
     assert "1 of 2 present: eu missing; failed in regional/1" in listed
     assert "2025-01-01  present" in node.tutti("partitions", "g/mart", "-p", "region=us", "-o", "text").stdout
     (tmp_path / "eu").unlink()
-    assert "leaves out 1 failed key" in node.tutti("partitions", "g/mart", "--rerun", "--yes", "-o", "text").stdout
-    assert json.loads(node.tutti("partitions", "g/mart", "--rerun", "--failed", "--yes").stdout)["restarted"] == ["regional/3"]
+    assert "leaves out 1 failed key" in node.tutti("partitions", "g/mart", "--run", "missing,stale", "--yes", "-o", "text").stdout
+    assert json.loads(node.tutti("partitions", "g/mart", "--run", "all", "--yes").stdout)["items"][0]["instance_ids"] == [3]
     assert states(node, "g/mart") == {DAYS[0]: "present"}
 
 
@@ -192,8 +197,10 @@ def test_a_rerun_starts_only_the_day_that_an_inactive_workflow_has_missed(node):
             node.ok("PUT", "/workflows/absent/actions/deactivate")
         send(node, "a/in", day=day)
     wait_for_runs(node, "absent", 2)
-    eventually(lambda: json.loads(node.tutti("partitions", "a/in", "--rerun").stdout)["plan"]["key_count"] == 1)
-    node.tutti("partitions", "a/in", "--rerun", "--yes")
+    eventually(lambda: json.loads(node.tutti("partitions", "a/in", "--run", "missing").stdout)["key_count"] == 1)
+    assert json.loads(node.tutti("partitions", "a/in", "--rerun", "--yes").stdout)["restarted"] == []
+    assert "are dates" in node.tutti("partitions", "a/in", "--run", "all", "--to", "2025-1-1", "--yes", code=None).stderr
+    node.tutti("partitions", "a/in", "--run", "missing", "--yes")
     assert values(node, "absent", 3, "day") == [(DAYS[0],), (DAYS[2],), (DAYS[1],)]
 
 

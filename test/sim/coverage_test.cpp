@@ -60,6 +60,7 @@ constexpr const char* required_cases[] = {
   "keys: deactivations",
   "keys: reruns",
   "keys: faults",
+  "rollups: deactivations",
   "operations: completed",
   "plans: applied",
   "plans: rejected",

@@ -147,11 +147,29 @@ void add_step_trigger_hints(const model::workflow& definition,
   }
 }
 
+void add_last_hour_hints(const model::signal_trigger& trigger, std::vector<std::string>& hints) {
+  if (!trigger.definitions || !model::date_key_of(trigger))
+    return;
+  const auto is_last_hour = [](const auto& one) {
+    return model::is_last_hour(one.first, one.second);
+  };
+  for (const auto& [signal, entry] : *trigger.definitions)
+    if (entry.match_params && std::ranges::any_of(*entry.match_params, is_last_hour)
+        && hints.size() < dsl::hint_limit)
+      hints.push_back(
+        "start_on waits only for hour 23 of signal [" + signal
+        + "], so a late or corrected earlier hour starts no run; to wait for all hours, declare "
+          "them as partitions of the signal, and remove the condition");
+}
+
 } // namespace
 
 void add_trigger_hints(const model::workflow& definition, std::vector<std::string>& hints) {
-  if (definition.signal_triggers)
-    add_step_trigger_hints(definition, definition.steps, unchecked_keys(definition), hints);
+  if (!definition.signal_triggers)
+    return;
+  add_step_trigger_hints(definition, definition.steps, unchecked_keys(definition), hints);
+  for (const auto& trigger : *definition.signal_triggers)
+    add_last_hour_hints(trigger, hints);
 }
 
 void add_key_strategy_hint(const model::workflow_create_request& request,

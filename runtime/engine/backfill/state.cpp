@@ -1,7 +1,9 @@
 #include "runtime/engine/backfill/state.hpp"
 
+#include "runtime/engine/keys/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <algorithm>
@@ -15,6 +17,30 @@ rows::key_builder backfill_row(std::string_view workflow_id, char kind, std::int
   out.text(workflow_id).key += kind;
   out.number(id);
   return out;
+}
+
+/// Whether another instance has succeeded for the key of the time, or is at work on it. A backfill
+/// with a name or params repeats work on purpose.
+result<bool> is_taken_by_other_run(const backfill_time& time, const std::string& workflow_id,
+                                   const row_reader& reader) {
+  const auto own = read_row<run_summary>(reader,
+                                         rows::summary(workflow_id, time.instance_id, time.run_id));
+  if (!own || !*own)
+    return own ? result<bool>{false} : own.error();
+  const auto record = read_key_record(reader, workflow_id, (*own)->key);
+  if (!record)
+    return record.error();
+  const auto* run = *record ? (*record)->current_run() : nullptr;
+  if (!run || run->state == time_state::failed || run->state == time_state::stopped)
+    return false;
+  const auto other
+    = read_row<run_summary>(reader, rows::summary(workflow_id, run->instance_id, run->run_id));
+  const auto backfill = read_row<backfill_record>(reader,
+                                                  rows::backfill(workflow_id, (*own)->backfill_id));
+  if (!other || !backfill)
+    return other ? backfill.error() : other.error();
+  return *backfill && (*backfill)->spec.variant.empty()
+         && (!*other || (*other)->backfill_id != (*own)->backfill_id);
 }
 
 } // namespace
@@ -90,7 +116,13 @@ result<bool> can_restart(const backfill_time& time, const workflow_state& workfl
   const auto removed = expiry_of(workflow, time.instance_id, reader);
   if (!removed)
     return removed.error();
-  return !removed->has_value();
+  if (removed->has_value())
+    return false;
+  // In strict order, the other run may be waiting for this restart.
+  const auto is_taken = blocking_epoch(workflow) != 0 && workflow.blocking_failures > 0
+                          ? result<bool>{false}
+                          : is_taken_by_other_run(time, workflow.workflow_id, reader);
+  return is_taken ? result<bool>{!*is_taken} : is_taken;
 }
 
 std::optional<error> backfill_strategy_conflict(const workflow_state& workflow) {

@@ -102,7 +102,8 @@ time_state time_state_of(const run_summary& run);
 start_run backfill_run_request(start_run common, const backfill_time& time);
 
 /// Whether a failed or stopped time continues by a restart of its instance. Otherwise it needs a
-/// new instance, because its run never started or was removed by retention.
+/// new instance, because its run never started or was removed by retention, or it leaves the
+/// backfill, because another run has taken it.
 result<bool> can_restart(const backfill_time& time, const workflow_state& workflow,
                          const row_reader& reader);
 

@@ -310,7 +310,11 @@ void put_rerun_totals(boost::json::object& out, const bulk_plan& plan) {
   out["key_count"] = total.count();
   out["omitted_failed_count"] = total.other_failed_count;
   out["incomplete"] = total.is_incomplete;
-  out["summary"] = total.count() == 0 ? "No key needs a run."
+  const auto has_failed_item = std::ranges::any_of(plan.items, [](const auto& planned) {
+    return planned.item.status.state == bulk_item_state::failed;
+  });
+  const auto* without_keys = has_failed_item ? "No key can be run." : "No key needs a run.";
+  out["summary"] = total.count() == 0 ? without_keys
                                       : fmt::format("Runs {} {} of {}.", key_counts_text(total),
                                                     total.count() == 1 ? "key" : "keys",
                                                     bulk_counted(workflow_count, "workflow"));

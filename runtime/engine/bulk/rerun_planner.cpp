@@ -2,8 +2,10 @@
 
 #include "runtime/engine/bulk/assess.hpp"
 #include "runtime/engine/bulk/reasons.hpp"
+#include "runtime/engine/bulk/rerun_progress.hpp"
 #include "runtime/engine/bulk/rerun_sweep.hpp"
 #include "runtime/engine/views/partitions/signal_links.hpp"
+#include "runtime/engine/views/survey/record_dates.hpp"
 
 #include <fmt/format.h>
 
@@ -23,6 +25,8 @@ boost::json::object planned_key_json(const swept_key& key) {
   const auto& state = *key.state;
   boost::json::object out;
   views::survey::put_key(out, state.record.key, state.record.day);
+  if (!state.record.key.is_dated())
+    views::survey::put_input_partition(out, state.record);
   out["state"] = to_string(key.need);
   if (const auto& run = key.need == key_need::stale ? state.record.success : state.record.last)
     out["run"] = views::reasons::run_json(state.name_of(*run));
@@ -47,6 +51,8 @@ public:
     // Counting the keys of one workflow can widen the scope of another.
     for (auto next = uncounted(); next != nodes_.end(); next = uncounted())
       count_keys(next->first, next->second);
+    if (auto checked = check_bounds(*ids); !checked)
+      return checked.error();
     for (const auto& id : order_)
       for (const auto& consumer : links_.consumers_of(id))
         if (const auto found = nodes_.find(consumer); found != nodes_.end())
@@ -65,6 +71,7 @@ private:
   struct node {
     rerun_scope scope{};
     bool is_counted = false;
+    bool has_dates = false;
     planned_keys keys{};
     std::set<std::string> producers{};
     bool is_placed = false;
@@ -80,9 +87,25 @@ private:
     order_.push_back(id);
   }
 
+  /// Dates sort before other strings, so a mistyped date would select all of them or none.
+  status check_bounds(const std::vector<std::string>& ids) const {
+    const auto dated
+      = std::ranges::find_if(ids, [&](const auto& id) { return nodes_.at(id).has_dates; });
+    for (const auto& bound : {request_.scope.from, request_.scope.to})
+      if (dated != ids.end() && !bound.empty() && !views::survey::days_of_value(bound))
+        return bad_request(
+          fmt::format("the keys of workflow [{}] are dates, but the bound [{}] is not; "
+                      "write it like 2026-01-05 or 2026-01-05T07",
+                      *dated, bound));
+    return unit{};
+  }
+
   /// A key cannot be refreshed before its stale producers, wherever they are.
   void require(const views::survey::key_state& producer) {
-    const auto partition = views::survey::partition_of(producer.record.key, producer.record.day);
+    const auto [zone, is_new] = zones_.try_emplace(producer.workflow_id);
+    if (is_new)
+      zone->second = calendar_zone_of(read_, producer.workflow_id);
+    const auto partition = views::survey::rerun_partition_of(producer.record, zone->second);
     if (!nodes_.contains(producer.workflow_id)) {
       if (std::ssize(order_) == bulk_items_max)
         return;
@@ -123,6 +146,7 @@ private:
           require(*producer);
         }
       }
+    workflow.has_dates = sweep.has_met_dates();
     keys.is_incomplete = !sweep.is_done() || events_.incomplete();
   }
 
@@ -160,6 +184,9 @@ private:
       status = bulk_status(bulk_item_state::skipped, bulk_reason::up_to_date, "No key needs a run");
       return planned;
     }
+    if (has_keys && is_queue_blocked(state))
+      status = bulk_status(bulk_item_state::failed, bulk_reason::keys_remaining,
+                           fmt::format("No key can start, because {}", blocked_queue_text));
     status.remaining_count = keys.count();
     if (state.paused)
       planned.warnings.emplace_back(
@@ -207,6 +234,7 @@ private:
   views::survey::link_walker links_{read_};
   views::survey::key_states keys_{read_, events_, now_};
   std::map<std::string, node> nodes_;
+  std::map<std::string, cron::zone> zones_;
   std::vector<std::string> order_;
   bulk_plan plan_;
 };

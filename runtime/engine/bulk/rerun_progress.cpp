@@ -32,6 +32,9 @@ std::string counted_runs(std::int64_t count) {
 std::size_t awaited_keys_limit(const workflow_state& workflow) {
   if (restarts_take_turns(workflow))
     return workflow.active_count + workflow.queued_count == 0 ? 1 : 0;
+  // Keys that are queued after a failure would start whenever someone unblocks it.
+  if (blocking_epoch(workflow) != 0)
+    return 1;
   const auto strategy = workflow.snapshot.properties.run_strategy.value_or(model::run_strategy{});
   return static_cast<std::size_t>(
     std::clamp(2 * runs_at_a_time(strategy), awaited_keys_min, awaited_keys_max));
@@ -50,6 +53,10 @@ std::string remaining_key_text(const swept_key& key) {
 }
 
 } // namespace
+
+bool is_queue_blocked(const workflow_state& workflow) {
+  return blocking_epoch(workflow) != 0 && workflow.blocking_failures > 0;
+}
 
 result<std::optional<bulk_item_status>> rerun_progress::wait_for_turn(const shard_reader& shards,
                                                                       const bulk_action& action,
@@ -91,12 +98,13 @@ result<rerun_progress::step> rerun_progress::next(const shard_reader& shards,
   const auto workflow = read.workflow(id);
   if (!workflow)
     return read.finish(step{.status = failed_bulk_status(views::survey::no_workflow(id))});
+  is_blocked_ = is_queue_blocked(*workflow);
   std::erase_if(awaited_, [&](const awaited_key& key) {
     const auto record = read.row<key_record>(workflow_entity(id),
                                              rows::of_key(id, key_row::record, key.id));
     if (!record && !read.failed())
       rejected_times_.insert(key.id);
-    return !read.failed() && !(record && record->is_at_work());
+    return !read.failed() && (is_blocked_ || !record || !record->is_at_work());
   });
   const auto limit = awaited_keys_limit(*workflow);
   step next{.status = progress_status(*workflow, item)};
@@ -112,6 +120,7 @@ result<rerun_progress::step> rerun_progress::next(const shard_reader& shards,
     std::tie(sweep_, tally_, awaited_) = before;
   } else if (!command.keys.empty() || !command.times.empty()) {
     started_count_ += std::ssize(command.keys) + std::ssize(command.times);
+    command.seen_instance = workflow->latest_instance_id;
     next.command = std::move(command);
   } else if (sweep_.is_done() && tally_.is_settled && !tally_.has_waited && awaited_.empty()) {
     next.status = final_status();
@@ -136,11 +145,11 @@ bool rerun_progress::visit(const swept_key& key, const bulk_action& action) {
   const auto is_first_run = !record.success && !record.offered.empty();
   if (key.need == key_need::none && record.rerun_action != action.id && !is_first_run)
     return false;
-  if (record.is_at_work()) {
+  if (record.is_at_work() && !is_blocked_) {
     await(record.key);
     return false;
   }
-  if (key.need == key_need::none && !(is_own && state.has_failed()))
+  if (key.need == key_need::none && !(is_own && state.has_failed()) && !record.is_busy())
     return false;
   if (state.expects_trigger || state.awaits_producers) {
     tally_.has_waited = true;
@@ -152,10 +161,11 @@ bool rerun_progress::visit(const swept_key& key, const bulk_action& action) {
                          || (key.time
                              && (rejected_times_.size() >= rejected_times_max
                                  || rejected_times_.contains(record.key.id())));
-  if (!was_tried && state.stale_producers.empty())
+  if (!was_tried && !is_blocked_ && state.stale_producers.empty())
     return true;
   if (++tally_.remaining_count == 1)
-    tally_.first_remaining = remaining_key_text(key);
+    tally_.first_remaining = is_blocked_ ? std::string{blocked_queue_text}
+                                         : remaining_key_text(key);
   return false;
 }
 

@@ -10,6 +10,12 @@
 
 namespace tutti::engine {
 
+/// A new instance would wait until a person acts.
+bool is_queue_blocked(const workflow_state& workflow);
+
+inline constexpr std::string_view blocked_queue_text
+  = "a failed run blocks the queue under STRICT_SEQUENTIAL; restart or unblock that run";
+
 /// Decides what comes next for one item of a rerun. It sweeps the keys of the workflow until a
 /// whole sweep has nothing to start or to wait for. The records say what has been started, so a
 /// new object continues where a lost one has stopped.
@@ -62,6 +68,7 @@ private:
   std::vector<awaited_key> awaited_;     ///< at work, as far as is known
   std::set<std::string> rejected_times_; ///< that have got no record from their command
   std::int64_t started_count_ = 0;
+  bool is_blocked_ = false;
 };
 
 } // namespace tutti::engine

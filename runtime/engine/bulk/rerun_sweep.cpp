@@ -1,5 +1,8 @@
 #include "runtime/engine/bulk/rerun_sweep.hpp"
 
+#include "runtime/engine/index/run_days.hpp"
+#include "runtime/engine/views/survey/record_dates.hpp"
+
 #include <algorithm>
 #include <array>
 #include <map>
@@ -12,6 +15,15 @@ constexpr std::size_t swept_keys_per_page = 100;
 constexpr time_ms swept_day_ms = 86'400'000;
 /// The schedule may be about to start a time that is more recent.
 constexpr time_ms scheduled_start_delay_ms = 60'000;
+
+/// A time without a record may have run all the same, if its day has lost records to retention.
+bool may_have_run(views::survey::reader& read, const std::string& workflow_id,
+                  const std::string& partition) {
+  const auto day = model::first_day_of_value(partition).value_or(0);
+  const auto counts = read.row<run_day>(workflow_entity(workflow_id),
+                                        run_day_key(workflow_id, day));
+  return counts && counts->lacks_records() && counts->succeeded > 0;
+}
 
 } // namespace
 
@@ -27,8 +39,10 @@ key_need need_of(const views::survey::key_state& key, const rerun_scope& scope) 
   if (record.success)
     return scope.stale && key.is_stale() ? key_need::stale : key_need::none;
   const auto kind = record.pending ? record.pending->kind : pending_kind::live;
+  // A restart has moved its only instance to another date.
+  const auto is_vacant = record.is_scheduled && !record.pending && !record.current_run();
   const auto is_missing = kind == pending_kind::missed
-                          || (kind == pending_kind::historic && scope.has_history);
+                          || ((kind == pending_kind::historic || is_vacant) && scope.has_history);
   return scope.missing && is_missing ? key_need::missing : key_need::none;
 }
 
@@ -67,7 +81,10 @@ std::vector<keyed_time> rerun_sweep::next_times(views::survey::reader& read, tim
 std::vector<swept_key> rerun_sweep::next(views::survey::reader& read,
                                          views::survey::key_states& states, time_ms now) {
   const views::survey::key_range range{.from = scope_.from, .to = scope_.to};
-  auto records = read_key_records(read, workflow_id_, range, cursor_, swept_keys_per_page);
+  const auto scanned
+    = widened_for_inputs(range, read.workflow(workflow_id_).value_or(workflow_state{}).keys);
+  const auto zone = calendar_zone_of(read, workflow_id_);
+  auto records = read_key_records(read, workflow_id_, scanned, cursor_, swept_keys_per_page);
   const auto times = next_times(read, now);
   // Beyond the end of a full list, the other one has nothing to be compared with.
   std::optional<std::string> end;
@@ -83,8 +100,10 @@ std::vector<swept_key> rerun_sweep::next(views::survey::reader& read,
   std::vector<swept_key> keys;
   for (auto& [id, found] : by_id) {
     auto& [record, time] = found;
-    if (id <= cursor_ || (end && id > *end)
-        || !range.contains(views::survey::partition_of(record.key, record.day)))
+    const auto partition = views::survey::rerun_partition_of(record, zone);
+    has_met_dates_ = has_met_dates_ || record.key.is_dated();
+    if (id <= cursor_ || (end && id > *end) || !range.contains(partition)
+        || (time && may_have_run(read, workflow_id_, partition)))
       continue;
     const auto& state = states.of(workflow_id_, std::move(record));
     keys.push_back(

@@ -38,6 +38,9 @@ public:
 
   bool is_done() const { return is_done_; }
 
+  /// Whether it has met a key with a logical time, also outside its range.
+  bool has_met_dates() const { return has_met_dates_; }
+
   /// The next few keys, which may be none. They are valid for as long as `states`.
   std::vector<swept_key> next(views::survey::reader& read, views::survey::key_states& states,
                               time_ms now);
@@ -53,6 +56,7 @@ private:
   std::string cursor_;                 ///< the last key that was visited
   std::optional<time_ms> times_after_; ///< no earlier time of the schedule is still to be visited
   bool is_done_ = false;
+  bool has_met_dates_ = false;
 };
 
 } // namespace tutti::engine

@@ -26,8 +26,13 @@ struct run_day {
   std::int64_t failed_keys = 0;
   std::int64_t stopped_keys = 0;
   std::int64_t scheduled_keys = 0;
+  std::int64_t unkeyed = 0; ///< instances since protocol 5 that count for no key of the day
+  bool has_expired_keys = false;
 
   std::int64_t total() const { return queued + running + succeeded + failed + stopped; }
+
+  /// Its records have expired, or its runs are from before protocol 5 and have none.
+  bool lacks_records() const { return has_expired_keys || (keys == 0 && total() > unkeyed); }
 
   void add(std::int64_t instance, time_state state);
   void remove(std::int64_t instance, time_state state);
@@ -35,16 +40,16 @@ struct run_day {
   template <class Self = run_day>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "queued", &Self::queued), field(2, "running", &Self::running),
-                      field(3, "succeeded", &Self::succeeded), field(4, "failed", &Self::failed),
-                      field(5, "stopped", &Self::stopped),
-                      field(6, "last_instance", &Self::last_instance),
-                      field(7, "last_succeeded", &Self::last_succeeded),
-                      field(8, "failed_instance", &Self::failed_instance),
-                      field(650, "keys", &Self::keys),
-                      field(651, "failed_keys", &Self::failed_keys),
-                      field(652, "stopped_keys", &Self::stopped_keys),
-                      field(653, "scheduled_keys", &Self::scheduled_keys));
+    return field_list(
+      field(1, "queued", &Self::queued), field(2, "running", &Self::running),
+      field(3, "succeeded", &Self::succeeded), field(4, "failed", &Self::failed),
+      field(5, "stopped", &Self::stopped), field(6, "last_instance", &Self::last_instance),
+      field(7, "last_succeeded", &Self::last_succeeded),
+      field(8, "failed_instance", &Self::failed_instance), field(650, "keys", &Self::keys),
+      field(651, "failed_keys", &Self::failed_keys),
+      field(652, "stopped_keys", &Self::stopped_keys),
+      field(653, "scheduled_keys", &Self::scheduled_keys), field(654, "unkeyed", &Self::unkeyed),
+      field(655, "has_expired_keys", &Self::has_expired_keys));
   }
 };
 

@@ -59,10 +59,16 @@ struct key_index {
   time_ms migration_time = 0;  ///< when the next instances are described; 0 = never
   std::int64_t stop_count = 0; ///< how often the whole queue was stopped
   std::int64_t missed_count = 0;
-  time_ms missed_time = 0; ///< when `missed_count` last grew
+  time_ms missed_time = 0;       ///< when `missed_count` last grew
   time_ms acknowledged_time = 0; ///< missed keys and gaps up to then need no attention
   std::vector<interval_progress> intervals{};
   std::vector<interval_gap> gaps{}; ///< the oldest first
+  /// How far the `input_partition` of any record is before or after the day of its key.
+  std::int64_t input_days_before = 0;
+  std::int64_t input_days_after = 0;
+  time_ms retention_ms = 0; ///< the option that the expiry times follow
+  /// After that option was lowered: the next row whose expiry time is planned again.
+  std::string expiry_cursor{};
 
   bool is_complete() const { return since != 0 && unmigrated == 0 && migrating == 0; }
 
@@ -80,7 +86,11 @@ struct key_index {
       field(11, "gaps", &Self::gaps), field(12, "due_floor", &Self::due_floor),
       field(13, "has_problems", &Self::has_problems),
       field(14, "migration_time", &Self::migration_time),
-      field(15, "acknowledged_time", &Self::acknowledged_time));
+      field(15, "acknowledged_time", &Self::acknowledged_time),
+      field(40, "input_days_before", &Self::input_days_before),
+      field(41, "input_days_after", &Self::input_days_after),
+      field(42, "retention_ms", &Self::retention_ms),
+      field(43, "expiry_cursor", &Self::expiry_cursor));
   }
 };
 

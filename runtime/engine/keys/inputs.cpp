@@ -109,4 +109,19 @@ void add_input(run_inputs& inputs, run_input input) {
     inputs.is_incomplete = true;
 }
 
+std::string input_partition(const key_record& record) {
+  std::string first;
+  if (!record.is_dated_by_inputs)
+    return first;
+  for (const auto& input : record.inputs.all)
+    for (const auto& param : input.params) {
+      auto value = model::key_text(param.second);
+      if (model::first_day_of_value(value))
+        return value;
+      if (first.empty())
+        first = std::move(value);
+    }
+  return first;
+}
+
 } // namespace tutti::engine

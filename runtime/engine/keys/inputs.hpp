@@ -21,4 +21,8 @@ std::vector<run_input> awaited_inputs(const model::signal_dependencies& dependen
 /// Adds an input, or replaces the one for the same events.
 void add_input(run_inputs& inputs, run_input input);
 
+/// The first date among the inputs of a record that is dated by them, or else their first value.
+/// Empty for other records.
+std::string input_partition(const key_record& record);
+
 } // namespace tutti::engine

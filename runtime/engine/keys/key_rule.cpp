@@ -4,9 +4,11 @@
 #include "runtime/cron/periods.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/engine/backfill/state.hpp"
+#include "runtime/engine/keys/date_uses.hpp"
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/run/spec.hpp"
+#include "runtime/engine/trigger/key_params.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -23,6 +25,7 @@ constexpr time_ms key_day_ms = 86'400'000;
 /// No param has these names.
 constexpr std::string_view derived_date_value = "#date";
 constexpr std::string_view start_day_value = "#started";
+constexpr std::string_view mixed_dates_value = "#mixed";
 
 std::string key_value_of(const model::param& param) {
   if (!param.literal)
@@ -221,8 +224,9 @@ std::optional<keyed_start> key_rule::dated_key(const run_spec& spec, bool is_dai
     return whole_day(*day);
   if (!run_ts) {
     // A start without a date does the work of today if the schedule fires once today.
-    const auto today = triggers.empty() || spec.signals ? std::nullopt
-                                                        : key_of_time(now, zone, triggers);
+    const auto today = triggers.empty() || spec.signals || has_requested_date(params)
+                         ? std::nullopt
+                         : key_of_time(now, zone, triggers);
     return today && today->key.kind == key_kind::day && today->is_scheduled ? today : std::nullopt;
   }
   const auto is_by_event = spec.initiator.type == model::initiator_type::signal;
@@ -234,14 +238,41 @@ std::optional<keyed_start> key_rule::dated_key(const run_spec& spec, bool is_dai
   return found;
 }
 
-std::optional<work_key> key_rule::undated_key(ordered_map<std::string>& values, time_ms now) const {
+/// Whether a start has the same dates as the scheduled run of that day, as far as the definition
+/// uses them.
+bool key_rule::has_dates_of_day(const model::param_map& params, std::int64_t day, time_ms now,
+                                const trigger_list& triggers) const {
+  std::optional<time_ms> planned;
+  for (const auto* trigger : triggers) {
+    const auto delay = trigger->times.delay_s() * 1000;
+    const auto next = trigger->times.next(local_start_of(trigger->zone, day) + delay - 1);
+    if (!planned && trigger->period == 0 && next
+        && local_day_of(trigger->zone, *next - delay) == day)
+      planned = *next - delay;
+  }
+  const auto run_ts = requested_run_ts(params);
+  // Before the scheduled time, the latest data interval is that of the day before.
+  if (run_ts || !has_requested_date(params))
+    return !planned || run_ts.value_or(now) >= *planned || !date_uses{definition_}.has_interval();
+  const auto utc_day = requested_day(params, "RUN_DATE");
+  return (!planned || !utc_day || *utc_day == *planned / key_day_ms)
+         && date_uses{definition_}.follow(params);
+}
+
+std::optional<work_key> key_rule::undated_key(ordered_map<std::string>& values, bool has_events,
+                                              time_ms now) const {
   const auto has_key = [&](const std::string& name) { return values.contains(name); };
   if (std::ranges::any_of(key_params_, has_key))
     return work_key{.kind = key_kind::values};
   if (!definition_.signal_triggers && std::ranges::none_of(definition_.steps, uses_signals))
     return std::nullopt;
+  const auto is_date = [](const auto& value) {
+    return model::first_day_of_value(value.second).has_value();
+  };
   // Only its built-in dates can tell it from other such starts.
-  if (values.empty())
+  if (values.empty()
+      || (!has_events && std::ranges::none_of(values, is_date)
+          && !date_uses{definition_}.is_empty()))
     values.set(std::string{start_day_value}, model::compact_date_of(now / key_day_ms));
   return work_key{.kind = key_kind::undated};
 }
@@ -257,7 +288,21 @@ std::optional<keyed_start> key_rule::key_of(const run_spec& spec, bool is_daily,
   if (!is_own_series)
     for (const auto& trigger : triggers_)
       triggers.push_back(&trigger);
-  auto found = dated_key(spec, is_daily, now, triggers);
+  // All days of a week or month do the same work.
+  const auto is_window
+    = triggers_.empty() && date_keys_.empty()
+      && std::ranges::any_of(long_window_keys(definition_),
+                             [&](const auto& key) { return spec.run_params.contains(key.first); });
+  auto found = is_window ? std::nullopt : dated_key(spec, is_daily, now, triggers);
+  if (found && found->key.kind == key_kind::day && !is_daily && date_keys_.empty()
+      && spec.initiator.type != model::initiator_type::time
+      && !has_dates_of_day(spec.run_params, found->key.time / key_day_ms, now, triggers)) {
+    found->is_scheduled = false;
+    if (has_requested_date(spec.run_params))
+      values.set(std::string{mixed_dates_value}, "dates");
+    else
+      found.reset();
+  }
   for (const auto& name : date_keys_) {
     const auto* value = values.find(name);
     const auto day = value ? model::day_of_key(*value) : std::nullopt;
@@ -271,7 +316,7 @@ std::optional<keyed_start> key_rule::key_of(const run_spec& spec, bool is_daily,
       for (const auto& [name, value] : params)
         values.set(signal + "." + name, model::key_text(value));
   if (!found)
-    if (auto key = undated_key(values, now))
+    if (auto key = undated_key(values, spec.signals.has_value(), now))
       found = keyed_start{.key = std::move(*key)};
   if (!found)
     return std::nullopt;
@@ -329,13 +374,17 @@ std::optional<model::run_interval> key_rule::interval_of_day(std::int64_t day,
   return model::run_interval{.run_ts = run_ts, .start = before->end, .end = last->end};
 }
 
-work_key restarted_key(work_key key, const model::param_map& changes, std::int64_t day) {
-  auto values = key.values;
-  for (auto& [name, value] : values)
-    if (const auto* param = changes.find(name))
-      value = key_value_of(*param);
+work_key key_rule::restarted_key(work_key key, const model::param_map& changes,
+                                 std::int64_t day) const {
+  const auto changed = values_of(changes);
+  ordered_map<std::string> values;
+  for (const auto& [name, value] : key.values)
+    if (const auto* current = changes.contains(name) ? changed.find(name) : &value)
+      values.set(name, *current);
   if (day != 0 && key.is_dated()) {
     const auto run_ts = requested_run_ts(changes);
+    if (!run_ts && !date_uses{definition_}.follow(changes))
+      values.set(std::string{mixed_dates_value}, "dates");
     if (key.kind != key_kind::time || !run_ts)
       key.kind = key_kind::day;
     key.time = key.kind == key_kind::day ? day * key_day_ms : *run_ts;

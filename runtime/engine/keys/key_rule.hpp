@@ -33,6 +33,9 @@ public:
   std::optional<keyed_start> key_of(const backfill_time& time, const model::param_map& params,
                                     bool is_daily) const;
 
+  /// The key with the values that a restart has changed. `day` is 0 unless it has moved the run.
+  work_key restarted_key(work_key key, const model::param_map& changes, std::int64_t day) const;
+
   /// The first scheduled key with the same values that is later than `key` and earlier than
   /// `until`.
   std::optional<work_key> scheduled_between(const work_key& key, const key_record& until) const;
@@ -60,16 +63,16 @@ private:
                                          const trigger_list& triggers) const;
   std::optional<keyed_start> dated_key(const run_spec& spec, bool is_daily, time_ms now,
                                        const trigger_list& triggers) const;
-  std::optional<work_key> undated_key(ordered_map<std::string>& values, time_ms now) const;
+  bool has_dates_of_day(const model::param_map& params, std::int64_t day, time_ms now,
+                        const trigger_list& triggers) const;
+  std::optional<work_key> undated_key(ordered_map<std::string>& values, bool has_events,
+                                      time_ms now) const;
 
   const model::workflow& definition_;
   std::vector<trigger_times> triggers_;
   std::vector<std::string> key_params_; ///< of all triggers of `start_on`
   std::vector<std::string> date_keys_;  ///< those of them that give a run its date
 };
-
-/// The key with the values that a restart has changed. `day` is 0 unless it has moved the run.
-work_key restarted_key(work_key key, const model::param_map& changes, std::int64_t day);
 
 /// The literal RUN_TS of a request.
 std::optional<time_ms> requested_run_ts(const model::param_map& params);

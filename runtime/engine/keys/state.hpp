@@ -190,6 +190,7 @@ struct key_record {
   std::string timezone{};
   std::optional<model::run_interval> interval{};
   bool has_request = false;
+  bool is_dated_by_inputs = false; ///< its start had no RUN_TS; see `input_partition`
 
   std::int64_t active_count = 0; ///< queued and running runs
   std::vector<key_run> active{}; ///< the newest few of them, the oldest first
@@ -245,7 +246,8 @@ struct key_record {
       field(21, "steps", &Self::steps), field(22, "waiters", &Self::waiters),
       field(23, "rerun_action", &Self::rerun_action),
       field(24, "rerun_instance", &Self::rerun_instance),
-      field(30, "may_follow_gap", &Self::may_follow_gap));
+      field(30, "may_follow_gap", &Self::may_follow_gap),
+      field(40, "is_dated_by_inputs", &Self::is_dated_by_inputs));
   }
 };
 
@@ -253,11 +255,13 @@ struct key_record {
 struct key_request {
   model::param_map run_params{};
   std::optional<run_signals> signals{};
+  std::optional<std::vector<model::tag>> runtime_tags{};
 
   template <class Self = key_request>
   static constexpr auto fields() {
     return field_list(model::field(1, "run_params", &Self::run_params),
-                      model::field(2, "signals", &Self::signals));
+                      model::field(2, "signals", &Self::signals),
+                      model::field(3, "runtime_tags", &Self::runtime_tags));
   }
 };
 

@@ -70,6 +70,14 @@ bool holds(const model::signal_match_param& wanted, const signal_value& found) {
   return false;
 }
 
+bool holds(const model::signal_match_param& wanted, const signal_value& found, date_match dates) {
+  const auto bound = dates == date_match::any_spelling && wanted.value
+                       ? model::day_of_key(model::key_text(*wanted.value))
+                       : std::nullopt;
+  const auto day = bound ? model::day_of_key(model::key_text(found)) : std::nullopt;
+  return day ? holds({signal_value{*bound}, wanted.op}, {*day}) : holds(wanted, found);
+}
+
 date_match date_match_of(const watch_signal& listener) {
   return listener.wants_repeats || listener.any_date_format ? date_match::any_spelling
                                                             : date_match::exact;
@@ -84,10 +92,7 @@ bool all_hold(const signal_conditions& wanted, const model::signal_values& found
               date_match dates) {
   return std::all_of(wanted.begin(), wanted.end(), [&](auto& x) {
     auto* value = found.find(x.first);
-    if (!value || dates == date_match::exact || x.second.op != signal_operator::equal)
-      return value && holds(x.second, *value);
-    return std::ranges::any_of(date_spellings(*value),
-                               [&](const auto& spelling) { return holds(x.second, spelling); });
+    return value && holds(x.second, *value, dates);
   });
 }
 
@@ -110,6 +115,20 @@ std::pair<std::string, std::string> index_range(const model::signal_match_param&
     default:
       return {at, behind};
   }
+}
+
+std::vector<std::pair<std::string, std::string>>
+date_index_ranges(const model::signal_match_param& wanted) {
+  std::vector<std::pair<std::string, std::string>> ranges;
+  for (const auto& spelling : date_spellings(*wanted.value))
+    ranges.push_back(index_range({spelling, wanted.op}));
+  std::ranges::sort(ranges);
+  // Only the two strings can overlap, and they come first.
+  if (ranges.size() > 1 && ranges[1].first < ranges[0].second) {
+    ranges[1].first = ranges[0].first;
+    ranges.erase(ranges.begin());
+  }
+  return ranges;
 }
 
 signal_operator mirrored(signal_operator op) {

@@ -18,8 +18,11 @@ bool holds(const model::signal_match_param& wanted, const model::signal_value& f
 
 enum class date_match : std::uint8_t {
   exact,        ///< as in Maestro
-  any_spelling, ///< `=` takes `20260105`, `"20260105"` and `"2026-01-05"` for one another
+  any_spelling, ///< `20260105`, `"20260105"` and `"2026-01-05"` are the same value
 };
+
+bool holds(const model::signal_match_param& wanted, const model::signal_value& found,
+           date_match dates);
 
 /// Only `wait_for` and `start_on` take any spelling.
 date_match date_match_of(const watch_signal& listener);
@@ -34,6 +37,10 @@ bool all_hold(const signal_conditions& wanted, const model::signal_values& found
 /// Keys of the form `index_text(value) + '\0' + more` whose values fulfil a condition: [first,
 /// second). @pre the condition is complete
 std::pair<std::string, std::string> index_range(const model::signal_match_param& wanted);
+
+/// The union of `index_range` for all spellings of a date: disjoint, and in ascending order.
+std::vector<std::pair<std::string, std::string>>
+date_index_ranges(const model::signal_match_param& wanted);
 
 /// The condition that `a` fulfils for `b` exactly when `b` fulfils `op` for `a`.
 model::signal_operator mirrored(model::signal_operator op);

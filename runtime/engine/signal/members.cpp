@@ -1,6 +1,5 @@
 #include "runtime/engine/signal/members.hpp"
 
-#include "runtime/cron/periods.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
@@ -26,6 +25,22 @@ result<cron::period_calendar> calendar_of_param(const model::partition_scheme& s
 }
 
 } // namespace
+
+std::optional<cron::period_calendar> calendar_of_scheme(const model::partition_scheme& scheme) {
+  const auto* dimension = scheme.time_dimension();
+  const auto calendar = dimension ? calendar_of_param(scheme, dimension->param) : error{};
+  return calendar ? std::optional{*calendar} : std::nullopt;
+}
+
+void normalize_hour(const model::partition_scheme& scheme, model::signal_values& params) {
+  const auto* dimension = scheme.time_dimension();
+  auto* value = dimension && dimension->period == model::period_unit::hour
+                  ? params.find(dimension->param)
+                  : nullptr;
+  if (const auto hours = value ? calendar_of_scheme(scheme) : std::nullopt)
+    if (const auto start = hours->parse(model::key_text(*value)))
+      value->v = hours->key(*start);
+}
 
 std::string rollup_progress::text() const {
   if (is_complete())
@@ -78,39 +93,61 @@ ordered_map<std::string> rollup::params_of(const rollup_member& member) const {
   return params;
 }
 
+/// Without those that a condition excludes.
+std::vector<std::string> rollup::values_of(const model::partition_dimension& list) const {
+  auto values = list.values;
+  if (const auto* condition = conditions_.find(list.param))
+    std::erase_if(values, [&](const std::string& value) {
+      return std::ranges::none_of(model::spellings_of_key({value}), [&](const auto& spelling) {
+        return holds(*condition, spelling, date_match::any_spelling);
+      });
+    });
+  return values;
+}
+
+result<std::size_t> rollup::count(const model::day_window& window) const {
+  std::size_t total = 1;
+  if (!window_param_.empty()) {
+    const auto calendar = calendar_of_param(scheme_, window_param_);
+    if (!calendar)
+      return calendar.error();
+    total = calendar->count_in(window);
+  }
+  for (const auto* list : lists_)
+    total *= conditions_.contains(list->param) ? values_of(*list).size() : list->values.size();
+  if (total > model::rollup_members_max)
+    return bad_request(fmt::format("its key consists of more than {} partitions; roll up in two "
+                                   "workflows, or make a dimension a key",
+                                   model::rollup_members_max));
+  return total;
+}
+
+bool rollup::is_first(const model::day_window& window, const rollup_member& member) const {
+  rollup_member first;
+  if (const auto calendar = window_param_.empty() ? std::nullopt : calendar_of_scheme(scheme_))
+    first.push_back(calendar->key(calendar->start_of_day(window.first)));
+  for (const auto* list : lists_)
+    if (const auto values = values_of(*list); !values.empty())
+      first.push_back(values.front());
+  return member == first;
+}
+
 result<std::vector<rollup_member>> rollup::members(const model::day_window& window) const {
-  std::vector<rollup_member> all(1);
+  const auto total = count(window);
+  if (!total)
+    return total.error();
+  std::vector<rollup_member> all(std::min<std::size_t>(*total, 1));
   const auto extend = [&](const std::vector<std::string>& values) {
-    if (all.size() * values.size() > model::rollup_members_max)
-      return false;
     std::vector<rollup_member> longer;
     for (const auto& member : all)
       for (const auto& value : values)
         longer.emplace_back(member).push_back(value);
     all = std::move(longer);
-    return true;
   };
-  auto fits = true;
-  if (!window_param_.empty()) {
-    const auto calendar = calendar_of_param(scheme_, window_param_);
-    if (!calendar)
-      return calendar.error();
-    fits = extend(calendar->keys_in(window));
-  }
-  for (const auto* dimension : lists_) {
-    auto values = dimension->values;
-    if (const auto* condition = conditions_.find(dimension->param))
-      std::erase_if(values, [&](const std::string& value) {
-        return std::ranges::none_of(model::spellings_of_key({value}), [&](const auto& spelling) {
-          return holds(*condition, spelling);
-        });
-      });
-    fits = fits && extend(values);
-  }
-  if (!fits)
-    return bad_request(fmt::format("its key consists of more than {} partitions; roll up in two "
-                                   "workflows, or make a dimension a key",
-                                   model::rollup_members_max));
+  if (const auto calendar = window_param_.empty() ? std::nullopt : calendar_of_scheme(scheme_))
+    extend(calendar->keys_in(window));
+  for (const auto* list : lists_)
+    extend(values_of(*list));
   return all;
 }
 

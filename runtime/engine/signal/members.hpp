@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/cron/periods.hpp"
 #include "runtime/engine/messages/signal.hpp"
 #include "runtime/model/signals/windows.hpp"
 
@@ -9,6 +10,12 @@
 #include <vector>
 
 namespace tutti::engine {
+
+/// Nothing unless the scheme has a period.
+std::optional<cron::period_calendar> calendar_of_scheme(const model::partition_scheme& scheme);
+
+/// Rewrites a declared hour as `period_calendar::key` does, so that it starts with its local date.
+void normalize_hour(const model::partition_scheme& scheme, model::signal_values& params);
 
 /// One partition of a rollup: a value for each of its dimensions.
 using rollup_member = std::vector<std::string>;
@@ -46,10 +53,18 @@ public:
   /// @param window is ignored without a window param
   result<std::vector<rollup_member>> members(const model::day_window& window) const;
 
+  /// The size of `members`, with the same errors.
+  result<std::size_t> count(const model::day_window& window) const;
+
+  /// Whether it is the first of `members`.
+  bool is_first(const model::day_window& window, const rollup_member& member) const;
+
   result<rollup_progress> progress(const model::day_window& window,
                                    const std::function<bool(const rollup_member&)>& has) const;
 
 private:
+  std::vector<std::string> values_of(const model::partition_dimension& list) const;
+
   const model::partition_scheme& scheme_;
   std::string window_param_;
   signal_conditions conditions_;

@@ -87,8 +87,10 @@ public:
     const auto listener = read_row<watch_signal>(key);
     if (!listener)
       return listener.error();
-    if (*listener && (*listener)->wants_repeats)
+    if (*listener && (*listener)->wants_repeats) {
       --mem_.state.repeat_listeners;
+      mem_.state.had_repeat_listener = all_speak(protocol_5, ctx_);
+    }
     if (*listener)
       remove(std::move(key));
     return unit{};
@@ -188,7 +190,8 @@ private:
       return known.error();
     if (known->producer == request.producer)
       return tell_known(request, event, number);
-    if (mem_.state.repeat_listeners == 0 && request.chain.empty()) {
+    if (mem_.state.repeat_listeners == 0 && !mem_.state.had_repeat_listener
+        && request.chain.empty()) {
       known->producer = request.producer;
       known->refresh_time = ctx_.now;
       write_row(rows::signal_instance(mem_.name(), number), *known);

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/signal/match.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 
 #include <algorithm>
 
@@ -38,6 +39,20 @@ leading(const signal_conditions& conditions) {
   if (found == conditions.end())
     found = conditions.begin();
   return found == conditions.end() ? nullptr : &*found;
+}
+
+/// Adds the listeners that only another spelling of a date meets. No listener is in two ranges.
+void add_other_listeners(const std::string& prefix, const model::signal_match_param& date,
+                         std::vector<key_range>& out) {
+  const auto own = index_range(date);
+  for (auto range : date_index_ranges(date)) {
+    if (range.first == own.first)
+      range.first = own.second;
+    else if (range.second == own.second)
+      range.second = own.first;
+    if (range.first < range.second)
+      out.push_back(behind(prefix, range));
+  }
 }
 
 } // namespace
@@ -96,6 +111,14 @@ key_range signal_values(std::string_view name, std::string_view param,
   return behind(param_prefix(name, param), index_range(wanted));
 }
 
+std::vector<key_range> signal_dates(std::string_view name, std::string_view param,
+                                    const model::signal_match_param& wanted) {
+  auto ranges = date_index_ranges(wanted);
+  for (auto& range : ranges)
+    range = behind(param_prefix(name, param), range);
+  return ranges;
+}
+
 std::vector<key_range> signal_listeners(std::string_view name, const model::signal_values& params) {
   std::vector<key_range> out{range_of_prefix(listener_prefix(name, {}, signal_operator::equal))};
   for (auto& [param, value] : params)
@@ -107,6 +130,11 @@ std::vector<key_range> signal_listeners(std::string_view name, const model::sign
       if (spelling != value)
         out.push_back(behind(listener_prefix(name, param, signal_operator::equal),
                              index_range({spelling, signal_operator::equal})));
+  for (auto& [param, value] : params)
+    if (model::day_of_key(model::key_text(value)))
+      for (auto op : operators)
+        if (op != signal_operator::equal)
+          add_other_listeners(listener_prefix(name, param, op), {value, mirrored(op)}, out);
   return out;
 }
 

@@ -39,6 +39,9 @@ key_range signal_instances(std::string_view name, std::int64_t last);
 /// Entries of v whose value fulfils a condition.
 key_range signal_values(std::string_view name, std::string_view param,
                         const model::signal_match_param& wanted);
+/// The same for `date_match::any_spelling`, in ascending order. They may have further entries.
+std::vector<key_range> signal_dates(std::string_view name, std::string_view param,
+                                    const model::signal_match_param& wanted);
 /// The listeners that an instance with these params may concern, range by range.
 std::vector<key_range> signal_listeners(std::string_view name, const model::signal_values& params);
 /// Candidates of a trigger, of one signal or, if the name is empty, of all.

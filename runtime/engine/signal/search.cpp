@@ -26,12 +26,11 @@ std::vector<list> lists_of(const watch_signal& what, std::int64_t newest, const 
   std::vector<list> out{{{rows::signal_instances(name, newest)}, true}};
   for (auto& [param, wanted] : what.conditions) {
     const auto is_equality = wanted.op == model::signal_operator::equal;
-    const auto has_spellings = is_equality && date_match_of(what) == date_match::any_spelling;
     auto& next = out.emplace_back();
-    for (const auto& value :
-         has_spellings ? date_spellings(*wanted.value) : std::vector{*wanted.value})
-      next.keys.push_back(rows::signal_values(name, param, {value, wanted.op}));
-    std::sort(next.keys.rbegin(), next.keys.rend());
+    next.keys = date_match_of(what) == date_match::any_spelling
+                  ? rows::signal_dates(name, param, wanted)
+                  : std::vector{rows::signal_values(name, param, wanted)};
+    std::ranges::reverse(next.keys);
     next.by_number = is_equality && next.keys.size() == 1;
   }
   return out;

@@ -25,6 +25,7 @@ struct signal_state {
   /// When the timer fires that forgets the oldest ones; 0 = there is none.
   std::int64_t forget_due = 0;
   std::int64_t repeat_listeners = 0; ///< listeners with `wants_repeats`
+  bool had_repeat_listener = false;  ///< one has left, and may return to read what it has missed
 
   bool operator==(const signal_state&) const = default;
 
@@ -36,7 +37,8 @@ struct signal_state {
                       field(4, "told_behind", &self::told_behind),
                       field(5, "telling", &self::telling), field(6, "listeners", &self::listeners),
                       field(7, "oldest", &self::oldest), field(8, "forget_due", &self::forget_due),
-                      field(330, "repeat_listeners", &self::repeat_listeners));
+                      field(330, "repeat_listeners", &self::repeat_listeners),
+                      field(660, "had_repeat_listener", &self::had_repeat_listener));
   }
 };
 

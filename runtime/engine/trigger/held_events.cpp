@@ -58,6 +58,17 @@ result<std::vector<held_events::entry>> held_events::list_back(const std::string
   return found;
 }
 
+result<bool> held_events::has_at_least(const std::string& signal, std::string_view prefix,
+                                       std::size_t count) const {
+  const auto [from, to] = rows::range_of_prefix(index_prefix(signal, prefix));
+  std::size_t found = 0;
+  const auto scanned
+    = rows_.scan(from, to, [&](std::string_view, std::string_view) { return ++found < count; });
+  if (!scanned)
+    return scanned.error();
+  return found >= count;
+}
+
 result<std::optional<held_events::event>> held_events::read(const std::string& signal,
                                                             std::int64_t seq_id) const {
   auto row = read_row<trigger_candidate>(rows_, rows::trigger_candidate(workflow_id_, uuid_, signal,

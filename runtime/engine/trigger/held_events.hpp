@@ -39,6 +39,9 @@ public:
   result<std::vector<entry>> list_back(const std::string& signal, std::string_view prefix,
                                        std::size_t count) const;
 
+  result<bool> has_at_least(const std::string& signal, std::string_view prefix,
+                            std::size_t count) const;
+
   /// Nothing if a view reads while the trigger replaces the event.
   result<std::optional<event>> read(const std::string& signal, std::int64_t seq_id) const;
 

@@ -75,9 +75,9 @@ void take_date_from_key(run_spec& spec, const model::workflow& definition, const
                         model::make_param(model::value{start_of_key_day(*day, definition)}));
 }
 
-/// Sets a key param that has no default, or a fixed one, to the date of the run.
+/// Sets a key param that has no default, or a fixed one, to the period of the run's date.
 void take_key_from_date(run_spec& spec, const model::workflow& definition, const std::string& key,
-                        time_ms now) {
+                        model::period_unit period, time_ms now) {
   const auto* declared = definition.params ? definition.params->find(key) : nullptr;
   const auto* run_ts = spec.run_params.find("RUN_TS");
   const auto* time = run_ts && run_ts->literal ? run_ts->literal->as<std::int64_t>() : nullptr;
@@ -89,7 +89,9 @@ void take_key_from_date(run_spec& spec, const model::workflow& definition, const
   constexpr std::int64_t last_day = 84'000;
   const auto day = (time ? *time : now) / 1000 / key_day_s;
   if (day >= 0 && day <= last_day)
-    spec.run_params.set(key, model::make_param(format_date_key(day, declared, {})));
+    spec.run_params.set(key, model::make_param(period == model::period_unit::day
+                                                 ? format_date_key(day, declared, {})
+                                                 : model::value{model::window_key(period, day)}));
 }
 
 } // namespace
@@ -121,6 +123,22 @@ void restrict_announced_params(run_spec& spec, const model::workflow& definition
     }
 }
 
+ordered_map<model::period_unit> long_window_keys(const model::workflow& definition) {
+  ordered_map<model::period_unit> keys;
+  if (!definition.signal_triggers)
+    return keys;
+  for (const auto& trigger : *definition.signal_triggers) {
+    if (!trigger.key_params)
+      continue;
+    for (const auto& [signal, entry] : *trigger.definitions)
+      for (std::size_t i = 0; entry.within && i < entry.join_keys->size(); ++i)
+        if (const auto period = model::window_of_param(entry, (*entry.join_keys)[i]);
+            period > model::period_unit::day)
+          keys.set(trigger.key_params->at(i), *period);
+  }
+  return keys;
+}
+
 void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now) {
   if (spec.is_child || !definition.signal_triggers)
     return;
@@ -133,7 +151,10 @@ void align_run_date(run_spec& spec, const model::workflow& definition, time_ms n
       take_date_from_key(spec, definition, key);
   for (const auto& key : keys)
     if (!spec.run_params.contains(key) && !model::is_built_in_date_key(key))
-      take_key_from_date(spec, definition, key, now);
+      take_key_from_date(spec, definition, key, model::period_unit::day, now);
+  for (const auto& [key, period] : long_window_keys(definition))
+    if (!spec.run_params.contains(key))
+      take_key_from_date(spec, definition, key, period, now);
 }
 
 } // namespace tutti::engine

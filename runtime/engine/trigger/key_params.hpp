@@ -12,6 +12,9 @@ model::param_map key_params_of(const model::signal_trigger& trigger, const trigg
 /// its `allowed_params`.
 void restrict_announced_params(run_spec& spec, const model::workflow& definition);
 
+/// The keys of the rollups to weeks and months.
+ordered_map<model::period_unit> long_window_keys(const model::workflow& definition);
+
 /// Keeps `RUN_TS` and the date key of `start_on` in agreement: a start that sets one of them gets
 /// the other. So a signal, a backfill and a manual start produce the same run for a date.
 void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now);

@@ -92,6 +92,16 @@ result<input_events> events_of_key(const held_events& events, const join_input& 
   return found;
 }
 
+/// A test for `events_of_key` that does not enumerate the members.
+result<bool> has_enough_events(const held_events& events, const join_input& input,
+                               const join_key& key) {
+  if (input.members.is_trivial())
+    return true;
+  const auto total = input.members.count(input.window_of(key));
+  return total ? events.has_at_least(input.name, encode_join_key(key, input.key_size()), *total)
+               : result<bool>{false};
+}
+
 /// One call of `join_event`.
 class key_joiner {
 public:
@@ -101,6 +111,10 @@ public:
 
   /// Adds a match if the key has all its events.
   status complete(const join_key& key) {
+    for (const auto& signal : trigger_.signals)
+      if (const auto enough = has_enough_events(events_, {trigger_, signal}, key);
+          !enough || !*enough)
+        return enough ? status{unit{}} : enough.error();
     std::vector<input_events> all;
     for (const auto& signal : trigger_.signals) {
       auto found = events_of_key(events_, {trigger_, signal}, key);
@@ -175,9 +189,10 @@ private:
   std::size_t bytes_ = 0;
 };
 
-/// Replaces the event of the same partition. False if that one is newer.
+/// Replaces the event of the same partition. False if its keys need no visit: that one is newer, or
+/// it is the same and another member stands for the rollup.
 result<bool> hold_event(held_events& events, const signal_came& event, std::string join,
-                        time_ms now) {
+                        bool is_first_member, time_ms now) {
   const auto previous = events.find(event.name, join + '\0');
   // Another declaration has given this event another place.
   const auto moved = event.replayed_time != 0 ? events.read(event.name, event.seq_id)
@@ -185,7 +200,7 @@ result<bool> hold_event(held_events& events, const signal_came& event, std::stri
   if (!previous || !moved)
     return previous ? moved.error() : previous.error();
   if (*previous && (*previous)->seq_id == event.seq_id)
-    return true;
+    return is_first_member;
   if (*moved)
     events.erase(event.name, **moved);
   if (*previous && (*previous)->seq_id > event.seq_id)
@@ -225,10 +240,13 @@ bool has_keys(const model::signal_trigger& trigger) {
   return trigger.key_params && !trigger.key_params->empty();
 }
 
+bool is_rollup(const trigger_state& trigger, const std::string& signal) {
+  return !input_named(trigger, signal).members.is_trivial();
+}
+
 bool is_keyed_join(const trigger_state& trigger) {
   return has_keys(trigger.definition)
-         && (trigger.signals.size() > 1
-             || !join_input{trigger, trigger.signals.front()}.members.is_trivial());
+         && (trigger.signals.size() > 1 || is_rollup(trigger, trigger.signals.front().name));
 }
 
 result<std::vector<std::string>> event_key(const model::signal_trigger& trigger,
@@ -268,7 +286,7 @@ status check_rollup_member(const trigger_state& trigger, const signal_came& even
   const auto member = input.members.member_of(event.params);
   const auto key = member ? event_key(trigger.definition, event.name, event.params)
                           : member.error();
-  const auto all = key ? input.members.members(input.window_of(*key)) : key.error();
+  const auto all = key ? input.members.count(input.window_of(*key)) : key.error();
   return all ? status{unit{}} : all.error();
 }
 
@@ -277,7 +295,8 @@ result<join_page> join_event(const std::string& workflow_id, const trigger_state
   const auto& event = request.event;
   held_events events{workflow_id, trigger.uuid, *ctx.rows};
   const auto key = event_key(trigger.definition, event.name, event.params);
-  const auto member = input_named(trigger, event.name).members.member_of(event.params);
+  const auto input = input_named(trigger, event.name);
+  const auto member = input.members.member_of(event.params);
   // The declaration has changed since the first page, and the events are being read again.
   if (!key || !member)
     return join_page{};
@@ -287,7 +306,7 @@ result<join_page> join_event(const std::string& workflow_id, const trigger_state
     is_newest
       = hold_event(events, event,
                    encode_join_key(*key, key->size()) + encode_join_key(*member, member->size()),
-                   ctx.now);
+                   input.members.is_first(input.window_of(*key), *member), ctx.now);
   else if (const auto held = events.read(event.name, event.seq_id); !held || !*held)
     is_newest = held ? result<bool>{false} : held.error();
   if (!is_newest)

@@ -15,6 +15,9 @@ namespace tutti::engine {
 /// Whether it is a trigger of `start_on` with at least one key.
 bool has_keys(const model::signal_trigger& trigger);
 
+/// Whether a key needs several events of this signal. @pre the trigger has keys
+bool is_rollup(const trigger_state& trigger, const std::string& signal);
+
 /// Whether a key of the trigger needs several events: of several signals, or of a rollup.
 bool is_keyed_join(const trigger_state& trigger);
 

@@ -4,6 +4,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/signal/event_text.hpp"
 #include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/signal/members.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/trigger/entity.hpp"
 #include "runtime/engine/trigger/keyed_join.hpp"
@@ -89,19 +90,24 @@ public:
       return;
     auto& trigger = mem_.triggers.at(notice.token);
     if (notice.partitions) {
+      const auto was_rollup = is_rollup(trigger, notice.name);
       signal->partitions = *notice.partitions;
       write(trigger);
+      if (!was_rollup && !is_rollup(trigger, notice.name))
+        return;
     }
     replay(trigger, notice.name, notice.last);
   }
 
-  status on(const signal_came& x) {
+  status on(signal_came x) {
     auto* signal = find(x.token, x.name);
     // Of a subscription before this one, or passed over by a match.
     if (!signal || !signal->watched || x.seq_id <= signal->used
         || (x.replayed_time == 0 && x.seq_id <= signal->since))
       return unit{};
     auto& trigger = mem_.triggers.at(x.token);
+    if (trigger.definition.definitions->find(x.name)->within)
+      normalize_hour(signal->partitions, x.params);
     if (const auto usable = check_event(trigger, x); !usable) {
       if (x.replayed_time == 0)
         drop_event(trigger, x, usable.error().message);
@@ -361,7 +367,9 @@ private:
       return;
     request->signals->events = std::move(match.events);
     send(workflow_entity(workflow_id()),
-         offer_key{.start = std::move(*request), .is_missed = is_missed, .event_time = match.time});
+         offer_key{.start = std::move(*request),
+                   .is_missed = is_missed,
+                   .event_time = event.replayed_time != 0 ? match.time : 0});
   }
 
   /// An error says why the event cannot start a run.

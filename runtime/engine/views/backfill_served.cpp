@@ -1,3 +1,5 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/engine/index/run_days.hpp"
 #include "runtime/engine/keys/key_rule.hpp"
 #include "runtime/engine/run/run_date.hpp"
@@ -117,7 +119,8 @@ private:
     return unit{};
   }
 
-  /// A time whose request ID is taken cannot get another instance.
+  /// A time whose request ID is taken cannot get another instance. This also covers the times that
+  /// have no key of their own: those of a named backfill, and all before protocol 5.
   status find_by_request_id(backfill_slot& slot) {
     const auto known = read_row<rows::run_reference>(reader_,
                                                      rows::request(id_, slot.time.request_id));
@@ -138,6 +141,9 @@ private:
 
   status warn_about_days() {
     std::map<std::int64_t, bool> has_other_key;
+    std::map<std::int64_t, std::int64_t> served;
+    for (const auto& slot : plan_.slots)
+      served[day_of(slot)] += slot.served ? 1 : 0;
     for (const auto& slot : plan_.slots) {
       const auto day = day_of(slot);
       if (!slot.missing() || has_other_key.contains(day))
@@ -146,7 +152,20 @@ private:
       if (!counts)
         return counts.error();
       has_other_key[day] = *counts && is_whole_day(slot) && (*counts)->keys > keys_by_day_[day];
+      if (!*counts || !is_whole_day(slot) || (*counts)->total() - (*counts)->unkeyed <= served[day])
+        continue;
+      if (!plan_.workflow.keys.is_complete() && !plan_.asked.daily)
+        return with_reason(
+          {ec::unavailable,
+           "cannot determine whether " + slot.time.label
+             + " has run, because the runs from before the upgrade have not all been indexed yet; "
+               "try again after the upgrade, or give the backfill a name"},
+          error_reason::upgrade_pending);
+      has_unrecorded_run_[day] = (*counts)->lacks_records() && (*counts)->succeeded > 0;
     }
+    warn([&](const backfill_slot& slot) { return has_unrecorded_run_[day_of(slot)]; },
+         "a run has succeeded for that day, and has no record; retention has removed that run, or "
+         "it is from before the upgrade");
     warn([&](const backfill_slot& slot) { return has_other_key[day_of(slot)]; },
          "the same day already has a run for another time, or with other params");
     return unit{};
@@ -170,10 +189,6 @@ private:
                                + " runs, so it will remove runs of this backfill and their logs");
     if (!plan_.variant.empty())
       return unit{};
-    if (!keys.is_complete()
-        && plan_.workflow.latest_instance_id > plan_.workflow.deleted_instance_id)
-      warn([](const backfill_slot&) { return true; },
-           "the runs from before the upgrade have not all been indexed yet");
     if (plan_.asked.daily || retention.cursor <= plan_.workflow.deleted_instance_id)
       return unit{};
     const auto schedule = read_schedule(from_, id_);
@@ -188,7 +203,8 @@ private:
       warn(
         [&](const backfill_slot& slot) {
           const auto time = slot.time.run_ts;
-          return time > (*schedule)->subscribed && time < (*schedule)->due && !is_in_gap(time);
+          return !has_unrecorded_run_[day_of(slot)] && time > (*schedule)->subscribed
+                 && time < (*schedule)->due && !is_in_gap(time);
         },
         "the schedule probably ran it, and retention has removed that run");
     return unit{};
@@ -210,6 +226,7 @@ private:
   backfill_plan& plan_;
   key_rule rule_;
   std::map<std::int64_t, std::int64_t> keys_by_day_; ///< of the slots that have had a run
+  std::map<std::int64_t, bool> has_unrecorded_run_;  ///< by day
 };
 
 } // namespace

@@ -38,6 +38,8 @@ std::map<std::int64_t, run_day> key_counts_by_day(key_ledger& ledger) {
         before != now) {
       add(before, -1);
       add(now, 1);
+      if (!entry.current)
+        changes[before.front()].has_expired_keys = true;
     }
   return changes;
 }
@@ -55,6 +57,7 @@ status workflow_processor::count_run_days() {
   if (mem_.state.trial)
     return unit{};
   std::map<std::int64_t, std::vector<change>> changes;
+  auto key_changes = key_counts_by_day(keys_);
   for (auto& [run, summary] : summaries_) {
     const auto state = time_state_of(summary);
     if (summary.day == 0 || summary.counted_as == state)
@@ -69,11 +72,13 @@ status workflow_processor::count_run_days() {
       if (*previous && (*previous)->day != 0)
         changes[(*previous)->day].push_back(
           {.instance = run.first, .state = (*previous)->counted_as});
+    } else if (keeps_records()) {
+      const auto* record = keys_.find(summary.key);
+      key_changes[summary.day].unkeyed += record && record->key.names_same_work() ? 0 : 1;
     }
     changes[summary.day].push_back({.instance = run.first, .state = state, .added = true});
     summary.counted_as = state;
   }
-  auto key_changes = key_counts_by_day(keys_);
   for (const auto& entry : key_changes)
     changes.try_emplace(entry.first);
   for (const auto& [day, day_changes] : changes) {
@@ -92,6 +97,8 @@ status workflow_processor::count_run_days() {
     counts.failed_keys += of_keys.failed_keys;
     counts.stopped_keys += of_keys.stopped_keys;
     counts.scheduled_keys += of_keys.scheduled_keys;
+    counts.unkeyed += of_keys.unkeyed;
+    counts.has_expired_keys = counts.has_expired_keys || of_keys.has_expired_keys;
     write_row(std::move(key), counts);
   }
   return unit{};

@@ -11,12 +11,17 @@ void workflow_processor::on(const signals_dropped& x) {
   auto& state = mem_.state;
   if (state.latest_version == 0)
     return;
-  // A rerun is meant to announce its partitions again. A trigger that misses them says so itself.
+  // A repair is meant to announce its partitions again. A trigger that misses them says so itself.
   if (const auto run = x.step_id.empty() ? std::optional<run_summary>{}
                                          : summary_of({x.instance_id, x.run_id});
-      run && *run)
+      run && *run) {
     if (const auto* key = keys_.find((*run)->key); key && key->rerun_instance == x.instance_id)
       return;
+    const auto backfill = (*run)->backfill_id != 0 ? backfills_.find((*run)->backfill_id)
+                                                   : result<backfill_record*>{nullptr};
+    if (backfill && *backfill && !(*backfill)->spec.variant.empty())
+      return;
+  }
   if (!state.drops || state.drops->last_time + signal_drops_shown_ms <= ctx_.now) {
     state.drops = signal_drops{.first_time = ctx_.now};
     write_bytes(rows::facet_of(facet::dropped_signals, {}, state.workflow_id), {});

@@ -19,13 +19,19 @@ std::uint64_t key_hash(const std::string& workflow_id, const key_record& record)
   return stable_hash(record.key.id(), stable_hash(workflow_id));
 }
 
+bool is_still_running(const key_record& record, const announcing_run& run) {
+  return std::ranges::any_of(record.active, [&](const key_run& active) {
+    return active.instance_id == run.instance_id && active.run_id == run.run_id;
+  });
+}
+
 } // namespace
 
 status workflow_processor::on(const follow_key& request) {
   const auto& id = mem_.state.workflow_id;
   auto key = request.key;
-  if (key.empty()) {
-    auto found = read_key_of_instance(*ctx_.rows, id, request.instance_id);
+  if (key.empty() && request.run) {
+    auto found = read_key_of_instance(*ctx_.rows, id, request.run->instance_id);
     if (!found)
       return found.error();
     key = std::move(*found);
@@ -39,11 +45,18 @@ status workflow_processor::on(const follow_key& request) {
       record->links.path = notice_path(*record);
   }
   auto path = record ? record->links.path : std::vector<std::uint64_t>{};
-  if (!request.is_cancelled && (!path.empty() || !request.key.empty()))
+  const auto run = record && request.run && is_still_running(*record, *request.run) ? request.run
+                                                                                    : std::nullopt;
+  if (run && run->wait_until == 0)
+    path.clear();
+  // A consumer that names the key is waiting for it already.
+  const auto is_news = path.empty() ? !request.key.empty() : request.run.has_value();
+  if (!request.is_cancelled && is_news)
     send(workflow_entity(request.consumer.workflow_id),
          producer_changed{.key = request.consumer.key,
                           .producer = {.workflow_id = id, .key = key},
-                          .path = std::move(path)});
+                          .path = std::move(path),
+                          .run = run});
   return unit{};
 }
 
@@ -71,6 +84,9 @@ status workflow_processor::on(const producer_changed& notice) {
   links.hold_count += (is_held ? 1 : 0) - (was_held ? 1 : 0);
   if (links.hold_count > 0 && links.recheck_time == 0)
     links.recheck_time = ctx_.now + producer_recheck_ms;
+  if (is_held && notice.run)
+    links.recheck_time = std::min(links.recheck_time,
+                                  std::max(notice.run->wait_until, ctx_.now + 1));
   if (links.hold_count == 0)
     links.recheck_time = 0;
   // The event of that producer may still be on its way.
@@ -81,12 +97,21 @@ status workflow_processor::on(const producer_changed& notice) {
 
 void workflow_processor::recheck_producers(key_record& record) {
   const key_ref consumer{.workflow_id = mem_.state.workflow_id, .key = record.key.id()};
+  const auto now = std::max(ctx_.now, record.links.recheck_time);
+  auto next = now + producer_recheck_ms;
   for (const auto& row :
-       keys_.page_of_prefix(key_row_of(key_row::hold, record), notices_per_decision))
-    if (const auto hold = keys_.decode<producer_changed>(row))
+       keys_.page_of_prefix(key_row_of(key_row::hold, record), notices_per_decision)) {
+    auto hold = keys_.decode<producer_changed>(row);
+    if (hold && hold->run && hold->run->wait_until > now) {
+      next = std::min(next, hold->run->wait_until);
+    } else if (hold) {
+      if (hold->run)
+        hold->run->wait_until = 0;
       send(workflow_entity(hold->producer.workflow_id),
-           follow_key{.consumer = consumer, .key = hold->producer.key});
-  record.links.recheck_time = ctx_.now + producer_recheck_ms;
+           follow_key{.consumer = consumer, .run = hold->run, .key = hold->producer.key});
+    }
+  }
+  record.links.recheck_time = next;
 }
 
 /// Empty if the key is at rest, and nothing upstream is at work.

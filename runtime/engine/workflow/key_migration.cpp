@@ -13,6 +13,18 @@ constexpr std::int64_t migrated_instances_per_slice = 20;
 /// A run that cannot be loaded must not keep the others from their records.
 constexpr time_ms migration_response_wait_ms = 60'000;
 
+/// Moves a start to the date and the values that its restarts have set.
+void follow_restarts(keyed_start& start, run_spec& spec, const key_rule& rule,
+                     const model::param_map& changes, std::int64_t day) {
+  auto key = rule.restarted_key(start.key, changes, has_requested_date(changes) ? day : 0);
+  if (key == start.key)
+    return;
+  start.is_scheduled = start.is_scheduled && key.series == start.key.series;
+  start.key = std::move(key);
+  for (const auto& [name, param] : changes)
+    spec.run_params.set(name, param);
+}
+
 } // namespace
 
 /// What a workflow does once, when it first meets protocol 5.
@@ -20,6 +32,7 @@ status workflow_processor::begin_records() {
   auto& state = mem_.state;
   auto& index = state.keys;
   index.since = std::max<time_ms>(ctx_.now, 1);
+  index.retention_ms = ctx_.options->partition_retention_ms;
   if (state.signal_triggers && state.active_version != 0 && index.listening_since == 0) {
     const auto definition = definition_of(state.active_version);
     if (!definition)
@@ -92,7 +105,7 @@ status workflow_processor::on(const run_described& response) {
 
 status workflow_processor::migrate_instance(const run_described& response,
                                             const instance_runs& runs) {
-  const auto& spec = *response.first_run;
+  auto spec = *response.first_run;
   const auto definition = definition_of(spec.version_id);
   const auto backfill = spec.backfill_id != 0 ? backfills_.find(spec.backfill_id)
                                               : result<backfill_record*>{nullptr};
@@ -107,8 +120,10 @@ status workflow_processor::migrate_instance(const run_described& response,
     // This enters it into the calendar.
     summaries_[runs.back().first] = marked;
   }
-  const auto start = key_rule{workflow}.key_of(spec, *backfill && (*backfill)->spec.daily,
-                                               spec.create_time);
+  const key_rule rule{workflow};
+  auto start = rule.key_of(spec, *backfill && (*backfill)->spec.daily, spec.create_time);
+  if (start)
+    follow_restarts(*start, spec, rule, response.changes, marked.day);
   open_records(start, spec, marked, workflow);
   if (marked.key.empty() && marked.past_key.empty())
     return unit{};

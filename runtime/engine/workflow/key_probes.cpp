@@ -16,13 +16,20 @@ constexpr std::int64_t probe_round_share = 16'384;
 constexpr std::size_t probe_path_max = 50;
 /// Beyond that, a key probes only its signals.
 constexpr std::size_t probed_producers_max = 200;
-/// Only for a probe that is lost with a workflow that is being deleted.
+/// A probe is lost if a workflow on its way is being deleted. It is then sent again.
 constexpr time_ms probe_timeout_ms = 60'000;
-/// A signal that never catches up must not keep a key from running.
+/// A signal that never catches up, or a shard that never responds, must not keep a key from
+/// running.
 constexpr std::int64_t early_probe_rounds_max = 20;
 constexpr time_ms early_probe_pause_ms = 100;
 
 } // namespace
+
+void workflow_processor::end_key_pause(key_links& links) {
+  links.paused_until = 0;
+  if (std::exchange(links.probe_share, 0) != 0 && ++links.early_rounds < early_probe_rounds_max)
+    links.needs_probe = true;
+}
 
 /// False if there is nothing to wait for.
 bool workflow_processor::begin_probe(key_record& record) {

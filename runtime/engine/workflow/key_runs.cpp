@@ -24,12 +24,51 @@ bool has_past_step(const model::workflow& definition) {
                              [](const model::step& step) { return step.depends_on_past == true; });
 }
 
+bool has_one_time_trigger(const model::workflow& definition) {
+  return definition.time_triggers && definition.time_triggers->size() == 1;
+}
+
 std::optional<model::run_interval> derived_interval(const model::time_trigger& trigger,
                                                     time_ms run_ts) {
   const auto found = cron::interval_of_run(cron::trigger_of(trigger), run_ts);
   if (!found)
     return std::nullopt;
   return model::run_interval{.run_ts = run_ts, .start = found->start, .end = found->end};
+}
+
+/// A new run of a day that has only failed also covers what the failed run has left undone, even if
+/// the schedule has changed since.
+model::run_interval with_failed_interval(model::run_interval own, const key_record& record,
+                                         const run_spec& spec) {
+  const auto& failed = record.interval;
+  if (!failed || failed->run_ts == 0 || record.success || !record.last || record.active_count > 0)
+    return own;
+  if (spec.initiator.type == model::initiator_type::time && failed->end == own.start)
+    own.start = failed->start;
+  else if (spec.initiator.type == model::initiator_type::manual
+           && spec.run_params.contains("RUN_TS"))
+    return {.run_ts = own.run_ts, .start = failed->start, .end = failed->end};
+  return own;
+}
+
+/// The period that the key covers after this start. Its `run_ts` is 0 if no run has had it.
+std::optional<model::run_interval> interval_of_key(const key_record& record, const run_spec& spec,
+                                                   const model::workflow& definition) {
+  auto own = spec.interval;
+  const auto& known = record.interval;
+  if (!own || !record.is_scheduled || record.key.kind != key_kind::day)
+    return own;
+  if (spec.initiator.type == model::initiator_type::time) {
+    // The schedule has moved to a later time of a day on which it had fired already.
+    if (known && known->run_ts != 0 && known->end == own->start)
+      own->start = known->start;
+    return own;
+  }
+  if ((known && known->end == own->end) || !has_one_time_trigger(definition))
+    return own;
+  // A run that does not use its interval may have that of another day.
+  const auto of_day = key_rule{definition}.interval_of_day(record.key.time / 86'400'000, 0);
+  return !of_day || of_day->end == own->end ? own : known ? known : of_day;
 }
 
 void list_active_run(key_record& record, const key_run& run, bool was_unfinished) {
@@ -81,6 +120,9 @@ void workflow_processor::prepare_key(run_spec& spec, const model::workflow& defi
   if (spec.interval && new_key_ && spec.initiator.type == model::initiator_type::time)
     spec.interval = continued_interval(mem_.state.keys, definition, *trigger, new_key_->key.series,
                                        *spec.interval);
+  if (spec.interval && new_key_ && new_key_->is_scheduled && has_one_time_trigger(definition))
+    if (const auto* record = keys_.find(new_key_->key.id()))
+      spec.interval = with_failed_interval(*spec.interval, *record, spec);
 }
 
 /// Marks a run that is being admitted. `follow_key_runs` then enters it into the records.
@@ -112,7 +154,7 @@ void workflow_processor::open_records(const std::optional<keyed_start>& start, c
                             || spec.initiator.type == model::initiator_type::signal;
     // The migration goes from the newest instance to the oldest.
     if (const auto* other = record.current_run(); !other || other->instance_id < spec.instance_id)
-      keep_request(record, spec, summary);
+      keep_request(record, spec, summary, definition);
     store_inputs(spec.instance_id, summary, {.all = trigger_inputs(definition, spec, summary.day)});
   }
   if (!has_past_step(definition))
@@ -135,8 +177,11 @@ status workflow_processor::assign_restart_key(const run_spec& spec, run_summary&
   summary.past_key = keys_.find((*previous)->past_key) ? (*previous)->past_key : std::string{};
   summary.has_inputs = (*previous)->has_inputs;
   if (auto* before = keys_.find((*previous)->key)) {
-    const auto key = restarted_key(before->key, spec.run_params,
-                                   summary.day != (*previous)->day ? summary.day : 0);
+    const auto has_moved = summary.day != (*previous)->day
+                           || (summary.run_ts != (*previous)->run_ts
+                               && spec.run_params.contains("RUN_TS"));
+    const auto key = key_rule{definition}.restarted_key(before->key, spec.run_params,
+                                                        has_moved ? summary.day : 0);
     summary.key = key.id();
     if (key != before->key)
       move_instance(*before, keys_.find_or_add(key), spec, summary, definition);
@@ -159,22 +204,25 @@ void workflow_processor::move_instance(key_record& from, key_record& to, const r
   for (const auto& [name, param] : first ? first->run_params : model::param_map{})
     if (!merged.run_params.contains(name))
       merged.run_params.set(name, param);
-  keep_request(to, merged, summary);
+  keep_request(to, merged, summary, definition);
   store_inputs(spec.instance_id, summary, {.all = trigger_inputs(definition, spec, summary.day)});
 }
 
 void workflow_processor::keep_request(key_record& record, const run_spec& spec,
-                                      const run_summary& summary) {
-  auto interval = spec.interval;
-  // The schedule has moved to a later time of a day on which it had fired already.
-  if (interval && record.interval && record.interval->end == interval->start)
-    interval->start = record.interval->start;
-  record.interval = interval;
+                                      const run_summary& summary,
+                                      const model::workflow& definition) {
+  record.interval = interval_of_key(record, spec, definition);
+  // A rerun always has RUN_TS.
+  if (!record.pending || !record.pending->is_rerun)
+    record.is_dated_by_inputs = record.key.kind != key_kind::values
+                                && !spec.run_params.contains("RUN_TS");
   record.run_ts = summary.run_ts;
   record.timezone = spec.initiator.timezone.value_or("");
-  key_request request{.run_params = spec.run_params, .signals = spec.signals};
+  key_request request{.run_params = spec.run_params,
+                      .signals = spec.signals,
+                      .runtime_tags = spec.runtime_tags};
   request.run_params.erase("RUN_TS");
-  const auto has_request = !request.run_params.empty() || request.signals.has_value();
+  const auto has_request = !request.run_params.empty() || request.signals || request.runtime_tags;
   if (has_request || record.has_request)
     keys_.put(key_row_of(key_row::request, record),
               has_request ? std::optional{model::encode(request)} : std::nullopt);
@@ -331,7 +379,7 @@ result<bool> workflow_processor::is_time_served(const start_run& common,
                                                 const backfill_record& backfill,
                                                 const backfill_time& time) {
   const auto version = resolve(common.version);
-  if (!keeps_records() || !backfill.spec.variant.empty() || time.instance_id != 0 || !version)
+  if (!keeps_records() || !backfill.spec.variant.empty() || !version)
     return false;
   const auto definition = definition_of(*version);
   if (!definition)

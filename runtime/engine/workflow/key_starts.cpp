@@ -9,7 +9,7 @@
 #include "runtime/model/wording/plain_messages.hpp"
 
 #include <algorithm>
-#include <set>
+#include <map>
 #include <tuple>
 
 namespace tutti::engine {
@@ -21,6 +21,10 @@ constexpr std::size_t merged_events_max = 2000;
 constexpr time_ms full_queue_pause_ms = 5000;
 /// A key stops waiting for producers that have kept sending it events for this long.
 constexpr time_ms producer_stream_wait_ms = 600'000;
+/// How long a key waits for the rest of a run that has announced all that it reads from that
+/// workflow, or only a part.
+constexpr time_ms complete_producer_wait_ms = 60'000;
+constexpr time_ms partial_producer_wait_ms = 3'600'000;
 
 void merge_events(std::vector<signal_event_ref>& events,
                   const std::vector<signal_event_ref>& earlier) {
@@ -88,21 +92,34 @@ status workflow_processor::on(const offer_key& offer) {
     return offer.is_missed ? status{unit{}} : on(offer.start);
   auto& record = keys_.find_or_add(found->key);
   const auto& events = offer.start.signals->events;
-  if (std::ranges::none_of(events, [&](const auto& event) { return is_new_event(record, event); }))
+  if (std::ranges::none_of(events,
+                           [&](const auto& event) { return is_new_event(record, event); })) {
+    // A waiting start passes to the trigger of a new version, since its own would be rejected.
+    const auto is_waiting = record.has_live_start() && record.pending->instance_id == 0;
+    const auto earlier = offer.is_missed && is_waiting
+                           ? keys_.read<start_run>(key_row_of(key_row::offer, record))
+                           : std::nullopt;
+    if (earlier
+        && earlier->request.initiator.signal_id_map == offer.start.request.initiator.signal_id_map)
+      store_offer(record, offer.start, pending_kind::missed);
     return unit{};
+  }
   record.is_scheduled = record.is_scheduled || found->is_scheduled;
   record.update_time = ctx_.now;
   const auto listening_since = mem_.state.keys.listening_since;
   const auto is_historic = listening_since == 0 || offer.event_time < listening_since;
-  const auto kind = !offer.is_missed ? pending_kind::live
-                    : is_historic    ? pending_kind::historic
-                                     : pending_kind::missed;
+  // The records do not know what has run for the events before them.
+  const auto is_missed
+    = offer.is_missed || (offer.event_time != 0 && is_historic && mem_.state.keys.has_older_runs);
+  const auto kind = !is_missed    ? pending_kind::live
+                    : is_historic ? pending_kind::historic
+                                  : pending_kind::missed;
   if (kind != pending_kind::historic)
     follow_producers(record, events, kind == pending_kind::live);
   for (const auto& event : events)
     record.offered[event.name] = std::max(record.offered[event.name], event.seq_id);
   // A run that another start has caused may have read these events already.
-  if (offer.is_missed && !record.pending && offer.event_time < record.launch_time)
+  if (is_missed && !record.pending && offer.event_time < record.launch_time)
     return unit{};
   store_offer(record, offer.start, kind);
   return start_key(record);
@@ -112,16 +129,26 @@ void workflow_processor::follow_producers(key_record& record,
                                           const std::vector<signal_event_ref>& events,
                                           bool is_live) {
   const key_ref consumer{.workflow_id = mem_.state.workflow_id, .key = record.key.id()};
-  std::set<std::pair<std::string, std::int64_t>> producers;
+  // By workflow, the runs that have announced the events, and whether to follow each.
+  std::map<std::string, std::map<run_ref, bool>> producers;
   auto has_other_producer = false;
   for (const auto& event : events) {
     const auto is_new = is_new_event(record, event);
     has_other_producer = has_other_producer || (event.producer && !is_new);
-    if (event.producer && (is_new || !record.links.follows))
-      producers.emplace(event.producer->workflow_id, event.producer->instance_id);
+    if (const auto& run = event.producer)
+      producers[run->workflow_id][{run->instance_id, run->run_id}] |= is_new
+                                                                      || !record.links.follows;
   }
-  for (const auto& [workflow_id, instance] : producers)
-    send(workflow_entity(workflow_id), follow_key{.consumer = consumer, .instance_id = instance});
+  for (const auto& [workflow_id, runs] : producers) {
+    const auto wait_ms = runs.size() == 1 ? complete_producer_wait_ms : partial_producer_wait_ms;
+    for (const auto& [run, is_followed] : runs)
+      if (is_followed)
+        send(workflow_entity(workflow_id),
+             follow_key{.consumer = consumer,
+                        .run = announcing_run{.instance_id = run.first,
+                                              .run_id = run.second,
+                                              .wait_until = ctx_.now + wait_ms}});
+  }
   record.links.follows = true;
   record.links.input_count = std::ssize(events);
   // What has caused this event may also have started the producer of another input.
@@ -236,6 +263,7 @@ result<std::optional<start_run>> workflow_processor::rerun_request(const key_rec
     last.signals->chain = {mem_.state.workflow_id};
   start_run request;
   request.request.run_params = std::move(params);
+  request.request.runtime_tags = std::move(last.runtime_tags);
   request.signals = std::move(last.signals);
   return std::optional{std::move(request)};
 }
@@ -282,11 +310,17 @@ result<std::size_t> workflow_processor::rerun_time(const missing_time& time,
 status workflow_processor::on(const rerun_keys& request) {
   if (mem_.state.latest_version == 0)
     return refuse(no_such_workflow());
+  // A run has started since the driver looked, and the two would stop one another.
+  if (backfill_strategy_conflict(mem_.state)
+      && mem_.state.active_count + mem_.state.queued_count > 0)
+    return refuse({ec::conflict, "workflow [" + mem_.state.workflow_id + "] is no longer idle"});
   // The driver finds the keys again that the budget leaves out.
   slice_budget budget{request.keys.size() + request.times.size()};
   for (const auto& key : request.keys) {
     auto* record = budget.has_room() ? keys_.find(key) : nullptr;
-    if (!record || record->is_busy() || record->rerun_action >= request.action_id)
+    if (!record || record->is_busy() || record->rerun_action >= request.action_id
+        || (request.seen_instance && record->last
+            && record->last->instance_id > *request.seen_instance))
       continue;
     record->rerun_action = request.action_id;
     record->rerun_instance = 0;

@@ -2,8 +2,10 @@
 /// the end of a pause, and retention.
 
 #include "runtime/engine/index/state.hpp"
+#include "runtime/engine/keys/inputs.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/signals/windows.hpp"
 
 #include <algorithm>
 #include <set>
@@ -17,6 +19,20 @@ constexpr std::size_t erased_consumers_per_key = 100;
 /// A schedule that fires every minute would otherwise leave a million records.
 constexpr std::int64_t kept_intervals_max = 20'000;
 constexpr time_ms short_key_retention_ms = time_ms{30} * 86'400'000;
+/// In a row of `key_row::due`, for `replan_key_expiries`. No key has this ID.
+constexpr std::string_view all_keys_id = "*";
+
+/// Returns whether the index has changed.
+bool note_input_distance(key_index& index, const key_record& record) {
+  const auto day = model::first_day_of_value(input_partition(record));
+  if (!day)
+    return false;
+  const auto first = *day - record.key.time / 86'400'000;
+  const auto before = std::pair{index.input_days_before, index.input_days_after};
+  index.input_days_before = std::max(index.input_days_before, -first);
+  index.input_days_after = std::max(index.input_days_after, first);
+  return before != std::pair{index.input_days_before, index.input_days_after};
+}
 
 std::set<time_ms> due_times_of(const std::optional<key_record>& record) {
   if (!record)
@@ -84,6 +100,7 @@ void workflow_processor::continue_key(key_record& record, const std::optional<ke
   const auto self = workflow_entity(mem_.state.workflow_id);
   if (record.expiry_time == 0)
     record.expiry_time = key_expiry_after(record, ctx_.now);
+  changed_ = note_input_distance(mem_.state.keys, record) || changed_;
   if (before && before->active_count > 0 && record.active_count == 0 && record.has_live_start())
     send(self, advance_key{.key = record.key.id()});
   if (before && (before->steps != record.steps || before->active != record.active))
@@ -158,7 +175,9 @@ status workflow_processor::on_key_timer() {
       break;
     }
     keys_.put(row, std::nullopt);
-    if (auto handled = key.empty() ? migrate_keys() : on_key_time(key, time); !handled)
+    if (key == all_keys_id)
+      replan_key_expiries();
+    else if (auto handled = key.empty() ? migrate_keys() : on_key_time(key, time); !handled)
       return handled;
   }
   return unit{};
@@ -168,15 +187,43 @@ status workflow_processor::on_key_time(const std::string& key, time_ms time) {
   auto* record = keys_.find(key);
   if (!record)
     return unit{};
-  if (record->links.paused_until == time) {
-    record->links.paused_until = 0;
-    record->links.probe_share = 0;
-  }
+  if (record->links.paused_until == time)
+    end_key_pause(record->links);
   if (record->links.recheck_time == time)
     recheck_producers(*record);
   if (auto started = start_key(*record); !started)
     return started;
   return record->expiry_time == time ? expire_key(*record, time) : status{unit{}};
+}
+
+/// A longer period needs no new times, because `expire_key` checks it.
+void workflow_processor::follow_key_retention() {
+  auto& index = mem_.state.keys;
+  const auto kept_ms = ctx_.options->partition_retention_ms;
+  if (index.since == 0 || index.retention_ms == kept_ms)
+    return;
+  const auto before = std::exchange(index.retention_ms, kept_ms);
+  changed_ = true;
+  if (kept_ms == 0 || (before != 0 && before < kept_ms))
+    return;
+  if (index.expiry_cursor.empty())
+    plan_key_time(ctx_.now + 1, std::string{all_keys_id});
+  index.expiry_cursor = rows::key_prefix(mem_.state.workflow_id, key_row::record);
+}
+
+void workflow_processor::replan_key_expiries() {
+  auto& cursor = mem_.state.keys.expiry_cursor;
+  const auto prefix = rows::key_prefix(mem_.state.workflow_id, key_row::record);
+  const auto page = keys_.page(cursor, rows::range_of_prefix(prefix).second, due_keys_per_decision);
+  const auto next = std::max(ctx_.now, fired_key_timer_) + ctx_.options->deletion_pause_ms + 1;
+  for (const auto& row : page) {
+    const auto stored = keys_.decode<key_record>(row);
+    if (auto* record = stored ? keys_.find(stored->key.id()) : nullptr)
+      record->expiry_time = std::max(next, key_expiry_after(*record, record->update_time));
+  }
+  cursor = page.size() == due_keys_per_decision ? page.back().first + '\0' : "";
+  if (!cursor.empty())
+    plan_key_time(next, std::string{all_keys_id});
 }
 
 /// A record stays for `partition_retention_ms` after its last change, and while its run exists.

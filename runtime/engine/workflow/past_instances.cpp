@@ -29,6 +29,14 @@ bool has_started_run(const key_record& record) {
   return record.last && !record.last->is_cancelled;
 }
 
+/// Returns whether a change of the record will wake the step.
+bool add_past_waiter(key_record& record, const check_past_step& request) {
+  auto& waiters = record.waiters;
+  if (std::ranges::count(waiters, request) == 0 && waiters.size() < past_waiters_max)
+    waiters.push_back(request);
+  return std::ranges::count(waiters, request) > 0;
+}
+
 } // namespace
 
 /// For as long as there are no records: regular instances form one chain, and the instances of each
@@ -69,6 +77,15 @@ status workflow_processor::on(const check_past_step& request) {
 status workflow_processor::check_past_keys(const check_past_step& request, key_record& own,
                                            std::int64_t version) {
   const auto& step = request.step;
+  const auto earlier = earlier_run_of_key(own, step);
+  if (!earlier)
+    return earlier.error();
+  if (*earlier != 0) {
+    send(step, past_step_checked{.step_uuid = request.step_uuid,
+                                 .instance_id = *earlier,
+                                 .is_watched = add_past_waiter(own, request)});
+    return unit{};
+  }
   // Until it reports, a step that runs again has not completed its key.
   if (const auto* known = own.steps.find(step.step_id);
       !known || known->instance_id != step.instance_id || known->run_id != step.run_id)
@@ -119,10 +136,7 @@ status workflow_processor::await_previous_key(const check_past_step& request, ke
   if (!removed)
     return removed.error();
   if (is_coming) {
-    auto& waiters = previous.waiters;
-    if (std::ranges::count(waiters, request) == 0 && waiters.size() < past_waiters_max)
-      waiters.push_back(request);
-    response.is_watched = std::ranges::count(waiters, request) > 0;
+    response.is_watched = add_past_waiter(previous, request);
   } else if (!has_run) {
     response.failure = "is still queued";
   } else if (removed->has_value()) {
@@ -133,6 +147,32 @@ status workflow_processor::await_previous_key(const check_past_step& request, ke
   }
   send(request.step, std::move(response));
   return unit{};
+}
+
+/// The runs of one key execute the step one after the other. Returns the running instance before
+/// that of the step if it has yet to complete the step, or else 0.
+result<std::int64_t> workflow_processor::earlier_run_of_key(const key_record& own,
+                                                            const entity_id& step) {
+  const auto* known = own.steps.find(step.step_id);
+  if (own.active_count < 2 || !known
+      || (known->instance_id == step.instance_id && known->run_id == step.run_id))
+    return std::int64_t{0};
+  const auto id = own.key.id();
+  std::int64_t earlier = 0;
+  auto is_finished = false;
+  for (const auto& run : mem_.running) {
+    if (run.first >= step.instance_id || run.first < earlier)
+      continue;
+    const auto summary = summary_of(run);
+    if (!summary)
+      return summary.error();
+    if (!*summary || past_key_of(**summary) != id)
+      continue;
+    earlier = run.first;
+    is_finished = known->state != past_state::open && known->instance_id == run.first
+                  && (known->run_id == run.second || (*summary)->is_partial);
+  }
+  return is_finished ? 0 : earlier;
 }
 
 /// Whether a backfill is about to create the run of an earlier time.

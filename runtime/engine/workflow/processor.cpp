@@ -59,6 +59,7 @@ status workflow_processor::finish() {
     if (state.keys.since == 0 && all_speak(protocol_5, ctx_))
       if (auto ok = begin_records(); !ok)
         return ok;
+    follow_key_retention();
     if (state.drops && state.drops->last_time + signal_drops_shown_ms <= ctx_.now)
       clear_signal_drops();
   }

@@ -145,6 +145,7 @@ private:
   status check_past_keys(const check_past_step& request, key_record& own, std::int64_t version);
   status await_previous_key(const check_past_step& request, key_record& previous, bool is_coming);
   result<std::string> missing_past_text(const key_record& own, std::int64_t version);
+  result<std::int64_t> earlier_run_of_key(const key_record& own, const entity_id& step);
   result<bool> has_uncreated_past(const key_record& own);
   result<bool> will_get_slot(const key_record& queued);
   result<bool> awaits_active_run(const key_record& previous, const std::string& step_id);
@@ -160,7 +161,8 @@ private:
                             const model::workflow& definition);
   void move_instance(key_record& from, key_record& to, const run_spec& spec, run_summary& summary,
                      const model::workflow& definition);
-  void keep_request(key_record& record, const run_spec& spec, const run_summary& summary);
+  void keep_request(key_record& record, const run_spec& spec, const run_summary& summary,
+                    const model::workflow& definition);
   void join_chain(const run_summary& summary, const model::workflow& definition);
   run_inputs inputs_of(std::int64_t instance, const run_summary& summary);
   void store_inputs(std::int64_t instance, run_summary& summary, const run_inputs& inputs);
@@ -190,6 +192,7 @@ private:
   void notify_consumers(key_record& record);
 
   // key_probes.cpp
+  static void end_key_pause(key_links& links);
   bool begin_probe(key_record& record);
   bool send_probes(const key_record& record, const std::vector<signal_event_ref>& events,
                    const probe_key& probe);
@@ -206,6 +209,8 @@ private:
   void arm_key_timer(time_ms time);
   status on_key_timer();
   status on_key_time(const std::string& key, time_ms time);
+  void follow_key_retention();
+  void replan_key_expiries();
   status expire_key(key_record& record, time_ms time);
   void erase_key(const key_record& record);
 
@@ -364,7 +369,7 @@ private:
   const key_record* starting_key_ = nullptr; ///< the record for which `start` is being called
   time_ms fired_key_timer_ = 0;
   bool is_migrating_ = false; ///< the runs of this decision may be older than their records
-  bool launch_due_ = false; ///< `finish` requests a `launch_by_priority`
+  bool launch_due_ = false;   ///< `finish` requests a `launch_by_priority`
 };
 
 } // namespace tutti::engine

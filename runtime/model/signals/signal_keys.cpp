@@ -66,6 +66,12 @@ bool is_built_in_date_key(std::string_view name) {
          || name == "TARGET_RUN_DATE_ISO";
 }
 
+bool is_last_hour(std::string_view param, const signal_match_param& condition) {
+  const auto word = lower(param.substr(param.rfind('_') + 1));
+  return (word == "hour" || word == "hr") && condition.op == signal_operator::equal
+         && condition.value && key_text(*condition.value) == "23";
+}
+
 const std::string* date_key_of(const signal_trigger& trigger) {
   if (!trigger.key_params)
     return nullptr;

@@ -38,6 +38,9 @@ bool is_date_key_name(std::string_view name);
 /// Whether `start_on` accepts the built-in param, such as `RUN_DATE`, as a key.
 bool is_built_in_date_key(std::string_view name);
 
+/// Whether a condition is `hour: 23`. Next to a date key, that stands for the whole day.
+bool is_last_hour(std::string_view param, const signal_match_param& condition);
+
 /// The key param that gives a run its date; null if there is none.
 const std::string* date_key_of(const signal_trigger& trigger);
 

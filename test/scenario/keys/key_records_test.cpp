@@ -31,6 +31,34 @@ bool has_failed_with(const world& w, std::int64_t instance, std::string_view par
   return w.run(instance) == "FAILED" && w.step_tells("a", part, instance);
 }
 
+model::param_map one_param(const std::string& name, model::value value) {
+  return {{name, model::make_param(std::move(value))}};
+}
+
+/// At that hour in UTC, on a day that counts from 2023-01-01.
+std::int64_t start_at(keyed_world& w, int day, int hour) {
+  auto request = w.start_order();
+  const auto time = ((keyed_world::first_day + day - 1) * 24 + hour) * 3'600'000;
+  request.request.run_params = one_param("RUN_TS", model::value{time});
+  return w.start_with(std::move(request)).value().instance_id;
+}
+
+void restart_setting(keyed_world& w, const std::string& name, const std::string& value) {
+  restart_instance restart;
+  restart.run_params = one_param(name, model::value{value});
+  REQUIRE(w.restart_with(std::move(restart), 1));
+}
+
+void upgrade(keyed_world& w) {
+  w.protocol = nullptr;
+  for (shard_no shard = 0; shard < w.options().shards; ++shard)
+    w.post(census_entity(shard), make_message(resume_entity{}));
+  w.settle();
+  w.pass(10);
+}
+
+constexpr int november_15 = 319;
+
 } // namespace
 
 TEST_CASE("the calendar, a backfill and the open failures agree with the last run of each date") {
@@ -103,6 +131,7 @@ TEST_CASE("a record outlives its run, and expires after its own retention") {
   CHECK(w.planned(1, 1) == "done");
   w.pass(2 * keyed_day_s);
   CHECK(w.planned(1, 1) == "missing");
+  CHECK(w.plan(1, 1).warnings.size() == 1);
   CHECK(w.key_rows() == 0);
 }
 
@@ -128,11 +157,7 @@ TEST_CASE("the runs from before protocol 5 get their records in the background")
       w.done("a", instance);
   }
   CHECK(w.key_rows() == 0);
-  w.protocol = nullptr;
-  for (shard_no shard = 0; shard < w.options().shards; ++shard)
-    w.post(census_entity(shard), make_message(resume_entity{}));
-  w.settle();
-  w.pass(10);
+  upgrade(w);
   CHECK(w.state().keys.is_complete());
   CHECK(w.planned(1, 4) == "done failed running done");
   CHECK(w.planned(25, 26) == "done missing");
@@ -257,6 +282,161 @@ TEST_CASE("triggers with different params have a past each") {
   w.done("a", 2);
   w.pass(keyed_day_s);
   CHECK(w.runs(4) == "FAILED SUCCEEDED FAILED IN_PROGRESS");
+}
+
+TEST_CASE("two runs of one date execute a step that depends on its past one after the other") {
+  keyed_world w;
+  push_daily(w, keyed_past_job);
+  for (auto i = 0; i < 3; ++i)
+    w.start();
+  CHECK_FALSE(w.has_job("a", 2));
+  w.done("a", 1);
+  CHECK_FALSE(w.has_job("a", 3));
+  w.user_error("a", 2);
+  CHECK(w.has_job("a", 3));
+}
+
+TEST_CASE("RUN_DATE alone does not stand for a day whose workflow uses another date") {
+  for (const std::string name :
+       {"RUN_DATE_ISO", "RUN_DATE_MINUS_1", "TARGET_RUN_DATE", "DATA_INTERVAL_START"}) {
+    CAPTURE(name);
+    keyed_world w;
+    push_daily(w, keyed_job + "since: $" + name);
+    w.done("a", w.start_day(1));
+    CHECK(w.planned(1, 1) == (name == "RUN_DATE_ISO" ? "done" : "missing"));
+    CHECK(w.calendar(1, 1) == w.planned(1, 1));
+  }
+}
+
+TEST_CASE("RUN_DATE does not stand for a local day whose scheduled run has another one") {
+  keyed_world w;
+  w.push(keyed_job + "schedule: {cron: 0 6 * * *, timezone: Asia/Tokyo}");
+  w.done("a", w.start_day(1));
+  CHECK(w.planned(1, 1) == "missing");
+}
+
+TEST_CASE("a run before the scheduled time does not stand for a day whose interval it lacks") {
+  keyed_world w;
+  push_daily(w, keyed_job + "since: $DATA_INTERVAL_START");
+  w.finish_jobs();
+  start_at(w, 1, 5);
+  start_at(w, 2, 7);
+  CHECK(w.planned(1, 2) == "missing done");
+  CHECK(w.calendar(1, 2) == "missing done");
+}
+
+TEST_CASE("a run that stands for a day also fills its gap") {
+  keyed_world w;
+  w.push(keyed_job + "schedule: 0 6 * * *");
+  w.finish_jobs();
+  w.pass(keyed_day_s);
+  w.activate("wf", "");
+  w.pass(keyed_day_s);
+  w.activate("wf", "latest");
+  w.pass(keyed_day_s);
+  REQUIRE(w.attention() == "gap");
+  start_at(w, november_15 + 1, 0);
+  CHECK(w.attention().empty());
+}
+
+TEST_CASE("a new run of a failed day covers the failed interval after a change of the schedule") {
+  keyed_world w;
+  w.push(keyed_job + "schedule: 0 6 * * *");
+  w.pass(keyed_day_s);
+  w.user_error("a", 1);
+  w.push(keyed_job + "schedule: 0 23 * * *");
+  w.pass(3600);
+  CHECK(stored_interval(w, 2) == "2023-11-14T06:00Z 2023-11-15T23:00Z");
+  w.user_error("a", 2);
+  CHECK(stored_interval(w, start_at(w, november_15, 23)) == stored_interval(w, 2));
+}
+
+TEST_CASE("a restart that sets a param back to its default stands for the date") {
+  keyed_world w;
+  push_daily(w, keyed_job + "region: eu");
+  w.user_error("a", w.start_day(1, R"(, "region": {"type": "STRING", "value": "ue"})"));
+  w.finish_jobs();
+  restart_setting(w, "region", "eu");
+  CHECK(w.planned(1, 1) == "done");
+  CHECK(w.calendar(1, 1) == "done");
+}
+
+TEST_CASE("a run from before protocol 5 counts for the date of its restart") {
+  keyed_world w;
+  w.protocol = [] { return 4; };
+  push_daily(w, keyed_job);
+  w.user_error("a", w.start_day(1));
+  w.finish_jobs();
+  restart_setting(w, "RUN_DATE", "20230102");
+  upgrade(w);
+  CHECK(w.planned(1, 2) == "missing done");
+  CHECK(w.calendar(1, 2) == "missing done");
+}
+
+TEST_CASE("before its records exist, a backfill rejects a day that may have run") {
+  keyed_world w;
+  w.protocol = [] { return 4; };
+  push_daily(w, keyed_job);
+  w.done("a", w.start_day(1));
+  CHECK_FALSE(views::plan_backfill(
+    w.reader(), {.workflow_id = "wf", .from = "20230101", .to = "20230102"}, w.now));
+  CHECK(w.planned(2, 2) == "missing");
+  upgrade(w);
+  CHECK(w.planned(1, 2) == "done missing");
+}
+
+TEST_CASE("a resumed backfill leaves out the dates that other runs have completed") {
+  keyed_world w;
+  w.push(keyed_job + "schedule: 0 6 * * *");
+  w.backfill(1, 3);
+  REQUIRE(w.ask(workflow_entity("wf"), change_backfill{.id = 1, .action = backfill_action::stop}));
+  w.pass(1);
+  w.finish_jobs();
+  w.start_day(1);
+  w.start_day(2);
+  CHECK_FALSE(views::read_backfill(w.reader(), "wf", 1).value().slots.front().restartable);
+  REQUIRE(
+    w.ask(workflow_entity("wf"), change_backfill{.id = 1, .action = backfill_action::resume}));
+  w.pass(1);
+  CHECK(w.instances() == 6);
+  CHECK(w.planned(1, 3) == "done done done");
+}
+
+TEST_CASE("a lower retention applies to the records that exist") {
+  for (const std::int64_t days : {0, 800}) {
+    keyed_world w;
+    w.options().partition_retention_ms = days * keyed_day_s * 1000;
+    push_daily(w, keyed_job + "retention: {max_age: 1h, min_runs: 0}");
+    w.finish_jobs();
+    for (auto day = 1; day <= 25; ++day)
+      w.start_day(day);
+    w.options().partition_retention_ms = 10 * keyed_day_s * 1000;
+    w.pass(9 * keyed_day_s);
+    CHECK(w.planned(25, 25) == "done");
+    w.pass(2 * keyed_day_s);
+    CHECK(w.key_rows() == 0);
+  }
+}
+
+TEST_CASE("the calendar starts with the first push, or with an earlier date that has a run") {
+  keyed_world w;
+  push_daily(w, keyed_job);
+  const auto first_date = [&] {
+    return views::survey::calendar(w.reader(), "wf", 5, 5, w.now).value().at("first_date");
+  };
+  w.pass(3 * keyed_day_s);
+  CHECK(first_date() == "2023-11-14");
+  w.start_day(2);
+  CHECK(first_date() == "2023-01-02");
+}
+
+TEST_CASE("a run without a key does not stand for a scheduled time in the calendar") {
+  keyed_world w;
+  w.push(keyed_job + "schedule: 0 6,18 * * *");
+  w.finish_jobs();
+  w.start();
+  w.start();
+  CHECK(w.calendar(november_15 - 1, november_15 - 1) == "missing");
 }
 
 } // namespace tutti::scenario

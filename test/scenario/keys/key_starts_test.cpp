@@ -124,7 +124,7 @@ TEST_CASE("a join waits for a producer that has not heard of the repair yet") {
   for (const auto& slow : {triggers_entity("b1"), workflow_entity("b1"), signal_entity("b1")}) {
     slow_route route{w, slow};
     w.send_day("j0", 1);
-    w.pass(30);
+    w.pass(300);
     CHECK(w.instances("a1") == round + 1);
     CHECK(w.instances("j1") == round);
     route.release();
@@ -145,6 +145,112 @@ TEST_CASE("a join runs when the producer that it has waited for fails") {
   CHECK(w.explains("j1", "2023-01-01 is waiting for workflow [b1]"));
   w.user_error("a", {2, 0, "b1"});
   CHECK(w.run({2, 0, "j1"}) == "IN_PROGRESS");
+}
+
+TEST_CASE("a producer that waits for its consumer delays it only for a time") {
+  keyed_world w;
+  w.push(R"(
+    start_on: {raw: {day: $day}}
+    dag: sequential
+    jobs:
+      - job: {id: load, type: noop, announce: {loaded: {day: $day}}}
+      - job: {id: publish, type: noop, wait_for: {checked: {day: $day}}})");
+  w.push_consumer("checked", {"loaded", "rules"});
+  w.send_day("rules", 1);
+  w.send_day("raw", 1);
+  w.user_error("a", {1, 0, "checked"});
+  w.finish_jobs();
+  w.send_day("rules", 1);
+  CHECK(w.instances("checked") == 1);
+  w.pass(61);
+  CHECK(w.run() == "SUCCEEDED");
+}
+
+TEST_CASE("a join waits for the second output of a slow producer, but not for its last step") {
+  keyed_world w;
+  w.push(R"(
+    start_on: {raw: {day: $day}}
+    dag: sequential
+    jobs:
+      - job: {id: first, type: noop, announce: {x: {day: $day}}}
+      - job: {id: second, type: sleep, sleep_seconds: 1800, announce: {y: {day: $day}}}
+      - job: {id: last, type: sleep, sleep_seconds: 1800})");
+  w.push_consumer("join", {"x", "y"});
+  w.finish_jobs();
+  for (const auto round : {1, 2}) {
+    w.send_day("raw", 1);
+    w.pass(1700);
+    CHECK(w.instances("join") == round - 1);
+    w.pass(200);
+    CHECK(w.instances("join") == round);
+    w.pass(1800);
+  }
+}
+
+TEST_CASE("a repair of a producer is reported as missed by a trigger that was off") {
+  keyed_world w;
+  w.push(one_noop("announce: {raw: {day: $RUN_DATE}}"));
+  w.push_consumer("mart", {"raw"});
+  w.finish_jobs();
+  w.start_day(1);
+  w.activate("mart", "");
+  w.start_day(1);
+  w.activate("mart", "latest");
+  CHECK(w.attention() == "missed_key");
+}
+
+TEST_CASE("a named backfill announces its days again without a report of duplicates") {
+  keyed_world w;
+  w.push(one_noop("announce: {raw: {day: $RUN_DATE}}"));
+  w.backfill(1, 1);
+  w.start_plan(w.plan(1, 1, "repair"));
+  CHECK(w.runs(2) == "SUCCEEDED SUCCEEDED");
+  CHECK(w.attention().empty());
+}
+
+TEST_CASE("merged events still start their run after a push has changed the trigger") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  w.send_day("raw", 1);
+  w.send_day("raw", 1);
+  w.push("start_on: {raw: {day: $day, n: {'>': 0}}}\n" + one_job());
+  w.done("a", 1);
+  REQUIRE(w.run(2) == "IN_PROGRESS");
+  CHECK(listed_events(w, 2) == "2");
+}
+
+TEST_CASE("a backfill of a weekly rollup has the week of its date, and the key of that week") {
+  keyed_world w;
+  w.push("start_on: {raw: {day: {within: $week}}}\n" + one_noop("seen: $week"));
+  w.backfill(2, 2);
+  REQUIRE(w.run() == "SUCCEEDED");
+  CHECK(w.step_param("a", "seen") == R"("2023-W01")");
+  CHECK(w.planned(7, 9) == "done done missing");
+}
+
+TEST_CASE("wait_for and start_on order dates in any format") {
+  const auto spell = [](int day, int format) {
+    return format == 0 ? fmt::format("2023010{}", day)
+                       : fmt::format("\"2023{0}01{0}0{1}\"", format == 1 ? "" : "-", day);
+  };
+  for (const std::string op : {">", "<="})
+    for (auto formats = 0; formats < 9; ++formats) {
+      world w{true};
+      const auto condition = fmt::format("{{raw: {{day: {{'{}': {}}}}}}}", op,
+                                         spell(5, formats / 3));
+      INFO(condition << " " << spell(5, formats % 3));
+      w.push("run_strategy: parallel\n" + one_noop("wait_for: " + condition));
+      w.push("start_on: " + condition + "\n" + one_noop(), {.workflow = "started"});
+      w.start();
+      w.announce("raw", "{\"day\": " + spell(op == ">" ? 5 : 6, formats % 3) + "}");
+      w.start();
+      CHECK(w.runs(2) == "IN_PROGRESS IN_PROGRESS");
+      CHECK(w.run({1, 0, "started"}) == "NC");
+      w.announce("raw", "{\"day\": " + spell(op == ">" ? 6 : 5, formats % 3) + "}");
+      w.start();
+      CHECK(w.runs(3) == "SUCCEEDED SUCCEEDED SUCCEEDED");
+      CHECK(w.run({1, 0, "started"}) == "SUCCEEDED");
+    }
 }
 
 TEST_CASE("workflows that read each other's signals do not wait for each other") {

@@ -70,6 +70,11 @@ std::string value_of(grain unit, const cell& at) {
   return unit == grain::week ? "2026-W13" : model::compact_date_of(at.day);
 }
 
+std::string utc_hour_of(const cell& at) {
+  const auto hour = at.day * 24 + at.hour - (at.day == sunday && at.hour > 2 ? 2 : 1);
+  return fmt::format("{}T{:02}:00:00Z", model::iso_date_of(hour / 24), hour % 24);
+}
+
 std::string key_params(grain unit) {
   return unit == grain::week  ? "{week: $week}"
          : unit == grain::day ? "{day: $day}"
@@ -107,6 +112,7 @@ struct model_counts {
   int missing = 0;
   int failed = 0;
   int rerun = 0;
+  int refreshed = 0;
 };
 
 class partition_model : public world {
@@ -128,6 +134,7 @@ public:
     compare(counts, false);
     repair(counts);
     compare(counts, true);
+    correct_inputs(counts);
   }
 
 protected:
@@ -154,6 +161,7 @@ protected:
       return values.contains(read) ? std::optional{values.at(read)} : std::nullopt;
     });
     CHECK_MESSAGE(digest, "a run has started without all its inputs: " << to_string(by));
+    ++launches_[{index, at}];
     running_.push_back({.step = by, .dataset = index, .at = at, .digest = digest});
   }
 
@@ -270,7 +278,7 @@ private:
       input.values[at] = random_();
     boost::json::object params{{"ok", 1}};
     if (input.unit == grain::hour)
-      params["hour"] = value_of(input.unit, at);
+      params["hour"] = below(2) == 0 ? value_of(input.unit, at) : utc_hour_of(at);
     else if (const auto spelling = below(3); spelling == 0)
       params["day"] = std::stoll(model::compact_date_of(at.day));
     else
@@ -387,6 +395,37 @@ private:
     }
   }
 
+  /// With all triggers on, one correction runs exactly the keys whose value it changes, once each.
+  void correct_inputs(model_counts& counts) {
+    for (std::size_t input = 0; input < 3; ++input) {
+      const auto before = datasets_;
+      const auto cells = cells_of(datasets_[input].unit);
+      launches_.clear();
+      write_input(input, cells[below(cells.size())]);
+      finish_all_jobs();
+      for (std::size_t index = 3; index < datasets_.size(); ++index)
+        for (const auto& [at, value] : before[index].values) {
+          if (!refreshes_itself(index))
+            break;
+          INFO(datasets_[index].name << " " << value_of(datasets_[index].unit, at));
+          const auto expected = recompute(index, at);
+          const auto launches = launches_[{index, at}];
+          CHECK(expected == datasets_[index].values.at(at));
+          CHECK(launches == (expected == value ? 0 : 1));
+          counts.refreshed += launches;
+        }
+    }
+    compare(counts, false);
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): the graph has no cycle
+  bool refreshes_itself(std::size_t index) const {
+    auto is_automatic = !datasets_[index].waits;
+    for (const auto input : datasets_[index].inputs)
+      is_automatic = is_automatic && refreshes_itself(input);
+    return is_automatic;
+  }
+
   // -- the comparison -----------------------------------------------------------------------------
 
   void compare(model_counts& counts, bool is_repaired) const {
@@ -418,6 +457,7 @@ private:
   std::mt19937_64 random_;
   std::vector<dataset> datasets_;
   std::vector<running_job> running_;
+  std::map<std::pair<std::size_t, cell>, int> launches_;
   std::set<std::pair<std::string, cell>> started_;
 };
 
@@ -441,6 +481,7 @@ TEST_CASE("at rest, each partition equals a recomputation, or is shown as missin
   CHECK(counts.missing > 0);
   CHECK(counts.failed > 0);
   CHECK(counts.rerun > 0);
+  CHECK(counts.refreshed > 0);
 }
 
 } // namespace tutti::scenario

@@ -237,4 +237,74 @@ TEST_CASE("the plan of a rerun changes with its keys, and needs the role on each
   CHECK(instance_count(w, "clean") + instance_count(w, "report") == 4);
 }
 
+TEST_CASE("a start without a date is selected by the date of its input") {
+  for (const std::string day : {"20200105", "20260105"}) {
+    world w;
+    let_jobs_end(w);
+    w.push(one_job("wait_for: {raw: {day: '" + day + "'}}"));
+    const auto range = fmt::format(R"({0}, "from": "{1}", "to": "{1}")", from_raw, day);
+    const auto event = fmt::format(R"({{"day": "{}"}})", day);
+    send_event(w, "raw", event);
+    w.start();
+    for (auto round = 0; round < 2; ++round) {
+      send_event(w, "raw", event);
+      views::survey::stale_run_query query;
+      query.focus = "signal:raw";
+      query.range = {.from = day, .to = day};
+      const auto stale = views::survey::stale_runs(w.reader(), query).value();
+      CHECK(string_at(stale.at("runs").at(0), "partition") == day);
+      CHECK(rerun(w, range, 5) == "wf: Started 1 run");
+    }
+  }
+}
+
+TEST_CASE("starts with the same params on different days keep their own inputs") {
+  world w;
+  let_jobs_end(w);
+  w.push("region: eu\n" + one_job("wait_for: {raw: {day: $RUN_DATE}}"));
+  for (const std::string day : {"20231114", "20231115"}) {
+    send_event(w, "raw", fmt::format(R"({{"day": "{}"}})", day));
+    auto request = w.start_order();
+    request.request.run_params.emplace().set("region",
+                                             model::make_param(model::value{std::string{"us"}}));
+    request.request.runtime_tags = {model::tag{"adhoc", {}, {}, {}}};
+    REQUIRE(w.start_with(std::move(request)));
+    w.pass(86'400);
+  }
+  send_event(w, "raw", R"({"day": "20231114"})");
+  CHECK(rerun(w) == "wf: Started 1 run");
+  CHECK(boost::json::serialize(w.view(3)).find("adhoc") != std::string::npos);
+}
+
+TEST_CASE("the bounds of a rerun select local hours and days") {
+  world w;
+  w.push("schedule: {cron: 0 * * * *, timezone: Europe/Berlin}\n" + one_noop());
+  const auto between = [](std::string_view from, std::string_view to) {
+    return fmt::format(R"("focus": "workflow:wf", "history": true, "from": "{}", "to": "{}")", from,
+                       to);
+  };
+  CHECK(rerun(w, between("2023-03-26T00", "2023-03-26T01")) == "wf: Started 2 runs");
+  CHECK(rerun(w, between("2023-03-26", "2023-03-26")) == "wf: Started 21 runs");
+}
+
+TEST_CASE("a rerun with history does not repeat a day whose record has expired") {
+  world w;
+  w.options().partition_retention_ms = std::int64_t{10} * 86'400'000;
+  w.push("schedule: 0 6 1 6 *\nretention: {max_age: 1h, min_runs: 0}\n" + one_noop());
+  const auto* all = R"("focus": "workflow:wf", "history": true, "from": "2023-01-01")";
+  CHECK(rerun(w, all) == "wf: Started 1 run");
+  w.pass(std::int64_t{11} * 86'400);
+  CHECK(planned(w, all) == "wf: No key needs a run");
+}
+
+TEST_CASE("a rerun does not wait behind a failure that blocks the queue") {
+  world w;
+  push_triggered(w);
+  miss_days(w, 1, 3, "run_strategy: strict_sequential");
+  let_jobs_end(w, "wf");
+  CHECK(rerun(w).starts_with("wf: Started 1 run, but a failed run blocks the queue"));
+  CHECK(planned(w).starts_with("wf: No key can start"));
+  CHECK(instance_count(w) == 1);
+}
+
 } // namespace tutti::scenario

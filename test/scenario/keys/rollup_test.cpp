@@ -1,3 +1,4 @@
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/views/partitions/declared_signals.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "test/scenario/support/partition_world.hpp"
@@ -91,6 +92,78 @@ TEST_CASE("a day has 23 or 25 hours when the clocks change") {
   CHECK(instance_count(w) == 2);
 }
 
+TEST_CASE("hours in UTC roll up to the local day") {
+  world w;
+  declare(w, "name: raw, timezone: Europe/Berlin, partitions: {hour: hourly}");
+  push_daily(w);
+  for (auto hour = 22; hour < 22 + 25; ++hour) {
+    CHECK(instance_count(w) == 0);
+    send_hour(w, fmt::format("2026-10-{}T{:02}:00:00.000Z", 24 + hour / 24, hour % 24));
+  }
+  REQUIRE(states(w, "daily") == "20261025 present");
+  CHECK(states(w, "raw").ends_with("2026-10-25T01 present, 2026-10-25T00 present"));
+  send_hour(w, "2026-10-25T07:00+05:30");
+  CHECK(why(w).find("is not the start of an hour") != std::string::npos);
+  REQUIRE(w.ask(workflow_entity("wf"), change_activation{"", "ana"}));
+  send_hour(w, "2026-10-25T23Z");
+  CHECK(states(w, "daily") == "20261025 present");
+  send_hour(w, "2026-10-24T22Z");
+  CHECK(states(w, "daily") == "20261025 stale");
+}
+
+TEST_CASE("a run is stale when its hour is corrected in another spelling") {
+  world w;
+  declare(w, "name: raw, partitions: {hour: hourly}");
+  w.push(one_noop("wait_for: {raw: {hour: 2026-01-05-07}}, announce: {out: {n: 1}}"));
+  send_hour(w, "2026-01-05-07");
+  w.start();
+  CHECK(states(w, "out") == "1 present");
+  send_event(w, "raw", R"({"hour": 2026010507})");
+  CHECK(states(w, "out") == "1 stale");
+}
+
+TEST_CASE("a day that starts on hour 23 is stale after an earlier hour, but not another region") {
+  world w;
+  w.push("start_on: {raw: {day: $day, hour: 23, region: eu}}\n"
+         + one_noop("announce: {last: {day: $day}}"));
+  send_event(w, "raw", R"({"day": 20260105, "hour": 23, "region": "eu"})");
+  send_event(w, "raw", R"({"day": 20260105, "hour": 7, "region": "us"})");
+  CHECK(states(w, "last") == "20260105 present");
+  send_event(w, "raw", R"({"day": 20260105, "hour": 7, "region": "eu"})");
+  CHECK(states(w, "last") == "20260105 stale");
+}
+
+TEST_CASE("a changed declaration offers a complete key once, and not for each of its events") {
+  world w;
+  declare(w, "name: raw, partitions: {hour: hourly}");
+  push_daily(w);
+  send_hours(w, "2026-01-05", 0, 23);
+  auto offers = 0;
+  w.hold_back = [&](const entity_id&, const message& what) {
+    offers += std::holds_alternative<offer_key>(what) ? 1 : 0;
+    return false;
+  };
+  declare(w, "name: raw, timezone: Europe/Berlin, partitions: {hour: hourly}");
+  w.hold_back = nullptr;
+  CHECK(offers == 1);
+  CHECK(instance_count(w) == 1);
+}
+
+TEST_CASE("a declaration does not repeat the runs from before the upgrade") {
+  world w;
+  w.options().retention = {.max_age_ms = 60'000};
+  w.protocol = [] { return protocol_4; };
+  w.push("start_on: {raw: {day: $day}, rates: {day: $day}}\n" + one_noop());
+  for (const auto* signal : {"raw", "rates"})
+    send_event(w, signal, R"({"day": 20260105, "region": "eu"})");
+  w.pass(7200);
+  w.protocol = nullptr;
+  declare(w, "name: raw, partitions: {day: daily, region: [eu]}");
+  CHECK(instance_count(w) == 1);
+  send_event(w, "rates", R"({"day": 20260105})");
+  CHECK(instance_count(w) == 2);
+}
+
 TEST_CASE("events from before the declaration count once it is pushed") {
   world w;
   push_daily(w);
@@ -155,6 +228,8 @@ TEST_CASE("a day has the worst state of its regions, also without a declaration"
   CHECK(states(w, "mart") == "20260102 missing failed, 20260101 stale failed");
   CHECK(states_of(w, {.signal = "mart", .params = {{"region", "us"}}})
         == "20260102 present, 20260101 present");
+  declare(w, "name: mart, partitions: {day: daily}");
+  CHECK(states(w, "mart") == "20260102 missing failed, 20260101 stale failed");
   declare(w, "name: mart, partitions: {day: daily, region: [eu, us, asia]}");
   const auto parts = list_partitions(w, {.signal = "mart"}).at(1).at("parts");
   CHECK(parts.at("total") == 3);
@@ -242,6 +317,39 @@ TEST_CASE("a signal is late until its newest due period is complete") {
   query.now = w.now;
   const auto attention = views::survey::attention(w.reader(), query).value();
   CHECK(attention.at("elements").at(0).at("kind") == "late_signal");
+}
+
+TEST_CASE("a missing hour stays late when later hours arrive") {
+  world w;
+  declare(w, "name: raw, freshness: 30m, partitions: {hour: hourly}");
+  w.pass(3 * 3600);
+  send_hours(w, "2023-11-14", 22, 23);
+  CHECK(lateness(w).starts_with("hour=2023-11-14T21 was due"));
+  send_hour(w, "2023-11-14T21");
+  CHECK(lateness(w) == "on time");
+}
+
+TEST_CASE("finding a corrected partition does not read the history since its first event") {
+  world w{true};
+  const auto send_day = [&](std::int64_t day) {
+    for (const auto* region : {"eu", "us", "asia"})
+      send_event(w, "raw",
+                 fmt::format(R"({{"day": {}, "region": "{}"}})", model::compact_date_of(day),
+                             region));
+  };
+  for (auto day = 20'000; day < 20'400; ++day)
+    send_day(day);
+  send_day(20'000);
+  const auto rows = w.reader();
+  views::survey::reader read{rows};
+  views::survey::event_finder events{read};
+  CHECK(
+    events
+      .find({.signal = "raw",
+             .params = {{"day", {model::iso_date_of(20'000)}}, {"region", {std::string{"us"}}}}})
+      .size()
+    == 2);
+  CHECK(events.reads() < 10);
 }
 
 TEST_CASE("a signal without periods is late when its newest event is too old") {

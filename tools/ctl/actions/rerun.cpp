@@ -8,18 +8,30 @@
 #include "tools/ctl/output/bulk_pages.hpp"
 
 #include <algorithm>
+#include <sstream>
 
 namespace tutti::ctl {
 
 namespace {
 
+/// The server checks the names.
+boost::json::array rerun_states(const invocation& call) {
+  boost::json::array states;
+  for (const auto& list : call.given.all("run")) {
+    std::istringstream parts{list};
+    for (std::string state; std::getline(parts, state, ',');)
+      if (state == "all")
+        states.insert(states.end(), {"missing", "failed", "stale"});
+      else
+        states.emplace_back(state);
+  }
+  return states;
+}
+
 result<json_value> post_rerun(const invocation& call, const std::string& focus, bool is_dry_run) {
-  boost::json::array states{"missing", "stale"};
-  if (call.given.has("failed"))
-    states.emplace_back("failed");
   boost::json::object body{{"action", "rerun"},
                            {"focus", focus},
-                           {"states", std::move(states)},
+                           {"states", rerun_states(call)},
                            {"history", call.given.has("history")}};
   for (const std::string_view name : {"from", "to"})
     if (call.given.has(name))
@@ -30,6 +42,11 @@ result<json_value> post_rerun(const invocation& call, const std::string& focus, 
   const auto link = call.link();
   const auto query = with_plan_options(link, {}, options);
   return query ? post_bulk_action(link, std::move(body), *query) : query.error();
+}
+
+bool has_rerun_work(const json_value& plan) {
+  return std::ranges::any_of(elements_of(plan, "items"),
+                             [](const auto& item) { return text_of(item, "state") != "skipped"; });
 }
 
 std::string rerun_plan_page(const invocation& call, const json_value& plan) {
@@ -45,76 +62,30 @@ std::string rerun_plan_page(const invocation& call, const json_value& plan) {
     if (const auto more = number_of(item, "key_count") - std::ssize(listed); more > 0)
       keys.rows.push_back({id, "and " + std::to_string(more) + " more", "", "", ""});
   }
-  auto page = keys.rows.empty() ? one_line(text_of(plan, "summary")) + "\n"
-                                : render(keys, call.how) + "\n" + bulk_plan_page(plan, call.how);
+  auto page = keys.rows.empty() ? "" : render(keys, call.how) + "\n";
+  page += has_rerun_work(plan) ? bulk_plan_page(plan, call.how)
+                               : one_line(text_of(plan, "summary")) + "\n";
   if (const auto failed = number_of(plan, "omitted_failed_count"); failed > 0)
-    page += "This leaves out " + counted(failed, "failed key") + "; to include, add --failed.\n";
+    page += "This leaves out " + counted(failed, "failed key") + "; to include, use --run all.\n";
   return page;
-}
-
-bool has_rerun_work(const json_value& plan) {
-  return std::ranges::any_of(elements_of(plan, "items"),
-                             [](const auto& item) { return text_of(item, "state") != "skipped"; });
-}
-
-/// A user who may only view the workflows still gets their stale runs.
-exit_code preview_rerun(const invocation& call, const std::string& focus,
-                        const std::string& stale_target) {
-  auto stale = call.link().get(stale_target);
-  if (!stale || !stale->is_object())
-    return report(call, stale ? bad_request("the response is no JSON object") : stale.error(),
-                  "tutti lineage");
-  const auto plan = post_rerun(call, focus, true);
-  if (!plan) {
-    call.err() << "tutti: cannot plan the rerun: " << one_line(plan.error().message) << "\n";
-    print(call, *stale, stale_runs_table(call, elements_of(*stale, "runs")));
-    return exit_code::ok;
-  }
-  auto page = rerun_plan_page(call, *plan);
-  if (has_rerun_work(*plan))
-    page += "Nothing has changed. To apply this plan, add --yes or --plan "
-            + one_line(text_of(*plan, "plan_id")) + "\n";
-  stale->as_object()["plan"] = *plan;
-  print(call, *stale, page);
-  return exit_code::ok;
-}
-
-exit_code print_rerun_result(const invocation& call, const json_value& plan,
-                             const json_value& action, const std::string& stale_target) {
-  boost::json::array started;
-  std::int64_t remaining = 0;
-  for (const auto& item : elements_of(action, "items")) {
-    remaining += number_of(item, "remaining_count");
-    for (const auto& instance : elements_of(item, "instance_ids"))
-      started.emplace_back(text_of(item, "workflow_id") + "/" + compact(instance));
-  }
-  const auto stale = call.link().get(stale_target);
-  if (!stale)
-    return report(call, stale.error());
-  const boost::json::object summary{
-    {"refreshed", std::max<std::int64_t>(number_of(plan, "key_count") - remaining, 0)},
-    {"restarted", std::move(started)},
-    {"still_stale", elements_of(*stale, "runs")},
-    {"bulk_action", action}};
-  print(call, summary, action.is_null() ? "" : bulk_action_page(action, call.how));
-  const auto& counts = member(action, "counts");
-  return number_of(counts, "failed") + number_of(counts, "cancelled") > 0 ? exit_code::run_failed
-                                                                          : exit_code::ok;
 }
 
 } // namespace
 
-exit_code request_rerun(const invocation& call, const std::string& focus,
-                        const std::string& stale_target) {
-  if (!call.given.has("yes") && !call.given.has("plan"))
-    return preview_rerun(call, focus, stale_target);
+exit_code request_rerun(const invocation& call, const std::string& focus) {
   const auto plan = post_rerun(call, focus, true);
   if (!plan)
     return report(call, plan.error(), "tutti lineage");
+  auto page = rerun_plan_page(call, *plan);
+  if (!has_rerun_work(*plan) || (!call.given.has("yes") && !call.given.has("plan"))) {
+    if (has_rerun_work(*plan))
+      page += "Nothing has changed. To apply this plan, add --yes or --plan "
+              + one_line(text_of(*plan, "plan_id")) + "\n";
+    print(call, *plan, page);
+    return exit_code::ok;
+  }
   if (!call.json)
-    call.out() << rerun_plan_page(call, *plan) << std::flush;
-  if (!has_rerun_work(*plan))
-    return print_rerun_result(call, *plan, nullptr, stale_target);
+    call.out() << page << std::flush;
   auto action = post_rerun(call, focus, false);
   if (!action)
     return report(call, action.error());
@@ -127,8 +98,12 @@ exit_code request_rerun(const invocation& call, const std::string& focus,
   });
   const auto finished = await_bulk_action(call.link(), std::move(*action), std::nullopt);
   call.around.interrupts.set(previous);
-  return finished ? print_rerun_result(call, *plan, *finished, stale_target)
-                  : report(call, finished.error(), "tutti bulk show " + id);
+  if (!finished)
+    return report(call, finished.error(), "tutti bulk show " + id);
+  print(call, *finished, bulk_action_page(*finished, call.how));
+  const auto& counts = member(*finished, "counts");
+  return number_of(counts, "failed") + number_of(counts, "cancelled") > 0 ? exit_code::run_failed
+                                                                          : exit_code::ok;
 }
 
 } // namespace tutti::ctl

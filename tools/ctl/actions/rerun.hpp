@@ -6,9 +6,7 @@
 
 namespace tutti::ctl {
 
-/// Plans or creates the bulk action `rerun`. `stale_target` is the route `stale-runs` with the same
-/// focus and range, whose runs are part of the JSON output.
-exit_code request_rerun(const invocation& call, const std::string& focus,
-                        const std::string& stale_target);
+/// Plans or creates the bulk action `rerun`.
+exit_code request_rerun(const invocation& call, const std::string& focus);
 
 } // namespace tutti::ctl

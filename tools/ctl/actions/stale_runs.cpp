@@ -1,6 +1,12 @@
 #include "tools/ctl/actions/stale_runs.hpp"
 
 #include "tools/ctl/actions/lists.hpp"
+#include "tools/ctl/api/address.hpp"
+#include "tools/ctl/api/start_run.hpp"
+
+#include <chrono>
+#include <set>
+#include <thread>
 
 namespace tutti::ctl {
 
@@ -11,13 +17,82 @@ list_row stale_run_row(const json_value& run) {
           stale_causes_text(run)};
 }
 
-} // namespace
-
 std::string stale_runs_table(const invocation& call, const boost::json::array& runs) {
   return list_text(
     runs, {{"RUN", "PARTITION", "OWNER", "STATE", "CAUSE"}, stale_run_row, "No stale runs."},
     call.how);
 }
+
+/// One call of `rerun_stale_runs`. It touches only the runs of the first plan.
+class stale_rerun {
+public:
+  stale_rerun(const invocation& call, const json_value& plan) : call_(call), link_(call.link()) {
+    for (const auto& run : elements_of(plan, "runs"))
+      planned_.insert(run_label(run));
+  }
+
+  /// Restarts the runs that are ready. Returns whether any run is in progress.
+  bool advance(const json_value& plan) {
+    auto is_busy = false;
+    remaining_.clear();
+    for (const auto& run : elements_of(plan, "runs")) {
+      const auto label = run_label(run);
+      const auto state = text_of(run, "state");
+      if (!planned_.contains(label))
+        continue;
+      remaining_.push_back(run);
+      if (state == "running"
+          || (state == "ready" && attempted_.insert(label).second && restart(run)))
+        is_busy = true;
+    }
+    return is_busy;
+  }
+
+  exit_code finish() const {
+    const auto refreshed = std::ssize(planned_) - std::ssize(remaining_);
+    const boost::json::object summary{{"refreshed", refreshed},
+                                      {"restarted", restarted_},
+                                      {"still_stale", remaining_}};
+    print(call_, summary,
+          "Refreshed " + counted(refreshed, "run") + ".\n"
+            + (remaining_.empty() ? "" : stale_runs_table(call_, remaining_)));
+    if (remaining_.empty())
+      return exit_code::ok;
+    call_.err() << "tutti: still stale: " << counted(std::ssize(remaining_), "run")
+                << "\nNext: tutti errors " << one_line(run_label(remaining_.front())) << "\n";
+    return exit_code::run_failed;
+  }
+
+private:
+  bool restart(const json_value& run) {
+    const boost::json::object body{{"restart_policy", "RESTART_FROM_BEGINNING"},
+                                   {"request_id", new_uuid()}};
+    const auto label = one_line(run_label(run));
+    const auto response = link_.send("POST",
+                                     instance_path(text_of(run, "workflow_id"),
+                                                   number_of(run, "workflow_instance_id"))
+                                       + "/actions/restart",
+                                     compact(body), "application/json");
+    if (!response) {
+      call_.err() << "tutti: cannot restart " << label << ": " << one_line(response.error().message)
+                  << "\nTo start a new instance instead, use --run stale.\n";
+      return false;
+    }
+    restarted_.emplace_back(label);
+    if (!call_.json)
+      call_.out() << "Restarted " << label << " for " << key_label(run) << "\n" << std::flush;
+    return true;
+  }
+
+  const invocation& call_;
+  server_link link_;
+  std::set<std::string> planned_;
+  std::set<std::string> attempted_;
+  boost::json::array restarted_;
+  boost::json::array remaining_;
+};
+
+} // namespace
 
 std::string key_label(const json_value& key) {
   const auto date = text_of(key, "date");
@@ -53,8 +128,38 @@ exit_code show_stale_runs(const invocation& call, const std::string& target) {
   const auto plan = call.link().get(target);
   if (!plan)
     return report(call, plan.error(), "tutti lineage");
-  print(call, *plan, stale_runs_table(call, elements_of(*plan, "runs")) + stale_limit_note(*plan));
+  const auto& runs = elements_of(*plan, "runs");
+  auto page = stale_runs_table(call, runs) + stale_limit_note(*plan);
+  if (!runs.empty() && call.given.has("rerun"))
+    page += "This is a preview. To rerun " + counted(std::ssize(runs), "run") + ", add --yes.\n";
+  if (call.given.has("rerun"))
+    page += "--rerun restarts runs with their original versions. To use the active versions, and "
+            "to include missing and failed keys, use --run all.\n";
+  print(call, *plan, page);
   return exit_code::ok;
+}
+
+exit_code rerun_stale_runs(const invocation& call, const std::string& target) {
+  auto plan = call.link().get(target);
+  if (!plan)
+    return report(call, plan.error(), "tutti lineage");
+  if (!call.json)
+    call.out() << stale_runs_table(call, elements_of(*plan, "runs")) << stale_limit_note(*plan)
+               << std::flush;
+  stale_rerun rerun{call, *plan};
+  // A plan is no snapshot: it can miss a run whose producer finishes while it is computed.
+  constexpr auto idle_plans_min = 2;
+  for (auto idle_plans = 0;;) {
+    idle_plans = rerun.advance(*plan) ? 0 : idle_plans + 1;
+    if (idle_plans == idle_plans_min)
+      return rerun.finish();
+    if (idle_plans == 0)
+      std::this_thread::sleep_for(
+        std::chrono::milliseconds{500 + 5 * std::ssize(elements_of(*plan, "runs"))});
+    plan = call.link().get(target);
+    if (!plan)
+      return report(call, plan.error());
+  }
 }
 
 } // namespace tutti::ctl

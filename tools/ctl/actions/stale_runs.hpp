@@ -9,7 +9,8 @@ namespace tutti::ctl {
 
 exit_code show_stale_runs(const invocation& call, const std::string& target);
 
-std::string stale_runs_table(const invocation& call, const boost::json::array& runs);
+/// Restarts each stale run once, after its stale producers, and waits until none is running.
+exit_code rerun_stale_runs(const invocation& call, const std::string& target);
 
 /// `2026-01-05 region=eu`, of a stale run or a key in a plan.
 std::string key_label(const json_value& key);

@@ -87,19 +87,25 @@ exit_code list_partitions(const invocation& call, const std::string& signal) {
     page += "Older partitions are not shown; use --to or -n.\n";
   page += stale_limit_note(*response) + declaration_text(member(*response, "declaration"));
   print(call, *response,
-        page + "To rerun, also downstream: tutti partitions "
-          + shell_operand(signal, " --rerun --failed") + "\n");
+        page + "To rerun, also downstream: tutti partitions " + shell_operand(signal, " --run all")
+          + "\n");
   return exit_code::ok;
 }
 
 status check_partitions_usage(const invocation& call, bool lists_signal) {
   // An unset shell variable must not widen a rerun or drop its precondition.
   for (const std::string name : {"from", "to", "plan"})
-    if (call.given.has("rerun") && std::ranges::count(call.given.all(name), "") > 0)
+    if (call.given.has("run") && std::ranges::count(call.given.all(name), "") > 0)
       return bad_request("--" + name + " needs a value");
-  for (const std::string name : {"yes", "plan", "failed", "history", "no-wait"})
-    if (call.given.has(name) && !call.given.has("rerun"))
-      return bad_request("--" + name + " needs --rerun");
+  if (call.given.has("run") && call.given.has("rerun"))
+    return bad_request("use either --run or --rerun");
+  if (call.given.has("yes") && !call.given.has("run") && !call.given.has("rerun"))
+    return bad_request("--yes needs --rerun or --run");
+  for (const std::string name : {"plan", "history", "no-wait"})
+    if (call.given.has(name) && !call.given.has("run"))
+      return bad_request("--" + name + " needs --run");
+  if (call.given.has("no-wait") && !call.given.has("yes") && !call.given.has("plan"))
+    return bad_request("--no-wait needs --yes or --plan");
   if (!lists_signal
       && (call.given.has("key") || call.given.has("number") || call.given.has("param")))
     return bad_request("--key, -p and -n apply only to the list of a signal's partitions");
@@ -110,15 +116,17 @@ exit_code handle_partitions(const invocation& call) {
   const auto& name = call.given.words.front();
   const auto is_workflow = name.starts_with("workflow:");
   const auto signal = name.starts_with("signal:") ? name.substr(name.find(':') + 1) : name;
-  const auto reruns = call.given.has("rerun");
+  const auto reruns = call.given.has("rerun") || call.given.has("run");
   if (const auto usage = check_partitions_usage(call, !reruns && !is_workflow); !usage)
     return report_usage(call, usage.error().message);
   if (!reruns && !is_workflow)
     return list_partitions(call, signal);
   const auto focus = is_workflow ? name : "signal:" + signal;
+  if (call.given.has("run"))
+    return request_rerun(call, focus);
   const auto target = "/api/v3/stale-runs?focus=" + client::percent_encode(focus)
                       + (reruns ? "" : "&downstream=false") + partition_query(call);
-  return reruns ? request_rerun(call, focus, target) : show_stale_runs(call, target);
+  return call.given.has("yes") ? rerun_stale_runs(call, target) : show_stale_runs(call, target);
 }
 
 } // namespace
@@ -134,19 +142,19 @@ command partitions_command() {
               {"from", 0, "VALUE", "only partitions from this date or value"},
               {"to", 0, "VALUE", "only partitions up to this date or value"},
               {"number", 'n', "N", "list at most N, 1 to 1000; 100 by default"},
-              {"rerun", 0, "", "plan runs for stale and missed keys, also downstream"},
-              {"failed", 0, "", "with --rerun: also keys that have failed or were stopped"},
-              {"history", 0, "", "with --rerun: also older keys, and scheduled times"},
-              {"yes", 'y', "", "with --rerun: start the runs in order, and wait"},
-              {"plan", 0, "ID", "like --yes, but fail if that plan is outdated"},
+              {"run", 0, "STATES", "plan new runs, also downstream: all, or missing,failed,stale"},
+              {"history", 0, "", "with --run: also older keys, and scheduled times"},
+              {"rerun", 0, "", "plan restarts of the stale runs, with their original versions"},
+              {"yes", 'y', "", "with --run or --rerun: start the runs in order, and wait"},
+              {"plan", 0, "ID", "with --run: like --yes, but fail if that plan is outdated"},
               {"no-wait", 0, "", "with --yes or --plan: return while the server continues"}},
     .help
     = "  A partition is stale if an input of the run that produced it was announced again, or\n"
       "  is stale itself. NAME is a signal; workflow:ID lists the stale runs of a workflow.\n"
-      "  A rerun is a bulk action, which continues if you close the terminal.\n",
+      "  --run uses the active versions, and continues if you close the terminal.\n",
     .examples = "  tutti partitions db/clean --from 2026-01-01 -p region=eu\n"
-                "  tutti partitions db/orders --rerun --failed\n"
-                "  tutti partitions db/orders --rerun --failed --yes\n",
+                "  tutti partitions db/orders --run all\n"
+                "  tutti partitions db/orders --run missing,stale --yes\n",
     .run = handle_partitions,
   };
 }

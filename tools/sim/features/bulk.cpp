@@ -173,6 +173,11 @@ private:
   }
 
   void pass_on(engine::entity_id to, engine::message_ptr what, response_handler done) {
+    // The actions of other features have their own drivers.
+    if (const auto* update = std::get_if<engine::update_bulk_item>(what.get());
+        update ? std::ranges::count(ids_, update->id) == 0
+               : std::holds_alternative<engine::rerun_keys>(*what))
+      return done(error{ec::unavailable, "not an action of this feature"});
     if (const auto* restart = std::get_if<engine::restart_instance>(what.get())) {
       if (bug_ == bug::lost_restart)
         return done(engine::answer{engine::started{}});

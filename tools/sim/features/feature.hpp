@@ -164,6 +164,8 @@ std::unique_ptr<feature> make_keys(feature_context context);
 std::unique_ptr<feature> make_operations(feature_context context);
 std::unique_ptr<feature> make_plans(feature_context context);
 std::unique_ptr<feature> make_push_plans(feature_context context);
+std::unique_ptr<feature> make_rollups(feature_context context);
+std::unique_ptr<feature> make_reruns(feature_context context);
 std::unique_ptr<feature> make_shares(feature_context context);
 std::unique_ptr<feature> make_sinks(feature_context context);
 std::unique_ptr<feature> make_sources(feature_context context);

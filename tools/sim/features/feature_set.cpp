@@ -33,6 +33,8 @@ constexpr std::array feature_entries{
   feature_entry{{"sources", "dropped-messages"}, make_sources},
   feature_entry{{"trials", "leaky-trials"}, make_trials},
   feature_entry{{"pods", "forgotten-executors"}, make_executor_pods},
+  feature_entry{{"reruns", "repeated-reruns"}, make_reruns},
+  feature_entry{{"rollups", "partial-rollups"}, make_rollups},
 };
 
 constexpr time_ms feature_poll_ms = 250;

@@ -1,4 +1,5 @@
 #include "runtime/engine/keys/state.hpp"
+#include "runtime/engine/signal/declarations.hpp"
 #include "tools/sim/features/feature.hpp"
 
 #include <fmt/format.h>
@@ -13,10 +14,17 @@ namespace {
 
 constexpr std::int64_t keyed_first_date = 20'230'101;
 constexpr time_ms keyed_first_day_ms = 1'672'531'200'000;
+constexpr std::int64_t keyed_reruns_max = 12;
 /// After this long, the workload continues although some value is not settled.
 constexpr time_ms settling_timeout_ms = 600'000;
-/// A probe is given up after a minute, which may add a run.
+/// After a minute, a key stops waiting for a producer that has announced, which may add a run.
 constexpr time_ms measured_repair_max_ms = 55'000;
+
+struct keyed_workload {
+  std::int64_t day_count = 1;
+  std::int64_t part_count = 1; ///< of each day of the input
+  int action_count = 0;
+};
 
 struct keyed_workflow {
   std::string id; ///< also the name of its signal
@@ -25,35 +33,40 @@ struct keyed_workflow {
 
 /// A signal feeds a short and a long branch, which a third workflow joins. Each job writes the sum
 /// of what it reads. `keys` sends new and corrected events at any time, and deactivates workflows.
-/// Both features then rerun what is missing or failed, and correct one input at rest.
+/// `rollups` does so with an input whose day has declared parts, of which one is late. All three
+/// features then rerun what is missing or failed, and correct one input at rest.
 ///
 /// A key never has two running or two queued runs. At rest, its value is the sum of its final
 /// inputs, unless its record or one upstream shows a failure or a missed event. One correction
-/// runs each workflow at most once.
+/// runs each workflow at most once. No rollup runs before all its parts exist.
 ///
 /// `forgotten-keys` hides the records that have a run. With `hasty-joins`, no key waits for its
-/// producers.
+/// producers. `partial-rollups` hides a part of the declaration.
 class keys_feature final : public feature {
 public:
-  keys_feature(feature_context context, const std::string& name, int actions)
+  keys_feature(feature_context context, const std::string& name, keyed_workload workload)
     : feature(std::move(context)),
       raw_(name + "-raw"),
       workflows_{{name + "-short", {raw_}},
                  {name + "-first", {raw_}},
                  {name + "-second", {name + "-first"}},
                  {name + "-join", {name + "-short", name + "-second"}}},
-      day_count_(actions > 0 ? 2 : 1),
-      actions_left_(actions) {
+      workload_(workload),
+      actions_left_(workload.action_count) {
+    if (is_rollup())
+      declare();
     for (const auto& [id, inputs] : workflows_)
       enqueue_push(fmt::format(
-        R"(workflow: {{id: {0}, owner: sim, run_strategy: {1}, start_on: {{{2}: {{day: $day}}}},
+        R"(workflow: {{id: {0}, owner: sim, run_strategy: {1}, start_on: {{{2}: {{day: {3}}}}},
           jobs: [job: {{id: add, type: shell, command: add, retry: {{errors: 0, platform: 0}},
                         announce: {{{0}: {{day: $day}}}}}}]}})",
-        id, dice(3) == 0 ? "sequential" : "parallel", fmt::join(inputs, ": {day: $day}, ")));
+        id, dice(3) == 0 ? "sequential" : "parallel", fmt::join(inputs, ": {day: $day}, "),
+        is_rollup() && inputs.front() == raw_ ? "{within: $day}" : "$day"));
     for (const auto& one : workflows_)
       await_trigger(one.id);
-    for (std::int64_t day = 0; day < day_count_; ++day)
-      correct(day);
+    for (std::int64_t day = 0; day < workload_.day_count; ++day)
+      for (std::int64_t part = is_rollup() ? 1 : 0; part < workload_.part_count; ++part)
+        write_input(day, part);
   }
 
   void on_effect(const engine::entity_id& sender, const engine::effect& effect, time_ms) override {
@@ -61,6 +74,8 @@ public:
     const auto own = std::ranges::find(workflows_, sender.workflow_id, &keyed_workflow::id);
     if (!job || own == workflows_.end() || !jobs_.insert(job->step_uuid).second)
       return;
+    if (!has_first_part_)
+      violation(own->id + " has started without all parts of its day");
     // The day is looked up at the end, because the rows may be unreadable now.
     auto& written = writes_.emplace_back(write{.signal = own->id, .instance = sender.instance_id});
     written.inputs = own->inputs;
@@ -69,6 +84,14 @@ public:
   }
 
   void sabotage_read(std::string_view key, std::optional<std::string>& row) override {
+    if (is_rollup()) {
+      if (row && key == engine::rows::signal_declaration(raw_)) {
+        auto declaration = model::decode<model::signal_declaration>(*row).value();
+        std::erase(declaration.partitions.dimensions.back().values, "0");
+        row = model::encode(declaration);
+      }
+      return;
+    }
     const auto is_record = [&](const keyed_workflow& one) {
       return key.starts_with(engine::rows::key_prefix(one.id, engine::key_row::record));
     };
@@ -77,7 +100,7 @@ public:
     auto record = model::decode<engine::key_record>(*row).value();
     record.links.hold_count = record.links.recheck_time = 0;
     record.links.needs_probe = false;
-    if (day_count_ == 1)
+    if (workload_.action_count == 0)
       row = model::encode(record);
     else if (record.active_count > 0)
       row.reset();
@@ -120,6 +143,8 @@ private:
     over
   };
 
+  bool is_rollup() const { return workload_.part_count > 1; }
+
   static std::string key_id(std::int64_t day) {
     return engine::work_key{.time = keyed_first_day_ms + day * 86'400'000}.id();
   }
@@ -149,7 +174,7 @@ private:
     if (!all)
       return {.problem = "the runs cannot be read"};
     inspection found;
-    for (std::int64_t day = 0; day < day_count_; ++day) {
+    for (std::int64_t day = 0; day < workload_.day_count; ++day) {
       std::set<std::string> complete{raw_};
       for (const auto& [id, inputs] : workflows_) {
         const auto read = engine::read_key_record(reader().of(engine::workflow_entity(id)), id,
@@ -191,13 +216,15 @@ private:
       return actions_left_ > 0 ? disturb() : enter(phase::healing);
     if (phase_ == phase::over)
       return;
+    if (!has_first_part_)
+      return write_input(0, 0);
     const auto found = inspect();
     const auto elapsed = server().now() - phase_time_;
     if (!found.problem.empty() && elapsed < settling_timeout_ms)
       return;
     if (phase_ == phase::repairing)
       repair_ms_ = elapsed;
-    if (phase_ == phase::repairing || !found.problem.empty() || reruns_left_ == 0)
+    if (phase_ == phase::repairing || !found.problem.empty() || rerun_count_ == keyed_reruns_max)
       return enter(phase::over);
     if (!found.unfinished.empty())
       return rerun(found.unfinished.front());
@@ -208,7 +235,7 @@ private:
     if (latest.size() < workflows_.size())
       return;
     // After other events, a notice that was on its way may still have a run to start.
-    if (day_count_ == 1)
+    if (workload_.action_count == 0)
       runs_before_repair_ = std::move(latest);
     correct(0);
     enter(phase::repairing);
@@ -227,14 +254,14 @@ private:
     if (choice == 0)
       return declare();
     if (choice > 1)
-      return correct(dice(day_count_));
+      return correct(dice(workload_.day_count));
     const auto& id = workflows_.at(static_cast<std::size_t>(dice(std::ssize(workflows_)))).id;
     const auto activate = [&](std::string version) {
       enqueue(engine::workflow_entity(id), engine::make_message(engine::change_activation{
                                              .version = std::move(version), .caller = "sim"}));
     };
     activate({});
-    correct(dice(day_count_));
+    correct(dice(workload_.day_count));
     activate("latest");
     await_trigger(id);
     count("deactivations");
@@ -244,37 +271,48 @@ private:
     enqueue(engine::triggers_entity(id), engine::make_message(engine::await_triggers{}));
   }
 
+  void correct(std::int64_t day) { write_input(day, dice(workload_.part_count)); }
+
   /// The data is written before its event is sent.
-  void correct(std::int64_t day) {
+  void write_input(std::int64_t day, std::int64_t part) {
+    has_first_part_ = has_first_part_ || part == 0;
     writes_.push_back({.signal = raw_, .day = day});
     engine::announce_signal event;
     event.request = event.what.instance_id = server().make_uuid();
     event.what.name = raw_;
     event.what.params.emplace().set("day", model::signal_value{keyed_first_date + day});
+    event.what.params->set("part", model::signal_value{part});
     enqueue(engine::signal_entity(raw_), engine::make_message(std::move(event)));
   }
 
   /// Makes the triggers read all events again.
   void declare() {
     engine::declare_signal request;
-    if ((is_declared_ = !is_declared_))
-      request.declaration.emplace().partitions.dimensions.push_back(
-        {.param = "day", .period = model::period_unit::day});
+    is_declared_ = !is_declared_;
+    if (is_declared_ || is_rollup()) {
+      auto& scheme = request.declaration.emplace().partitions;
+      scheme
+        = {.timezone = is_declared_ ? "UTC" : "+01:00",
+           .dimensions = {{.param = "day", .period = model::period_unit::day}, {.param = "part"}}};
+      for (std::int64_t part = 0; part < workload_.part_count; ++part)
+        scheme.dimensions.back().values.push_back(std::to_string(part));
+    }
     enqueue(engine::signal_entity(raw_), engine::make_message(std::move(request)));
   }
 
   void rerun(const partition& key) {
     enqueue(engine::workflow_entity(key.first),
             engine::make_message(engine::rerun_keys{
-              .action_id = reruns_left_--, .caller = "sim", .keys = {key_id(key.second)}}));
+              .action_id = ++rerun_count_, .caller = "sim", .keys = {key_id(key.second)}}));
     count("reruns");
   }
 
   std::string raw_;
   std::vector<keyed_workflow> workflows_; ///< producers first
-  std::int64_t day_count_;
+  keyed_workload workload_;
   int actions_left_;
-  std::int64_t reruns_left_ = 12;
+  std::int64_t rerun_count_ = 0;
+  bool has_first_part_ = false;
   bool is_declared_ = false;
   phase phase_ = phase::disturbing;
   time_ms phase_time_ = 0;
@@ -287,11 +325,17 @@ private:
 } // namespace
 
 std::unique_ptr<feature> make_joins(feature_context context) {
-  return std::make_unique<keys_feature>(std::move(context), "joins", 0);
+  return std::make_unique<keys_feature>(std::move(context), "joins", keyed_workload{});
 }
 
 std::unique_ptr<feature> make_keys(feature_context context) {
-  return std::make_unique<keys_feature>(std::move(context), "keys", 6);
+  return std::make_unique<keys_feature>(std::move(context), "keys",
+                                        keyed_workload{.day_count = 2, .action_count = 6});
+}
+
+std::unique_ptr<feature> make_rollups(feature_context context) {
+  return std::make_unique<keys_feature>(std::move(context), "rollups",
+                                        keyed_workload{.part_count = 3, .action_count = 6});
 }
 
 } // namespace tutti::sim

@@ -13,7 +13,7 @@ struct offer_key {
 
   start_run start{};
   bool is_missed = false; ///< all its events are older than the trigger, so it starts nothing
-  time_ms event_time = 0; ///< of the newest event, with `is_missed`
+  time_ms event_time = 0; ///< of the newest event, if the trigger reads the history
 
   template <class Self = offer_key>
   static constexpr auto fields() {
@@ -49,22 +49,36 @@ struct key_ref {
   }
 };
 
+/// A run of a producer whose event a consumer has. The rest of that run may wait for the consumer,
+/// so the consumer waits for it only for a time.
+struct announcing_run {
+  std::int64_t instance_id = 0;
+  std::int64_t run_id = 0;
+  time_ms wait_until = 0; ///< by the clock of the consumer; 0 = that time has passed
+
+  template <class Self = announcing_run>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "instance_id", &Self::instance_id),
+                      field(2, "run_id", &Self::run_id), field(3, "wait_until", &Self::wait_until));
+  }
+};
+
 /// A consumer to the workflow that has announced one of its inputs: send `producer_changed` now,
 /// and whenever work on that key starts or ends.
 struct follow_key {
   static constexpr message_traits traits{.name = "follow_key", .protocol = 5};
 
   key_ref consumer{};
-  std::int64_t instance_id = 0; ///< names the producer's key unless `key` does
+  std::optional<announcing_run> run{}; ///< names the producer's key unless `key` does
   std::string key{};
   bool is_cancelled = false; ///< the consumer's record is gone
 
   template <class Self = follow_key>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "consumer", &Self::consumer),
-                      field(2, "instance_id", &Self::instance_id), field(3, "key", &Self::key),
-                      field(4, "is_cancelled", &Self::is_cancelled));
+    return field_list(field(1, "consumer", &Self::consumer), field(3, "key", &Self::key),
+                      field(4, "is_cancelled", &Self::is_cancelled), field(5, "run", &Self::run));
   }
 };
 
@@ -75,12 +89,13 @@ struct producer_changed {
   key_ref producer{};
   /// Hashes of the keys from one that is at work down to the producer. Empty: it is at rest.
   std::vector<std::uint64_t> path{};
+  std::optional<announcing_run> run{}; ///< of `follow_key`, if it is still running
 
   template <class Self = producer_changed>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "key", &Self::key), field(2, "producer", &Self::producer),
-                      field(3, "path", &Self::path));
+                      field(3, "path", &Self::path), field(4, "run", &Self::run));
   }
 };
 
@@ -165,12 +180,15 @@ struct rerun_keys {
   std::string caller{};
   std::vector<std::string> keys{};
   std::vector<missing_time> times{};
+  /// The workflow's latest when the keys were chosen. A key that has run since then is left alone.
+  std::optional<std::int64_t> seen_instance{};
 
   template <class Self = rerun_keys>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "action_id", &Self::action_id), field(2, "caller", &Self::caller),
-                      field(3, "keys", &Self::keys), field(4, "times", &Self::times));
+                      field(3, "keys", &Self::keys), field(4, "times", &Self::times),
+                      field(5, "seen_instance", &Self::seen_instance));
   }
 };
 
@@ -190,16 +208,19 @@ struct run_described {
   static constexpr message_traits traits{.name = "run_described", .protocol = 5};
 
   std::int64_t instance_id = 0;
-  std::optional<run_spec> first_run{}; ///< absent if the instance has been removed
-  time_ms read_time = 0;               ///< when the latest run that kept no steps started
-  std::vector<run_input> inputs{};     ///< that its top-level steps have waited for
+  /// With the evaluated params of the latest run. Absent if the instance has been removed.
+  std::optional<run_spec> first_run{};
+  time_ms read_time = 0;           ///< when the latest run that kept no steps started
+  std::vector<run_input> inputs{}; ///< that its top-level steps have waited for
+  model::param_map changes{};      ///< the run params that its restarts have changed
 
   template <class Self = run_described>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "instance_id", &Self::instance_id),
                       field(2, "first_run", &Self::first_run),
-                      field(3, "read_time", &Self::read_time), field(4, "inputs", &Self::inputs));
+                      field(3, "read_time", &Self::read_time), field(4, "inputs", &Self::inputs),
+                      field(5, "changes", &Self::changes));
   }
 };
 

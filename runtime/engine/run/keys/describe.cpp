@@ -34,6 +34,18 @@ status add_awaited_inputs(const entity_id& run, std::vector<std::string>& step_i
   return unit{};
 }
 
+/// @param earlier a run before those that the response has seen
+void add_earlier_run(run_described& response, std::optional<run_spec> earlier) {
+  if (auto& later = response.first_run; later && earlier) {
+    for (const auto& [name, param] : later->run_params)
+      if (const auto* before = earlier->run_params.find(name);
+          !response.changes.contains(name) && (!before || before->literal != param.literal))
+        response.changes.set(name, param);
+    earlier->params = std::move(later->params);
+  }
+  response.first_run = std::move(earlier);
+}
+
 } // namespace
 
 status run_processor::on(const describe_run& /*request*/) {
@@ -57,7 +69,7 @@ status run_processor::on(const describe_run& /*request*/) {
       return !spec ? spec.error() : !state ? state.error() : added.error();
     if (*spec && *state && !(*spec)->partial && !std::exchange(has_whole_run, true))
       response.read_time = (*state)->start_time;
-    response.first_run = std::move(*spec);
+    add_earlier_run(response, std::move(*spec));
   }
   response.inputs = std::move(inputs.all);
   send(workflow_entity(id.workflow_id), std::move(response));

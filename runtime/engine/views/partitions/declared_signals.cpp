@@ -16,14 +16,9 @@ namespace {
 
 /// A later run can announce an older event again, so more than the newest one is compared.
 constexpr std::size_t recent_events_count = 50;
-
-std::optional<cron::period_calendar> calendar_of_scheme(const model::partition_scheme& scheme) {
-  const auto* dimension = scheme.time_dimension();
-  const auto zone = cron::find_zone(scheme.timezone);
-  if (!dimension || !zone)
-    return std::nullopt;
-  return cron::period_calendar{*dimension->period, *zone};
-}
+/// A period that is not the newest stays late for a weekend, within a limit of partitions.
+constexpr time_ms late_period_shown_ms = time_ms{3} * 86'400'000;
+constexpr std::size_t late_partitions_checked_max = 500;
 
 std::optional<model::signal_declaration> visible_declaration(reader& read,
                                                              const std::string& signal) {
@@ -61,22 +56,29 @@ std::optional<signal_lateness> period_lateness(event_finder& events,
                                                const model::signal_declaration& declaration,
                                                const cron::period_calendar& periods, time_ms now) {
   const auto& param = declaration.partitions.time_dimension()->param;
-  const auto start = due_start(periods, declaration.freshness_ms, now);
-  const auto due_time = periods.next(start) * 1000 + declaration.freshness_ms;
-  const auto value = periods.key(start);
-  hours_of_day cache;
-  const auto progress
-    = progress_among({declaration.partitions, {param}, {}},
-                     find_period_events(events, declaration.name, {{param, value}}, cache));
-  // Nothing can be expected of a new signal before its first deadline.
-  if (progress.is_complete()
-      || (due_time < declaration.create_time && !events.latest(declaration.name)))
-    return std::nullopt;
-  return signal_lateness{.since = due_time,
-                         .message = fmt::format("{}={} was due {} after its end, and {}", param,
-                                                value, freshness_text(declaration.freshness_ms),
-                                                progress.total == 1 ? "has no event"
-                                                                    : "has " + progress.text())};
+  const engine::rollup members{declaration.partitions, {param}, {}};
+  auto start = due_start(periods, declaration.freshness_ms, now);
+  for (std::size_t checked = 0; checked < late_partitions_checked_max;
+       start = periods.previous(start)) {
+    const auto due_time = periods.next(start) * 1000 + declaration.freshness_ms;
+    if (checked > 0 && due_time < std::max(declaration.create_time, now - late_period_shown_ms))
+      break;
+    const auto value = periods.key(start);
+    const auto progress = progress_among(members, events.find(declaration.name, {{param, value}}));
+    checked += std::max<std::size_t>(progress.total, 1);
+    if (progress.is_complete())
+      continue;
+    // Nothing can be expected of a new signal before its first deadline.
+    if (events.incomplete()
+        || (due_time < declaration.create_time && !events.latest(declaration.name)))
+      break;
+    return signal_lateness{.since = due_time,
+                           .message = fmt::format("{}={} was due {} after its end, and {}", param,
+                                                  value, freshness_text(declaration.freshness_ms),
+                                                  progress.total == 1 ? "has no event"
+                                                                      : "has " + progress.text())};
+  }
+  return std::nullopt;
 }
 
 /// Each partition needs an event that is younger than the freshness.
@@ -89,10 +91,8 @@ age_lateness(event_finder& events, const model::signal_declaration& declaration,
     return std::nullopt;
   auto since = now;
   for (const auto& member : *all) {
-    run_input partition{.signal = declaration.name};
-    for (const auto& [name, value] : members.params_of(member))
-      partition.params.set(name, {value});
-    const auto found = events.find(partition, recent_events_count);
+    const auto found = events.find(declaration.name, members.params_of(member),
+                                   recent_events_count);
     const auto due_time = (found.empty() ? declaration.create_time : found.front().time)
                           + declaration.freshness_ms;
     if (due_time >= now || events.incomplete())
@@ -125,32 +125,6 @@ json::array declaration_warnings(reader& read, const model::signal_declaration& 
 }
 
 } // namespace
-
-std::vector<partition_event> find_period_events(event_finder& events, const std::string& signal,
-                                                const ordered_map<std::string>& params,
-                                                hours_of_day& cache) {
-  const auto& scheme = events.scheme(signal);
-  const auto* period = scheme.time_dimension();
-  const auto* hour
-    = period && period->period == model::period_unit::hour ? params.find(period->param) : nullptr;
-  const auto day = hour ? model::leading_day(*hour) : std::nullopt;
-  const auto periods = day ? calendar_of_scheme(scheme) : std::nullopt;
-  run_input partition{.signal = signal};
-  for (const auto& [name, value] : params)
-    if (!periods || name != period->param)
-      partition.params.set(name, {value});
-  if (!periods)
-    return events.find(partition);
-  if (std::exchange(cache.day, *day) != *day) {
-    cache.events.clear();
-    partition.window_param = period->param;
-    partition.first_day = partition.last_day = *day;
-    for (auto& event : events.find(partition))
-      if (const auto start = periods->parse(model::key_text(*event.params.find(period->param))))
-        cache.events[periods->key(*start)].push_back(std::move(event));
-  }
-  return cache.events[*hour];
-}
 
 std::optional<std::int64_t> due_period(reader& read, const std::string& signal, time_ms now) {
   const auto declaration = visible_declaration(read, signal);

@@ -2,25 +2,12 @@
 
 #include "runtime/engine/views/partitions/event_finder.hpp"
 
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 /// The declarations of signals, and whether their data is late.
 namespace tutti::engine::views::survey {
-
-/// The events of one day by their hour, which lookups of neighbouring hours share.
-struct hours_of_day {
-  std::int64_t day = 0;
-  std::map<std::string, std::vector<partition_event>> events{};
-};
-
-/// The events with the `key_text` of these params, the most recent first. A declared hour matches
-/// in any spelling.
-std::vector<partition_event> find_period_events(event_finder& events, const std::string& signal,
-                                                const ordered_map<std::string>& params,
-                                                hours_of_day& cache);
 
 /// The start of the newest period that the signal's freshness requires by now.
 std::optional<std::int64_t> due_period(reader& read, const std::string& signal, time_ms now);

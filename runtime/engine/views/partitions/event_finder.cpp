@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/match.hpp"
+#include "runtime/engine/signal/members.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
@@ -19,6 +20,8 @@ constexpr std::size_t index_entries_per_read = 32;
 constexpr std::size_t index_entries_max = 200'000;
 /// So few events are read faster than the index of another param.
 constexpr std::size_t few_events = 4;
+/// Entries of the index that are passed faster than by a new scan.
+constexpr std::size_t skipped_entries_max = 4;
 
 std::optional<entity_id> producer_of_event(const stored_signal& event) {
   // Older releases have only written the payload.
@@ -31,19 +34,28 @@ std::optional<entity_id> producer_of_event(const stored_signal& event) {
   return instance_entity(step->workflow_id, step->workflow_instance_id, step->workflow_run_id);
 }
 
-bool is_in_partition(const model::signal_values& params, const run_input& partition) {
-  const auto is_equal = [&](const auto& required) {
-    const auto* value = params.find(required.first);
-    return value && model::key_text(*value) == model::key_text(required.second);
-  };
-  if (!partition.window_param.empty()) {
-    const auto* value = params.find(partition.window_param);
-    const auto day = value ? model::leading_day(model::key_text(*value)) : std::nullopt;
-    if (!day || *day < partition.first_day || *day > partition.last_day)
-      return false;
-  }
-  return std::ranges::all_of(partition.params, is_equal)
-         && all_hold(partition.conditions, params, date_match::any_spelling);
+bool has_key_values(const model::signal_values& params, const model::signal_values& required) {
+  return std::ranges::all_of(required, [&](const auto& one) {
+    const auto* value = params.find(one.first);
+    return value && model::key_text(*value) == model::key_text(one.second);
+  });
+}
+
+bool is_declared_hour(const model::partition_scheme& scheme, const std::string& param) {
+  const auto* time = scheme.time_dimension();
+  return time && time->param == param && time->period == model::period_unit::hour;
+}
+
+/// Reverses `index_text` for a string, the integer `date`, and the integers of its hours.
+model::signal_value value_of_index_text(std::string_view text, std::int64_t date) {
+  if (text.starts_with('#'))
+    return {std::string{text.substr(1)}};
+  if (text == index_text({date}))
+    return {date};
+  auto hour = date * 100;
+  while (hour % 100 < 99 && index_text({hour}) != text)
+    ++hour;
+  return {hour};
 }
 
 /// The entries of one param in the index of values.
@@ -151,40 +163,112 @@ void event_finder::add_ids(const std::string& signal, const rows::key_range& ran
   incomplete_ = incomplete_ || added == index_entries_max;
 }
 
-/// Sorted. With `among`, which is sorted too, only those that it has.
+void event_finder::scan_index(const std::string& signal, const rows::key_range& range,
+                              const std::function<bool(std::string_view)>& visit) {
+  std::size_t count = 0;
+  if (!spend())
+    return;
+  read_.take(read_.from.of(signal_entity(signal))
+               .scan(range.first, range.second, [&](std::string_view key, std::string_view) {
+                 return visit(key) && ++count < index_entries_max;
+               }));
+  reads_ += count / index_entries_per_read;
+  incomplete_ = incomplete_ || count == index_entries_max;
+}
+
+/// Sorted: the newest `count` of each spelling.
 event_finder::id_list event_finder::ids_of_value(const std::string& signal,
                                                  const std::string& param,
                                                  const model::signal_value& value,
-                                                 std::size_t count, const id_list* among) {
-  const auto low = among ? among->front() : 0;
-  const auto high = among ? among->back() + 1 : std::numeric_limits<std::int64_t>::max();
+                                                 std::size_t count) {
   id_list ids;
   for (const auto& spelling : model::spellings_of_key(value))
-    add_ids(signal,
-            {rows::signal_value(signal, param, index_text(spelling), low),
-             rows::signal_value(signal, param, index_text(spelling), high)},
+    add_ids(signal, rows::signal_values(signal, param, {spelling, model::signal_operator::equal}),
             count, ids);
-  if (among)
-    std::erase_if(ids, [&](std::int64_t id) { return !std::ranges::binary_search(*among, id); });
   std::ranges::sort(ids);
   return ids;
 }
 
-event_finder::id_list event_finder::ids_of_window(const run_input& partition) {
-  const value_index index{partition.signal, partition.window_param};
+/// Both lists are sorted. It skips the history between an event and its much later correction.
+event_finder::id_list event_finder::ids_among(const id_list& among, const std::string& signal,
+                                              const std::string& param,
+                                              const model::signal_value& value) {
   id_list ids;
-  for (auto day = partition.first_day; day <= partition.last_day; ++day) {
-    const auto compact = model::compact_date_of(day);
-    const std::int64_t number = std::stoll(compact);
-    for (const auto& prefix : {compact, model::iso_date_of(day)})
-      add_ids(partition.signal, {index.from({prefix}), index.after_prefix(prefix)},
-              index_entries_max, ids);
-    add_ids(partition.signal, {index.from({number}), index.up_to({number})}, index_entries_max,
-            ids);
-    add_ids(partition.signal, {index.from({number * 100}), index.up_to({number * 100 + 99})},
-            index_entries_max, ids);
+  for (const auto& spelling : model::spellings_of_key(value)) {
+    const auto row = [&](std::int64_t id) {
+      return rows::signal_value(signal, param, index_text(spelling), id);
+    };
+    auto next = among.begin();
+    for (auto skipped = skipped_entries_max; std::exchange(skipped, 0) == skipped_entries_max;)
+      scan_index(signal, {row(*next), row(among.back() + 1)}, [&](std::string_view key) {
+        const auto id = rows::last_number(key);
+        next = std::lower_bound(next, among.end(), id);
+        if (*next == id)
+          ids.push_back(id);
+        skipped = *next == id ? 0 : skipped + 1;
+        return skipped < skipped_entries_max;
+      });
   }
   std::ranges::sort(ids);
+  return ids;
+}
+
+/// The events whose value starts with the date as it is written, by their normalized `key_text`.
+const event_finder::ids_by_value&
+event_finder::ids_of_day(const std::string& signal, const std::string& param, std::int64_t day) {
+  const auto [entry, is_new] = days_.try_emplace({signal, param, day});
+  auto& found = entry->second;
+  if (!is_new)
+    return found;
+  constexpr std::size_t suffix_size = 1 + sizeof(std::int64_t);
+  const auto prefix_size = rows::signal_value(signal, param, {}, 0).size() - suffix_size;
+  const auto& declared = scheme(signal);
+  const auto compact = model::compact_date_of(day);
+  const std::int64_t date = std::stoll(compact);
+  std::string previous;
+  id_list* ids = nullptr;
+  const auto add = [&](std::string_view key) {
+    if (const auto value = key.substr(prefix_size, key.size() - prefix_size - suffix_size);
+        !ids || value != previous) {
+      previous = value;
+      model::signal_values params{{param, value_of_index_text(value, date)}};
+      normalize_hour(declared, params);
+      ids = &found[model::key_text(params.begin()->second)];
+    }
+    ids->push_back(rows::last_number(key));
+    return true;
+  };
+  const value_index index{signal, param};
+  for (const auto& prefix : {compact, model::iso_date_of(day)})
+    scan_index(signal, {index.from({prefix}), index.after_prefix(prefix)}, add);
+  const auto is_hour = is_declared_hour(declared, param);
+  scan_index(signal,
+             {index.from({is_hour ? date * 100 : date}),
+              index.up_to({is_hour ? date * 100 + 99 : date})},
+             add);
+  return found;
+}
+
+/// Sorted. @param value a normalized `key_text` on one of the days; empty for all of them
+event_finder::id_list event_finder::ids_of_period(const std::string& signal,
+                                                  const std::string& param,
+                                                  const model::day_window& days,
+                                                  const std::string& value) {
+  // An hour with another offset can be written with the date before or after its own.
+  const auto margin = is_declared_hour(scheme(signal), param) ? 1 : 0;
+  const auto is_included = [&](const std::string& other) {
+    if (!value.empty())
+      return other == value;
+    const auto day = model::leading_day(other);
+    return day >= days.first && day <= days.last;
+  };
+  id_list ids;
+  for (auto day = days.first - margin; day <= days.last + margin; ++day)
+    for (const auto& [other, more] : ids_of_day(signal, param, day))
+      if (is_included(other))
+        ids.insert(ids.end(), more.begin(), more.end());
+  if (!std::ranges::is_sorted(ids))
+    std::ranges::sort(ids);
   return ids;
 }
 
@@ -197,40 +281,64 @@ event_finder::id_list event_finder::candidate_ids(const run_input& partition, st
   id_list ids;
   auto lead = params.end();
   if (!partition.window_param.empty()) {
-    ids = ids_of_window(partition);
+    ids = ids_of_period(signal, partition.window_param,
+                        {.first = partition.first_day, .last = partition.last_day}, {});
   } else if (params.empty()) {
     add_ids(signal, rows::signal_instances(signal, std::numeric_limits<std::int64_t>::max() - 1),
             count, ids);
     std::ranges::reverse(ids);
   } else {
-    lead = std::ranges::find_if(params, [](const auto& param) {
-      return days_of_value(model::key_text(param.second)).has_value();
+    lead = std::ranges::find_if(params, [&](const auto& param) {
+      return is_declared_hour(scheme(signal), param.first);
     });
+    const auto is_hour = lead != params.end();
+    if (!is_hour)
+      lead = std::ranges::find_if(params, [](const auto& param) {
+        return days_of_value(model::key_text(param.second)).has_value();
+      });
     if (lead == params.end())
       lead = std::find_if(params.begin(), params.end() - 1, [&](const auto& param) {
         return ids_of_value(signal, param.first, param.second, probed_max).size() < probed_max;
       });
-    ids = ids_of_value(signal, lead->first, lead->second,
-                       params.size() == 1 ? count + 1 : index_entries_max);
+    const auto value = model::key_text(lead->second);
+    const auto day = is_hour ? model::leading_day(value) : model::day_of_key(value);
+    ids = day ? ids_of_period(signal, lead->first, {.first = *day, .last = *day}, value)
+              : ids_of_value(signal, lead->first, lead->second,
+                             params.size() == 1 ? count + 1 : index_entries_max);
   }
   for (auto param = params.begin(); param != params.end() && ids.size() > few_events; ++param)
-    if (param != lead)
-      ids = ids_of_value(signal, param->first, param->second, index_entries_max, &ids);
+    if (param != lead && !is_declared_hour(scheme(signal), param->first))
+      ids = ids_among(ids, signal, param->first, param->second);
   return ids;
 }
 
-std::vector<partition_event> event_finder::find(const run_input& partition, std::size_t count) {
+std::vector<partition_event> event_finder::find(run_input partition, std::size_t count) {
   std::vector<partition_event> events;
   if (!read_.from.shows_signal(partition.signal))
     return events;
+  const auto& declared = scheme(partition.signal);
+  normalize_hour(declared, partition.params);
   const auto ids = candidate_ids(partition, count);
   incomplete_ = incomplete_ || (count == events_max && ids.size() > count);
-  for (std::size_t i = 1; i <= std::min(ids.size(), count) && spend(); ++i)
-    if (auto event = read_event(partition.signal, ids[ids.size() - i]);
-        event && is_in_partition(event->params, partition))
+  for (std::size_t i = 1; i <= std::min(ids.size(), count) && spend(); ++i) {
+    auto event = read_event(partition.signal, ids[ids.size() - i]);
+    if (!event || !all_hold(partition.conditions, event->params, date_match::any_spelling))
+      continue;
+    normalize_hour(declared, event->params);
+    if (has_key_values(event->params, partition.params))
       events.push_back(std::move(*event));
+  }
   std::ranges::stable_sort(events, std::ranges::greater{}, &partition_event::time);
   return events;
+}
+
+std::vector<partition_event> event_finder::find(const std::string& signal,
+                                                const ordered_map<std::string>& params,
+                                                std::size_t count) {
+  run_input partition{.signal = signal};
+  for (const auto& [name, value] : params)
+    partition.params.set(name, {value});
+  return find(std::move(partition), count);
 }
 
 void event_finder::add_values(const std::string& signal, const std::string& param,

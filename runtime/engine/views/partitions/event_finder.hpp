@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 namespace tutti::engine::views::survey {
@@ -40,8 +41,14 @@ public:
   const model::partition_scheme& scheme(const std::string& signal);
 
   /// The events of a partition or a window, the most recently announced first. Of more than
-  /// `count`, those with the lowest numbers are left out.
-  std::vector<partition_event> find(const run_input& partition, std::size_t count = events_max);
+  /// `count`, those with the lowest numbers are left out. A declared hour matches in any spelling,
+  /// and is returned normalized.
+  std::vector<partition_event> find(run_input partition, std::size_t count = events_max);
+
+  /// The same for the `key_text` of some params.
+  std::vector<partition_event> find(const std::string& signal,
+                                    const ordered_map<std::string>& params,
+                                    std::size_t count = events_max);
 
   /// Gives a `key_text` the form that it is listed in, or rejects it.
   using value_form = std::function<std::optional<std::string>(const std::string&)>;
@@ -55,23 +62,34 @@ public:
   /// Counts reads, also those of others. False if the budget is spent.
   bool spend(std::size_t count = 1);
 
+  bool is_exhausted() const { return reads_ >= reads_max_; }
+
   /// Whether a limit has cut a result short.
   bool incomplete() const { return incomplete_; }
 
 private:
   using id_list = std::vector<std::int64_t>;
+  using ids_by_value = std::map<std::string, id_list>;
 
   std::optional<partition_event> read_event(const std::string& signal, std::int64_t seq_id);
+  void scan_index(const std::string& signal, const rows::key_range& range,
+                  const std::function<bool(std::string_view key)>& visit);
   void add_ids(const std::string& signal, const rows::key_range& range, std::size_t count,
                id_list& ids);
   id_list ids_of_value(const std::string& signal, const std::string& param,
-                       const model::signal_value& value, std::size_t count,
-                       const id_list* among = nullptr);
-  id_list ids_of_window(const run_input& partition);
+                       const model::signal_value& value, std::size_t count);
+  id_list ids_among(const id_list& among, const std::string& signal, const std::string& param,
+                    const model::signal_value& value);
+  const ids_by_value& ids_of_day(const std::string& signal, const std::string& param,
+                                 std::int64_t day);
+  id_list ids_of_period(const std::string& signal, const std::string& param,
+                        const model::day_window& days, const std::string& value);
   id_list candidate_ids(const run_input& partition, std::size_t count);
 
   reader& read_;
   std::map<std::string, model::partition_scheme> schemes_;
+  /// By signal, param and day. All regions and hours of a day share one scan of the index.
+  std::map<std::tuple<std::string, std::string, std::int64_t>, ids_by_value> days_;
   std::size_t reads_max_;
   std::size_t reads_ = 0;
   bool incomplete_ = false;

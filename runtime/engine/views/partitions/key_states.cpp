@@ -1,6 +1,7 @@
 #include "runtime/engine/views/partitions/key_states.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/members.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -154,12 +155,15 @@ void key_states::drop_replaced(const std::string& signal, std::vector<partition_
   std::set<std::string> names;
   for (const auto& dimension : events_.scheme(signal).dimensions)
     names.insert(dimension.param);
-  const auto is_declared = !names.empty();
+  const auto declared_count = names.size();
+  const auto is_declared = declared_count > 0;
   for (const auto& event : events)
-    if (const auto* producer = is_declared ? nullptr : find_producer(event))
+    if (const auto* producer = event.params.size() > declared_count ? find_producer(event)
+                                                                    : nullptr)
       for (const auto& [name, value] : event.params)
         if (const auto key = model::key_text(value);
-            days_of_value(key) || comes_from_key(producer->state.record.key, name, key))
+            (!is_declared && days_of_value(key))
+            || comes_from_key(producer->state.record.key, name, key))
           names.insert(name);
   std::set<std::string> seen;
   std::vector<partition_event> kept;
@@ -180,7 +184,13 @@ void key_states::drop_replaced(const std::string& signal, std::vector<partition_
 
 /// Without those that a rollup drops, because they are none of its partitions.
 std::vector<partition_event> key_states::events_of(const run_input& input) {
-  auto events = events_.find(input);
+  auto partition = input;
+  if (input.is_trigger && std::ranges::any_of(input.params, [](const auto& param) {
+        return model::day_of_key(model::key_text(param.second)).has_value();
+      }))
+    partition.conditions.erase_if(
+      [](const auto& condition) { return model::is_last_hour(condition.first, condition.second); });
+  auto events = events_.find(std::move(partition));
   std::vector<std::string> bound;
   for (const auto& param : input.params)
     bound.push_back(param.first);
@@ -194,7 +204,8 @@ bool key_states::will_trigger(const key_state& state, const run_input& input,
                               const partition_event& event) {
   const auto* offered = state.record.offered.find(input.signal);
   if (!input.is_trigger || event.is_refreshed || event.time + trigger_delay_max_ms < now_
-      || (offered && *offered >= event.seq_id))
+      || (offered && *offered >= event.seq_id)
+      || !all_hold(input.conditions, event.params, date_match::any_spelling))
     return false;
   const auto [entry, is_new] = triggers_.try_emplace(state.workflow_id);
   if (const auto id = triggers_entity(state.workflow_id); is_new)

@@ -63,8 +63,8 @@ public:
   /// Null unless the run that has announced the event has a record.
   const key_state* producer_of(const partition_event& event);
 
-  /// Keeps the first event of each partition. Without a declaration, a partition is named by the
-  /// params that come from the keys of the producers.
+  /// Keeps the first event of each partition. A partition is named by the declared params, and by
+  /// those that come from the keys of the producers.
   void drop_replaced(const std::string& signal, std::vector<partition_event>& events);
 
   /// Whether a limit has left inputs unchecked.

@@ -109,7 +109,11 @@ public:
       if (listed.size() == query_.first
           || (is_declared_ && !listed.empty() && events_.reads() > declared_page_reads_max))
         break;
-      listed.push_back(value_json(value));
+      auto row = value_json(value);
+      // What could not be read would look missing or up to date.
+      if (events_.is_exhausted() && !listed.empty())
+        break;
+      listed.push_back(std::move(row));
     }
     const auto has_more = values->size() > listed.size();
     json::object page{{"signal", text(query_.signal)},
@@ -221,31 +225,36 @@ private:
   // -- parts --------------------------------------------------------------------------------------
 
   std::vector<partition_part> declared_parts(const partition_params& params,
-                                             const std::vector<partition_event>& events) {
+                                             std::vector<partition_event> events) {
     std::vector<std::string> bound;
     for (const auto& param : params)
       bound.push_back(param.first);
     const engine::rollup members{scheme_, bound, {}};
-    std::map<rollup_member, const partition_event*> newest;
-    for (const auto& event : events)
+    std::map<rollup_member, std::vector<partition_event>> by_member;
+    for (auto& event : events)
       if (auto member = members.member_of(event.params))
-        newest.emplace(std::move(*member), &event);
+        by_member[std::move(*member)].push_back(std::move(event));
+    const auto is_subdivided = producers_.subdivide(scheme_);
     std::vector<partition_part> parts;
     for (const auto& member :
          read_.take(members.members({})).value_or(std::vector<rollup_member>{})) {
-      auto& part = parts.emplace_back();
-      part.params = members.params_of(member);
-      if (const auto found = newest.find(member); found != newest.end()) {
-        part.event = *found->second;
-        part.producer = keys_.producer_of(*part.event);
+      auto own = members.params_of(member);
+      auto& found = by_member[member];
+      keys_.drop_replaced(query_.signal, found);
+      if (found.size() == 1 && !is_subdivided) {
+        const auto* producer = keys_.producer_of(found.front());
+        parts.push_back(
+          {.params = std::move(own), .event = std::move(found.front()), .producer = producer});
         continue;
       }
       auto whole = params;
-      for (const auto& [name, value] : part.params)
+      for (const auto& [name, value] : own)
         whole.set(name, value);
-      for (auto& key : producers_.find(whole))
-        if (!part.producer || !part.producer->has_failed())
-          part.producer = &keys_.of(key.workflow_id, std::move(key.record));
+      for (auto& part : observed_parts(whole, std::move(found))) {
+        for (const auto& [name, value] : std::exchange(part.params, own))
+          part.params.set(name, value);
+        parts.push_back(std::move(part));
+      }
     }
     return parts;
   }
@@ -281,8 +290,8 @@ private:
   json::object value_json(const std::string& value) {
     auto params = query_.params;
     params.set(param_, value);
-    auto events = find_period_events(events_, query_.signal, params, day_events_);
-    const auto parts = is_declared_ ? declared_parts(params, events)
+    auto events = events_.find(query_.signal, params);
+    const auto parts = is_declared_ ? declared_parts(params, std::move(events))
                                     : observed_parts(params, std::move(events));
     auto state = part_state::present;
     const partition_event* newest = nullptr;
@@ -322,7 +331,6 @@ private:
   std::string param_;
   std::optional<value_calendar> calendar_;
   bool is_declared_ = false; ///< the declaration says which parts each value has
-  hours_of_day day_events_;
 };
 
 } // namespace

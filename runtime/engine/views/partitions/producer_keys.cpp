@@ -153,6 +153,17 @@ std::vector<producer_keys::unannounced> producer_keys::find(const partition_para
   return found;
 }
 
+bool producer_keys::subdivide(const model::partition_scheme& scheme) const {
+  for (const auto& from : producers_)
+    for (const auto& output : from.outputs)
+      for (const auto& [param, name] : output)
+        if (from.key_params.contains(name)
+            && std::ranges::count(scheme.dimensions, param, &model::partition_dimension::param)
+                 == 0)
+          return true;
+  return false;
+}
+
 void producer_keys::add_values(const std::string& param, const key_range& range, std::size_t count,
                                std::set<std::string>& values) {
   for (const auto& from : producers_)

@@ -34,6 +34,9 @@ public:
   void add_values(const std::string& param, const key_range& range, std::size_t count,
                   std::set<std::string>& values);
 
+  /// Whether the producers announce a key of `start_on` that the scheme does not declare.
+  bool subdivide(const model::partition_scheme& scheme) const;
+
   /// Of all producers, except intervals whose phase depends on their activation.
   const std::vector<cron::schedule>& schedules() const { return schedules_; }
 

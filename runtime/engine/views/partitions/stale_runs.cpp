@@ -1,6 +1,10 @@
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
+#include "runtime/engine/keys/inputs.hpp"
 #include "runtime/engine/views/partitions/key_states.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/partitions/signal_links.hpp"
+#include "runtime/engine/views/survey/record_dates.hpp"
 
 #include <set>
 
@@ -16,6 +20,7 @@ json::object stale_run_json(reader& read, const key_state& key) {
   if (const auto* entry = read.entry(key.workflow_id))
     out["owner"] = text(entry->owner);
   put_key(out, key.record.key, key.record.day);
+  put_input_partition(out, key.record);
   out["state"] = key.is_running() ? "running" : key.stale_producers.empty() ? "ready" : "waiting";
   out["causes"] = key.causes;
   return out;
@@ -46,16 +51,26 @@ json_result stale_runs(const shard_reader& from, const stale_run_query& query) {
   std::vector<const key_state*> ordered;
   auto is_migrating = false;
   for (const auto& id : *ids) {
-    is_migrating = is_migrating || lacks_records(read.workflow(id).value_or(workflow_state{}));
+    const auto workflow = read.workflow(id).value_or(workflow_state{});
+    is_migrating = is_migrating || lacks_records(workflow);
+    // A client that restarts these runs would take an empty list for success.
+    if (is_migrating && query.downstream)
+      return with_reason({ec::unavailable,
+                          "cannot list the stale runs of workflow [" + id
+                            + "], because its runs from before the upgrade have not all been "
+                              "indexed yet; try again after the upgrade"},
+                         error_reason::upgrade_pending);
+    const auto scanned = widened_for_inputs(query.range, workflow.keys);
     for (std::string cursor; events.spend();) {
-      auto records = read_key_records(read, id, query.range, cursor, stale_run_page_size);
+      auto records = read_key_records(read, id, scanned, cursor, stale_run_page_size);
       if (records.empty())
         break;
       events.spend(records.size());
       cursor = records.back().key.id();
       for (auto& record : records) {
+        const auto input = input_partition(record);
         if (!record.success || (record.inputs.all.empty() && !record.pending)
-            || !query.range.contains(partition_of(record.key, record.day)))
+            || !query.range.contains(input.empty() ? partition_of(record.key, record.day) : input))
           continue;
         const auto& key = keys.of(id, std::move(record));
         if (key.is_stale() && query.downstream)

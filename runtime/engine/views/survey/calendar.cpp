@@ -26,11 +26,14 @@ struct calendar_day {
 
   bool is_frequent() const { return scheduled > calendar_times_max; }
 
-  /// Runs without a key, such as subworkflows, decide only a day that has no keys.
-  bool has_keys() const { return runs.keys > 0; }
+  /// Runs without a key, such as subworkflows, decide only a day that has no keys. They never stand
+  /// for a scheduled time.
+  bool has_keys() const { return runs.keys > 0 && !runs.has_expired_keys; }
 
   std::int64_t missing() const {
-    const auto served = has_keys() && !is_frequent() ? runs.scheduled_keys : runs.total();
+    const auto served = has_keys() && !is_frequent()
+                          ? runs.scheduled_keys
+                          : std::max<std::int64_t>(runs.total() - runs.unkeyed, 0);
     return std::max<std::int64_t>((is_frequent() ? 1 : scheduled) - served, 0);
   }
 
@@ -46,7 +49,7 @@ struct calendar_day {
     if (has_keys() && !is_frequent() ? runs.stopped_keys > 0
                                      : runs.stopped > 0 && runs.succeeded < required)
       return "stopped";
-    if (runs.succeeded > 0)
+    if (runs.succeeded > 0 || runs.keys > runs.failed_keys + runs.stopped_keys)
       return "done";
     return is_over ? "none" : "future";
   }
@@ -84,6 +87,19 @@ public:
       return true;
     };
     read_.take(scan_rows<run_day>(rows_, run_day_key(id, first_), run_day_key(id, last_ + 1), add));
+  }
+
+  /// The day of the workflow's first push, or the earliest one that has had a run.
+  std::int64_t first_day(const cron::zone& zone, time_ms now) {
+    const auto since = state_.retention.since != 0 ? state_.retention.since : now;
+    auto day = cron::wall_time_at(zone, since / 1000).local_s / calendar_day_s;
+    const auto& id = state_.workflow_id;
+    read_.take(rows_.scan(run_day_key(id, 0), run_day_key(id, day),
+                          [&](std::string_view key, std::string_view) {
+                            day = static_cast<std::int64_t>(rows::read_number(key, key.size() - 8));
+                            return false;
+                          }));
+    return day;
   }
 
   void add_schedule(const model::workflow& definition, const cron::zone& zone, time_ms now) {
@@ -173,6 +189,7 @@ json_result calendar(const shard_reader& from, const std::string& workflow_id,
   return read.finish(json::object{{"workflow_id", text(workflow_id)},
                                   {"timezone", text(zone_name.empty() ? "UTC" : zone_name)},
                                   {"incomplete", !complete},
+                                  {"first_date", text(day_text(range.first_day(*zone, now)))},
                                   {"days", std::move(days)}});
 }
 

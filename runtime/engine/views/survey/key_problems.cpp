@@ -19,7 +19,7 @@ result<std::string> key_wait_text(const row_reader& reader, const std::string& w
                                   const key_record& record) {
   if (!record.has_live_start())
     return fmt::format("has events that started no run, because the trigger was off or rejected "
-                       "them; run 'tutti partitions workflow:{} --rerun'",
+                       "them; run 'tutti partitions workflow:{} --run missing,stale'",
                        workflow_id);
   if (!record.active.empty())
     return fmt::format("has new events, and runs again after instance {}",

@@ -1,0 +1,27 @@
+#pragma once
+
+#include "runtime/model/definition.hpp"
+
+#include <set>
+#include <string>
+
+namespace tutti::engine {
+
+/// The built-in dates and times that a definition names anywhere, also in its scripts. Finding them
+/// reads the whole definition.
+class date_uses {
+public:
+  explicit date_uses(const model::workflow& definition);
+
+  bool is_empty() const { return names_.empty(); }
+
+  bool has_interval() const;
+
+  /// Whether a start that sets these params, but no RUN_TS, moves all of them.
+  bool follow(const model::param_map& params) const;
+
+private:
+  std::set<std::string> names_; ///< without the suffix `_ISO`
+};
+
+} // namespace tutti::engine
