@@ -10,5 +10,5 @@ public record BulkAction(long bulkActionId, String action, String status, String
 
   /** The result for one run or workflow. Fields that do not apply are null. */
   public record Item(String workflowId, Long workflowInstanceId, Long workflowRunId, String state, String reason, String message,
-      Long workflowVersionId, Long newRunId) {}
+      Long workflowVersionId, Long newRunId, Long startedCount, Long remainingCount, List<Long> instanceIds) {}
 }

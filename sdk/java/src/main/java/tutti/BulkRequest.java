@@ -50,6 +50,11 @@ public final class BulkRequest {
     return new BulkRequest(Json.object("action", "RESUME", "workflows", List.copyOf(workflowIds)));
   }
 
+  /** Runs the keys with the active versions, in dependency order. The number of keys has no limit. */
+  public static BulkRequest rerun(Rerun keys) {
+    return new BulkRequest(keys.body());
+  }
+
   private static BulkRequest onRuns(String action, Collection<Run> runs) {
     return new BulkRequest(Json.object("action", action, "runs", runs.stream().map(Run::ids).toList()));
   }

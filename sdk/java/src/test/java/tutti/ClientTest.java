@@ -12,6 +12,8 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.LocalDate;
+import java.time.ZoneId;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -131,6 +133,19 @@ class ClientTest {
     assertEquals(finished, client.cancelBulkAction(id));
     long pause = client.startBulkAction(BulkRequest.pause(List.of("bulk"))).bulkActionId();
     assertEquals("done", client.awaitBulkAction(pause, TestNode.TIMEOUT).items().get(0).state());
+  }
+
+  @Test
+  void aRerunStartsTheMissingDatesOfItsRange() {
+    Tutti client = TestNode.CLIENT;
+    client.push(trivial("leap").schedule("0 6 29 2 *", ZoneId.of("UTC")));
+    Rerun range = Rerun.ofWorkflow("leap").from(LocalDate.of(2016, 1, 1)).to("2020-12-31");
+    BulkRequest rerun = BulkRequest.rerun(range.states(Rerun.State.MISSING).withHistory());
+    assertEquals(0, client.planBulkAction(BulkRequest.rerun(range)).items().get(0).keyCount());
+    BulkPlan plan = client.planBulkAction(rerun);
+    assertEquals(List.of("20160229", "20200229"), plan.items().get(0).keys().stream().map(BulkPlan.Key::partition).toList());
+    long id = client.startBulkAction(rerun, plan).bulkActionId();
+    assertEquals(List.of(1L, 2L), client.awaitBulkAction(id, TestNode.TIMEOUT).items().get(0).instanceIds());
   }
 
   @Test
