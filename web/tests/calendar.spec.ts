@@ -74,16 +74,18 @@ test('the calendar shows the state of each day, and a dragged range is backfille
   await node.call('PUT', '/workflows/daily_orders/actions/stop');
 });
 
-test('scheduled days without a run are missing', async ({ page, node }) => {
+test('scheduled days without a run are missing from the first date on', async ({ page, node }) => {
   await node.push(
     'workflow: {id: leap_day, owner: dates, run_strategy: LAST_ONLY, schedule: {cron: "0 6 29 2 *", timezone: Asia/Tokyo}, jobs: [job: {id: a, type: noop}]}',
   );
   await page.goto('/w/leap_day?tab=calendar&month=2020-09');
   await link(page, 'Earlier').click();
-  await expect(button(page, '2020-02-29: missing')).toBeVisible();
-  await expect(button(page, '2020-02-28: no runs')).toBeVisible();
+  await expect(button(page, '2020-02-29: no runs')).toBeVisible();
   await page.goto('/w/leap_day');
   await page.getByLabel('Run date', { exact: true }).fill('2020-02-29');
   await button(page, 'Start').click();
   await expect(region(page, 'Progress')).toContainText('Run date2020-02-29');
+  await page.goto('/w/leap_day?tab=calendar&month=2024-03');
+  await expect(button(page, '2024-02-29: missing')).toBeVisible();
+  await expect(button(page, '2024-02-28: no runs')).toBeVisible();
 });

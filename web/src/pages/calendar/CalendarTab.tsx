@@ -31,9 +31,12 @@ export function CalendarTab({ id, workflow }: { id: string; workflow?: Workflow 
   const staleDates = new Set(
     stale.data?.runs.filter((run) => run.workflow_id === id).map((run) => run.date),
   );
-  const days = (calendar.data?.days ?? []).map((day): Day =>
-    day.state === 'done' && staleDates.has(day.date) ? { ...day, state: 'stale' } : day,
-  );
+  const firstDate = calendar.data?.first_date ?? '';
+  const days = (calendar.data?.days ?? []).map((day): Day => {
+    if (day.state === 'missing' && day.date < firstDate)
+      return { ...day, state: 'none', counts: { ...day.counts, missing: 0 } };
+    return day.state === 'done' && staleDates.has(day.date) ? { ...day, state: 'stale' } : day;
+  });
   const [range, setRange] = useState<DateRange>();
   return (
     <div className="cols calendar">
