@@ -2,6 +2,7 @@
 #include "runtime/engine/workflow/processor.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 /// The workflow's side of `depends_on_past`. The keys with the same values form a chain in the
@@ -14,6 +15,8 @@ namespace {
 constexpr std::size_t past_waiters_max = 100;
 /// A step that has been passed over this often has no past.
 constexpr int passed_keys_max = 10'000;
+/// A stop of several runs reaches them one by one. A step must not fail because it comes later.
+constexpr time_ms shared_stop_delay_ms = 5000;
 
 const std::string& past_key_of(const run_summary& summary) {
   return summary.past_key.empty() ? summary.key : summary.past_key;
@@ -127,6 +130,11 @@ status workflow_processor::await_previous_key(const check_past_step& request, ke
   const auto* run = is_coming || !has_run ? previous.current_run() : &*previous.last;
   past_step_checked response{.step_uuid = request.step_uuid,
                              .instance_id = run ? run->instance_id : 0};
+  if (!is_coming && has_run && run->state == time_state::stopped
+      && std::abs(ctx_.now - run->end_time) < shared_stop_delay_ms) {
+    send(request.step, std::move(response));
+    return unit{};
+  }
   // The record does not know the step, or nothing can repair it after retention.
   if (!previous.steps.contains(request.step.step_id)
       || (!is_coming && has_run && previous.key.kind == key_kind::sequence))

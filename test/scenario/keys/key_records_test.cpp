@@ -296,6 +296,20 @@ TEST_CASE("two runs of one date execute a step that depends on its past one afte
   CHECK(w.has_job("a", 3));
 }
 
+TEST_CASE("a stop that reaches the previous run first does not fail a waiting step") {
+  keyed_world w;
+  push_daily(w, keyed_past_job);
+  w.backfill(1, 3);
+  for (const auto instance : {1, 2}) {
+    stop_instance stop;
+    stop.instance_id = instance;
+    REQUIRE(w.ask(workflow_entity("wf"), std::move(stop)));
+    w.pass(1);
+  }
+  w.pass(10);
+  CHECK(w.runs(3) == "STOPPED STOPPED FAILED");
+}
+
 TEST_CASE("RUN_DATE alone does not stand for a day whose workflow uses another date") {
   for (const std::string name :
        {"RUN_DATE_ISO", "RUN_DATE_MINUS_1", "TARGET_RUN_DATE", "DATA_INTERVAL_START"}) {
