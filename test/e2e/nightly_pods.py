@@ -6,6 +6,7 @@ import pytest
 from files_harness import Run
 from harness import PATIENCE, Cluster, Node, eventually, free_address
 from pod_harness import ONE_RETRY, pod_job, result_of, running_kubelet, running_platform, wait_for_log
+from pod_images import SHELL_IMAGE
 from test_kubernetes import RESTRICTED, TEMPLATE
 
 # It exits with 0 on SIGTERM, which must not count as a success. Only its first attempt waits.
@@ -135,6 +136,13 @@ def test_a_container_without_memory_fails_its_step(pod_node, kubelet, template, 
     kubelet.pods[0].kill("OOMKilled", 137)
     assert "raise kubernetes.memory" in run.failure()[1]
     kubelet.wait_until_empty()
+
+
+def test_failures_name_the_remedy_for_a_pod(pod_node):
+    node = pod_node()
+    assert "kubernetes.memory" in Run(node, pod_job("kill -9 $$")).failure()[1]
+    notebook = {"id": "a", "notebook": {"input_path": "/a.ipynb"}, "kubernetes": {"image": SHELL_IMAGE, "executor": True}}
+    assert "image have papermill" in Run(node, {"job": notebook}).failure()[1]
 
 
 def test_a_failed_pull_is_shown_and_retried_after_the_start_timeout(pod_node, kubelet):

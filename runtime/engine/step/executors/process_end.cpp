@@ -10,6 +10,7 @@
 #include <boost/json/value.hpp>
 
 #include <algorithm>
+#include <csignal>
 
 // What the end of a process means for its attempt.
 namespace tutti::engine {
@@ -123,15 +124,20 @@ void process_executor::fail_for_exit(const job_update& update) {
                                                                    : reported.cause;
   if (!cause.empty())
     how += ": " + cause;
+  // With cgroup v1, the kernel kills only the largest process, and the pod's status shows nothing.
+  if (process_.pod && update.signal == SIGKILL)
+    how += ". If it ran out of memory, raise kubernetes.memory";
   const auto info = update.signal != 0
                       ? failure_info{failure_reason::killed_by_signal, update.signal, cause}
                       : failure_info{failure_reason::exit_code, update.exit_code, cause};
   // The same node would not find it a minute later either.
   if (update.exit_code == command_not_found && mem_.definition().type == model::step_type::notebook)
     attempt_.fail_at_once(
-      how
-        + ". Is papermill installed? Run 'pip install papermill ipykernel', or set "
-          "its path with the server option 'papermill'",
+      process_.pod ? "The process ended with exit code 127. Does the step's image have papermill "
+                     "and ipykernel?"
+                   : how
+                       + ". Is papermill installed? Run 'pip install papermill ipykernel', or set "
+                         "its path with the server option 'papermill'",
       info);
   else if (reports_platform_failure(update.outputs_json))
     attempt_.fail(step_status::platform_failed, how, {failure_reason::platform_error, 0, cause});
