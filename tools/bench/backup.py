@@ -207,6 +207,7 @@ def measure_lag(args: argparse.Namespace, folder: str) -> dict[str, Any]:
             with measured(name):
                 restored = node.tutti("restore", "--from", BACKUPS, "--blob-store", store, "--data", f"{folder}/{name}")
             assert restored["blobs"] == result["logs"], restored
+    assert args.age_max is None or result["age_max_s"] < args.age_max, result
     return result
 
 
@@ -246,6 +247,7 @@ def main() -> None:
     parser.add_argument("--rate", type=float, default=1000, help="starts per second")
     parser.add_argument("--seconds", type=float, default=60)
     parser.add_argument("--latency-ms", type=float, default=30, help="of each S3 request")
+    parser.add_argument("--age-max", type=float, help="with lag: fail if the newest backup gets this many seconds old")
     parser.add_argument("--uploads", action="store_true", help="store the logs through the API, without steps")
     parser.add_argument("--connections", type=int, default=32)
     parser.add_argument("--runs", type=int, default=1_000_000)
