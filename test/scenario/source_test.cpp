@@ -1,11 +1,12 @@
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/source/decode.hpp"
 #include "runtime/engine/source/state.hpp"
-#include "test/scenario/support/world.hpp"
+#include "runtime/engine/views/sources/run_events.hpp"
+#include "test/scenario/keys/keyed_world.hpp"
 
 #include <fmt/core.h>
 
-/// What a source does with messages that it cannot decode.
+/// What a source does with messages that it cannot decode, and how a run reads events.
 namespace tutti::scenario {
 
 using namespace engine;
@@ -135,6 +136,23 @@ TEST_CASE("rejections that are counted after a good request do not make a webhoo
   REQUIRE(w.ask(w.signal, count_source_rejections{.count = 9, .cause = "wrong token"}));
   CHECK(w.health() == "ok");
   CHECK(w.state().status.rejection_count == 9);
+}
+
+TEST_CASE("a run that has merged too many events lists none of them, instead of a part") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  for (int i = 0; i < 2003; ++i)
+    w.send_day("raw", 1);
+  w.done("a", 1);
+  w.send_day("raw", 1);
+  w.done("a", 2);
+  const auto may_view = [](const std::string&) { return status{unit{}}; };
+  REQUIRE(w.instances() == 3);
+  for (const std::int64_t instance : {1, 2, 3}) {
+    const views::run_name name{"wf", instance};
+    CHECK(views::run_signal_events(w.reader(), name, 0, 1).has_value() == (instance != 2));
+    CHECK(views::run_events_file(w.reader(), name, may_view).has_value() == (instance != 2));
+  }
 }
 
 } // namespace tutti::scenario

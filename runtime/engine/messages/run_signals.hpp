@@ -32,6 +32,7 @@ struct run_signals {
   /// All events that the run was started for, oldest first for each signal. If a start leaves it
   /// empty, the run gets those of the initiator's `signal_id_map`.
   std::vector<signal_event_ref> events{};
+  bool has_omitted_events = false; ///< there were too many, so `events` has only the newest
 
   bool operator==(const run_signals&) const = default;
 
@@ -40,7 +41,8 @@ struct run_signals {
     return field_list(model::field(1, "params", &Self::params),
                       model::field(2, "by_name", &Self::by_name),
                       model::field(330, "chain", &Self::chain),
-                      model::field(670, "events", &Self::events));
+                      model::field(670, "events", &Self::events),
+                      model::field(677, "has_omitted_events", &Self::has_omitted_events));
   }
 };
 

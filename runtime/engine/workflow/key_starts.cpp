@@ -26,14 +26,16 @@ constexpr time_ms producer_stream_wait_ms = 600'000;
 constexpr time_ms complete_producer_wait_ms = 60'000;
 constexpr time_ms partial_producer_wait_ms = 3'600'000;
 
-void merge_events(std::vector<signal_event_ref>& events,
-                  const std::vector<signal_event_ref>& earlier) {
+void merge_events(run_signals& signals, const run_signals& earlier) {
+  auto& events = signals.events;
   const auto name = [](const signal_event_ref& event) {
     return std::tie(event.name, event.seq_id);
   };
-  events.insert(events.end(), earlier.begin(), earlier.end());
+  events.insert(events.end(), earlier.events.begin(), earlier.events.end());
   std::ranges::sort(events, {}, name);
   events.erase(std::ranges::unique(events, {}, name).begin(), events.end());
+  if (earlier.has_omitted_events || events.size() > merged_events_max)
+    signals.has_omitted_events = true;
   while (events.size() > merged_events_max) {
     // The signal with the most events gives up its oldest, so that each keeps its newest.
     std::map<std::string, std::size_t> counts;
@@ -160,9 +162,7 @@ void workflow_processor::store_offer(key_record& record, start_run request, pend
   const auto row = key_row_of(key_row::offer, record);
   const auto earlier = record.pending ? keys_.read<start_run>(row) : std::nullopt;
   if (request.signals)
-    merge_events(request.signals->events, earlier && earlier->signals
-                                            ? earlier->signals->events
-                                            : std::vector<signal_event_ref>{});
+    merge_events(*request.signals, earlier && earlier->signals ? *earlier->signals : run_signals{});
   keys_.put(row, model::encode(request));
   if (!record.has_live_start())
     record.pending = pending_start{.kind = kind, .since = ctx_.now};
