@@ -8,6 +8,8 @@
 #include "runtime/model/signals/windows.hpp"
 #include "runtime/params/interpolate.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace tutti::engine {
@@ -137,6 +139,28 @@ ordered_map<model::period_unit> long_window_keys(const model::workflow& definiti
           keys.set(trigger.key_params->at(i), *period);
   }
   return keys;
+}
+
+std::optional<std::string> unset_keys_warning(const model::workflow& definition,
+                                              const model::param_map& run_params) {
+  if (!definition.signal_triggers)
+    return std::nullopt;
+  const auto windows = long_window_keys(definition);
+  std::optional<std::string> warning;
+  for (const auto& trigger : *definition.signal_triggers) {
+    const auto* date_key = model::date_key_of(trigger);
+    auto unset = trigger.key_params.value_or(std::vector<std::string>{});
+    std::erase_if(unset, [&](const std::string& name) {
+      return (date_key && name == *date_key) || windows.contains(name) || run_params.contains(name)
+             || (definition.params && definition.params->contains(name));
+    });
+    if (unset.empty())
+      return std::nullopt;
+    warning = fmt::format("no value for [{}], which start_on takes from an event; set it with -p "
+                          "{}=VALUE, or declare a default",
+                          fmt::join(unset, ", "), unset.front());
+  }
+  return warning;
 }
 
 void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now) {

@@ -15,6 +15,11 @@ void restrict_announced_params(run_spec& spec, const model::workflow& definition
 /// The keys of the rollups to weeks and months.
 ordered_map<model::period_unit> long_window_keys(const model::workflow& definition);
 
+/// For a start without events: names the keys that get no value, unless a trigger has all of its
+/// own.
+std::optional<std::string> unset_keys_warning(const model::workflow& definition,
+                                              const model::param_map& run_params);
+
 /// Keeps `RUN_TS` and the date key of `start_on` in agreement: a start that sets one of them gets
 /// the other. So a signal, a backfill and a manual start produce the same run for a date.
 void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now);

@@ -3,6 +3,7 @@
 #include "runtime/engine/index/run_days.hpp"
 #include "runtime/engine/keys/key_rule.hpp"
 #include "runtime/engine/run/run_date.hpp"
+#include "runtime/engine/trigger/key_params.hpp"
 #include "runtime/engine/views/backfill.hpp"
 #include "runtime/engine/views/rows.hpp"
 
@@ -235,6 +236,8 @@ status find_served_times(const shard_reader& from, backfill_plan& plan,
                          const model::workflow& definition) {
   if (plan.slots.empty())
     return unit{};
+  if (auto warning = unset_keys_warning(definition, plan.asked.run_params))
+    plan.warnings.push_back("the backfill has " + *warning);
   return served_search{from, plan, definition}.run();
 }
 

@@ -228,6 +228,15 @@ TEST_CASE("a backfill of a weekly rollup has the week of its date, and the key o
   CHECK(w.planned(7, 9) == "done done missing");
 }
 
+TEST_CASE("a start or a backfill that leaves a key without a value gets a warning") {
+  keyed_world w;
+  w.push("start_on: {raw: {day: $day, region: $region}}\n" + one_noop());
+  CHECK(w.plan(1, 1).warnings.at(0).starts_with("the backfill has no value for [region]"));
+  CHECK(w.tells("no value for [region]", w.start_day(1)));
+  CHECK(
+    !w.tells("no value for", w.start_day(1, R"(, "region": {"type": "STRING", "value": "eu"})")));
+}
+
 TEST_CASE("wait_for and start_on order dates in any format") {
   const auto spell = [](int day, int format) {
     return format == 0 ? fmt::format("2023010{}", day)
