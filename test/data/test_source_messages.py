@@ -173,7 +173,8 @@ def test_events_need_the_view_role_on_their_signal(tmp_path):
 
 class Queues:
     def __init__(self, node, endpoint):
-        options = {"endpoint": endpoint, "anonymous": False, "access_key": "test", "secret_key": "secret"}
+        # All moto servers of a process share their queues, and an example of the manual can leave a message in its region.
+        options = {"endpoint": endpoint, "region": "eu-north-1", "anonymous": False, "access_key": "test", "secret_key": "secret"}
         self.client = s3.aws_client(Connection("queue", "sqs", "sqs://test", options), "sqs")
         node.tutti("secret", "set", "queue/key", "--file", node.file("test-secret-key", "key"))
         node.ok("POST", "/connections", {"connection": {"name": "queue", "url": "sqs://test", **options, "secret_key": {"secret": "queue/key"},
