@@ -87,6 +87,22 @@ def test_a_topic_that_is_created_again_is_read_from_its_beginning(node, kafka):
     source.delete()
 
 
+def test_a_full_source_loses_no_message_of_its_topic(node, kafka):
+    kafka.create_topic("full")
+    producer = kafka.producer()
+    for body in ['{"n": 1}', *["{}"] * 11_000, '{"m": 2}', '{"n": 3}']:
+        producer.produce("full", body, partition=0)
+    producer.flush()
+    settings, beginning = {"connection": "events", "topic": "full"}, {"from": "beginning"}
+    source = Source(node, "full.topic", kafka=settings | {"params": {"n": "/n"}}, **beginning)
+    assert source.events(2) == [{"n": 1}, {"n": 3}]
+    assert "no capacity" in source.when(health="failing")["error"]
+    source.push(kafka=settings | {"params": {"n": "/m"}}, **beginning)
+    node.tutti("source", "decode", source.signal, code=1)
+    assert source.events(3)[-1] == {"n": 2}
+    source.delete()
+
+
 def test_a_node_installs_the_driver_of_a_source(start_node, tmp_path):
     node = start_node("--uv", ROOT / "build/python/bin/uv", python="/usr/bin/python3")
     deltalake.write_deltalake(tmp_path / "table", pa.table({"day": [1], "n": [2]}), partition_by=["day"])

@@ -8,9 +8,12 @@ import signal
 import sys
 import threading
 
+import pyarrow as pa
 import pytest
 from harness import ROOT, eventually
 from login_harness import LoginNode
+from partition_harness import DAY, push, trigger_state, wait_for_runs
+from pyiceberg.catalog import load_catalog
 from role_harness import MANUAL, User, grant
 from source_harness import Source
 
@@ -116,6 +119,27 @@ def test_many_files_are_sent_once_across_a_crash_and_a_push(start_node, tmp_path
     (tmp_path / "last").touch()
     assert source.events(1201)[-1]["key"] == "last"
     assert source.when(lag=0)["version"] == 2
+
+
+def test_the_buckets_of_a_commit_start_one_run_of_their_day_and_at_most_one_more(node, tmp_path):
+    options = {"type": "sql", "uri": f"sqlite:///{tmp_path}/catalog.db", "warehouse": f"file://{tmp_path}"}
+    node.ok("POST", "/connections", {"connection": {"name": "buckets", "url": "iceberg://lake", **options}})
+    catalog, rows = load_catalog("lake", **options), pa.table({"day": [20260105] * 16, "bucket": range(16)})
+    catalog.create_namespace("s")
+    table = catalog.create_table("s.t", rows.schema)
+    table.update_spec().add_identity("day").add_identity("bucket").commit()
+    table.append(rows)
+    push(node, "buckets", {"wait_for": {"buckets.released": {}}}, start_on={"buckets": DAY}, run_strategy="parallel")
+    source = Source(node, "buckets", iceberg={"connection": "buckets", "table": "s.t"}, every="1h", **{"from": "beginning"})
+    eventually(lambda: trigger_state(node, "buckets")["matches"] == 16)
+    node.tutti("signal", "buckets.released")
+
+    def listed(instance):
+        return node.call("GET", f"/workflows/buckets/instances/{instance}/signal-events").json.get("elements", [])
+
+    eventually(lambda: sorted(event["params"]["bucket"] for event in listed(1) + listed(2)) == list(range(16)))
+    assert set(wait_for_runs(node, "buckets", 1 + bool(listed(2)))) == {"SUCCEEDED"}
+    source.delete()
 
 
 def test_a_query_that_hangs_fails_alone_and_shows_no_secret(node, postgres):
