@@ -9,7 +9,7 @@ from tutti._data.scanner import Token
 
 
 class Limit(NamedTuple):
-    count: Token
+    size: Token
     is_outermost: bool
     # It takes the first rows after :cursor. Any other limit selects rows, such as the newest ones or one for each group.
     is_page: bool

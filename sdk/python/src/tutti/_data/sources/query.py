@@ -51,8 +51,8 @@ class Query:
         self.tables = [".".join(name) for name in tables_of(statements, str, database.dialect).reads]
         limits = list(find_limits(self._statement.tokens)) if self.column else []
         self.has_inner_limit = not all(limit.is_outermost for limit in limits)
-        self._pages = sorted((limit for limit in limits if limit.is_page), key=lambda limit: -limit.count.start)
-        self.page_size = next((int(page.count.text) for page in self._pages if page.is_outermost and page.order == str(self.column).lower()), None)
+        self._pages = sorted((limit for limit in limits if limit.is_page), key=lambda limit: -limit.size.start)
+        self.page_size = next((int(page.size.text) for page in self._pages if page.is_outermost and page.order == str(self.column).lower()), None)
 
     def rows(self, value: Any, size: int = _NO_LIMIT, *, looks_back: bool = True) -> Iterator[Row]:
         """`size` replaces `page_size`."""
