@@ -8,12 +8,13 @@ import time
 from collections.abc import Callable
 
 from backup_harness import back_up, restore
-from executor_harness import connected, executor_port
+from connection_balancer import ConnectionBalancer
+from executor_harness import connected, executor_port, port_of
 from files_harness import Run
 from harness import PATIENCE, Cluster, Node, eventually
 from isolation_harness import job
 from minio_harness import Minio
-from platform_harness import Bucket, ConnectionBalancer, SmallDisk, attempt_statuses, attention, lines_of, running_executor
+from platform_harness import Bucket, SmallDisk, attempt_statuses, attention, lines_of, running_executor
 
 StartNode = Callable[..., Node]
 RETRY_ONCE = {"errors": 0, "platform": 1, "backoff": "1s"}
@@ -88,10 +89,10 @@ def test_a_member_with_a_full_disk_fails_no_step_and_its_executors_leave_it(mini
 
 def check_full_member(cluster: Cluster, disk: SmallDisk, directory: pathlib.Path) -> None:
     healthy, full = cluster[:2]
-    with (ConnectionBalancer(itertools.repeat(full)) as balancer,
+    with (ConnectionBalancer(itertools.repeat(port_of(full))) as balancer,
           running_executor(directory / "tied", [full], "--labels", "tied") as tied,
           running_executor(directory / "free", cluster, "--labels", "free", join=balancer.address)):
-        balancer.members = itertools.chain([full, full], itertools.repeat(healthy))
+        balancer.members = itertools.chain([port_of(full)] * 2, itertools.repeat(port_of(healthy)))
         disk.fill()
         eventually(lambda: [item["subject"] for item in attention(healthy, "member")] == ["node 2"], PATIENCE)
         runs = [Run(healthy, job("seq 900000 > out", output_files=["out"], node_labels=[label])) for label in ("tied", "free") * 2]

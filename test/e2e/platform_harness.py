@@ -5,15 +5,12 @@ import http.client
 import http.server
 import itertools
 import pathlib
-import select
-import socket
-import socketserver
 import subprocess
 import threading
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from executor_harness import Executor, make_token, port_of
+from executor_harness import Executor, make_token
 from harness import PATIENCE, Node
 from isolation_harness import need_namespaces
 from minio_harness import Minio
@@ -52,31 +49,6 @@ class BalancerHandler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(response.read())
 
     do_GET = do_PUT = do_POST = do_HEAD = forward
-
-
-class ConnectionBalancer(socketserver.ThreadingTCPServer):
-    """One address for the executor ports of several members. Each connection goes to the next of `members`."""
-
-    daemon_threads = True
-
-    def __init__(self, members: Iterator[Node]) -> None:
-        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
-        self.members = members
-        self.address = f"127.0.0.1:{self.server_address[1]}"
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def __exit__(self, *_: object) -> None:
-        self.shutdown()
-        self.server_close()
-
-    def finish_request(self, request: Any, _address: object) -> None:
-        host, port = port_of(next(self.members)).split(":")
-        with contextlib.suppress(OSError), socket.create_connection((host, int(port))) as member:
-            while True:
-                for source in select.select([request, member], [], [])[0]:
-                    if not (data := source.recv(1 << 16)):
-                        return
-                    (member if source is request else request).sendall(data)
 
 
 class SmallDisk:

@@ -10,8 +10,10 @@ Prints one JSON object for each drill; exits with 1 if a check fails.
 """
 import argparse
 import collections
+import contextlib
 import dataclasses
 import http.client
+import itertools
 import json
 import os
 import pathlib
@@ -26,7 +28,9 @@ from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tools/bench"))
+sys.path.append(str(ROOT / "test/e2e"))
 import nodes  # noqa: E402
+from connection_balancer import ConnectionBalancer  # noqa: E402
 from faults import Machines, NoNetwork  # noqa: E402
 
 SKIPPED = 77
@@ -35,6 +39,7 @@ TIMEOUT_S = 300
 # Both executors know all members. These are the numbers of the machines.
 MEMBERS = (1, 2, 3)
 E1, E2 = 4, 5
+BRIDGE = 254
 
 SHELL = """workflow:
   id: NAME
@@ -90,6 +95,7 @@ class Drill:
     killed: int = 0
     gateways: tuple[int, ...] = (1, 3)  # the members that the executors are connected to at first; without any, the members run the steps
     client: int = 3  # the member that receives the starts
+    has_balancer: bool = False  # each executor knows only one address
     is_e1_cut_off: bool = False
     broken_link: list[int] | None = None
 
@@ -97,6 +103,7 @@ class Drill:
 DRILLS = {
     "member": Drill(both_ways([1], [2, 3, E1, E2])),
     "oneway": Drill(one_way([1], [2, 3])),
+    "oneway-balancer": Drill(one_way([1], [2, 3]), has_balancer=True),
     "partial": Drill(both_ways([1], [2]), broken_link=[1, 2]),
     "partial-executors": Drill(both_ways([1], [2]), gateways=(1, 1), broken_link=[1, 2]),
     "partial-1-3": Drill(both_ways([1], [3]), broken_link=[1, 3]),
@@ -129,6 +136,7 @@ class Lab:
         self.machines = Machines(5, directory, "")
         self.members: list[nodes.Node] = []
         self.executors: list[subprocess.Popen[str]] = []
+        self.balancers = contextlib.ExitStack()
         self.runs: list[tuple[str, int, float]] = []  # workflow, instance, seconds until the start was accepted
 
     def start(self) -> None:
@@ -149,11 +157,16 @@ class Lab:
         others = [member for member in MEMBERS if member != gateway]
         for member in others:
             self.machines.cut(machine, member)
+        join = [f"{self.machines.address(member)}:7072" for member in (gateway, *others)]
+        if self.drill.has_balancer:
+            # The exchange of the token, the first connection and the first try to move all reach the gateway.
+            order = itertools.chain(join[:1] * 2, itertools.cycle(join))
+            join = [self.balancers.enter_context(ConnectionBalancer(order, self.machines.address(BRIDGE))).address]
         name = f"e{machine - len(MEMBERS)}"
         process = subprocess.Popen(
             [*self.machines.prefix(machine), self.programs / "tuttid", "--role=executor", f"--data={self.directory / name}",
              f"--executor-name={name}", "--process-slots=30", f"--log-file={self.directory / name}.log",
-             "--join=" + ",".join(f"{self.machines.address(i)}:7072" for i in MEMBERS)],
+             "--join=" + ",".join(join)],
             stdout=subprocess.PIPE, text=True, env=os.environ | {"TUTTI_TOKEN": token})
         self.executors.append(process)
         if not process.stdout or not process.stdout.readline().startswith("ready"):
@@ -168,6 +181,7 @@ class Lab:
         for member in self.members:
             if member.process:
                 member.kill()
+        self.balancers.close()
         self.machines.stop()
 
     def push(self, name: str, text: str) -> None:
