@@ -178,7 +178,8 @@ private:
     if (key == "kubernetes"
         && (built_in == step_type::kubernetes || built_in == step_type::notebook))
       return params_.add(kubernetes_as_params(item), where_);
-    if (key == "kubernetes" && built_in == step_type::shell
+    if (key == "kubernetes" && x_.step.kind == step_kind::step
+        && type_of_job(item_.value, in_) == model::step_types::find(step_type::shell)
         && (in_.strict || names_pod_image(item))) {
       auto pod = kubernetes_as_params(item);
       // Otherwise it may be an ordinary param, whose type must stay a map of strings.

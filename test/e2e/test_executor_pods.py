@@ -95,6 +95,14 @@ def test_a_push_warns(node, text, named):
     assert named in node.push(f"workflow: {{id: warned, owner: ana, {text}}}").stderr
 
 
+@pytest.mark.parametrize("pod", ["{memory: 1Gi}", "{pod: {spec: {tolerations: [{key: gpu, operator: Exists}]}}}"])
+def test_a_job_adds_to_the_pod_of_its_template(node, pod):
+    params = "{command: {type: STRING, value: work}, kubernetes: {type: MAP, value: {image: {type: STRING, value: trainer}}}}"
+    node.tutti("template", "push", node.file(
+        f"{{owner: ana, status: stable, support: ana, definition: {{job_type: train, step_type: Shell, params: {params}}}}}", "train.yaml"))
+    node.push(f"tutti: 1\nworkflow: {{id: templated, owner: ana, jobs: [job: {{id: a, type: train, kubernetes: {pod}}}]}}")
+
+
 def test_the_strict_format_requires_the_image(node):
     text = "tutti: 1\nworkflow: {id: strict, owner: ana, jobs: [job: {id: a, type: shell, command: x, kubernetes: {gpu: 1}}]}"
     assert "a pod needs an image" in node.tutti("push", node.file(text), code=None).stderr
