@@ -9,7 +9,7 @@ def test_a_flow_for_kubernetes_runs_with_s3(secured, command, datastore, minio, 
         monkeypatch.setenv(name, value)
     create = ("on_s3.py", "create", "--python", PYTHON, *(f"--secret={entry}" for entry in AWS_SECRETS))
     assert "--ignore-attribute image" in command(*create, code=1).stderr
-    assert "lacks requests and boto3" in command("default_image.py", "create", "--pods", code=1).stderr
+    assert "lacks requests and boto3" in command("default_image.py", "--name", "OnS3", "create", "--pods", code=1).stderr
     monkeypatch.setenv("METAFLOW_KUBERNETES_SECRETS", "team-keys")
     command(*create, "--pods")
     start = secured.get("/workflows/OnS3/versions/active")["workflow"]["steps"][1]["step"]["params"]
