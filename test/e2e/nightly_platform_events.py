@@ -100,4 +100,6 @@ def check_full_member(cluster: Cluster, disk: SmallDisk, directory: pathlib.Path
             assert run.succeeded().download("a/out").body.endswith(b"\n900000\n")
         eventually(lambda: connected(healthy).get("free", {}).get("node") == 1)
         eventually(lambda: "member-unhealthy" in tied.log.read_text())
+        disk.free()
+        eventually(lambda: "member-healthy" in tied.log.read_text(), PATIENCE)
         assert tied.log.read_text().count("member-connected") == 1

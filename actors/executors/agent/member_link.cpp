@@ -137,11 +137,14 @@ void member_link::on_welcome(const store_reply& welcome) {
   if (welcome.code != ec::ok)
     return reconnect(welcome.message);
   has_timed_out_ = false;
+  member_ = welcome.member;
   set_accepted(dialed_);
   on_.on_connected();
 }
 
 void member_link::set_member_healthy(bool is_healthy) {
+  if (is_healthy && search_)
+    log::info("member-healthy", {{"member", address()}});
   if (is_healthy)
     return end_search();
   if (search_)
@@ -168,6 +171,8 @@ void member_link::on_candidate_welcome(std::string_view payload) {
   const auto welcome = model::decode<store_reply>(payload);
   if (!welcome || welcome->code != ec::ok || welcome->is_member_unhealthy)
     return drop_candidate();
+  if (welcome->member == member_)
+    return set_member_healthy(true);
   hub_.close(std::exchange(dialed_, search_->candidate), "another member is healthy");
   current_ = search_->address_index;
   search_.reset();

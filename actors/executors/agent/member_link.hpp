@@ -80,6 +80,7 @@ private:
   handlers on_;
   std::size_t current_ = 0;
   link::link_no dialed_ = 0;
+  std::uint64_t member_ = 0; ///< the node that has accepted the connection
   std::chrono::milliseconds backoff_{};
   std::chrono::steady_clock::time_point dial_time_{};
   bool failure_logged_ = false;

@@ -59,6 +59,7 @@ struct store_reply {
   std::vector<engine::views::input_file> files{};
   std::vector<std::string> directories{};
   bool is_member_unhealthy = false; ///< of the first frame, as in `heartbeat_ack`
+  std::uint64_t member = 0;         ///< of the first frame: the sender. 0 before protocol 5
 
   template <class Self = store_reply>
   static constexpr auto fields() {
@@ -68,7 +69,8 @@ struct store_reply {
                       field(5, "size", &Self::size), field(6, "next_offset", &Self::next_offset),
                       field(7, "is_complete", &Self::is_complete), field(8, "files", &Self::files),
                       field(9, "directories", &Self::directories),
-                      field(590, "is_member_unhealthy", &Self::is_member_unhealthy));
+                      field(590, "is_member_unhealthy", &Self::is_member_unhealthy),
+                      field(591, "member", &Self::member));
   }
 };
 

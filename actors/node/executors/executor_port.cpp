@@ -115,7 +115,7 @@ private:
     if (allowed && member.cluster() && member.cluster()->protocol() < engine::protocol_4)
       allowed = error{ec::unavailable, "executors can join when all members are upgraded"};
     session.accepted = allowed.has_value();
-    store_reply reply{.is_member_unhealthy = !can_serve_executors(member)};
+    store_reply reply{.is_member_unhealthy = !can_serve_executors(member), .member = member.id()};
     if (!allowed)
       reply = {.code = allowed.error().code, .message = allowed.error().message};
     session.port.send(link::service_word::store_reply, model::encode(reply));
