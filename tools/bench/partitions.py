@@ -26,6 +26,7 @@ GROWTH_MAX = 2
 PAGE_MS_MAX = 100
 REGIONS = 100
 SENDERS = 32
+FIRST_DAY = dt.date(1990, 1, 1)
 CONSUMER = """workflow: {id: totals, owner: bench, run_strategy: parallel, workflow_concurrency: 1000,
   start_on: {raw: {day: $day, region: $region}}, jobs: [job: {id: add, type: noop, announce: {totals: {day: $day, region: $region}}}]}"""
 # As many days as fit into a page, with all their regions; and 100 days of one region.
@@ -35,7 +36,7 @@ COMPUTED_MAX = 100 * REGIONS
 
 
 def event(number: int, revision: int) -> str:
-    day = dt.date(1990, 1, 1) + dt.timedelta(days=number // REGIONS)
+    day = FIRST_DAY + dt.timedelta(days=number // REGIONS)
     return json.dumps({"name": "raw", "params": {"day": day.isoformat(), "region": f"r{number % REGIONS}", "revision": revision}})
 
 
@@ -56,6 +57,17 @@ def send(node: Any, numbers: Sequence[int], revision: int) -> None:
 def wait_until(condition: Callable[[], bool]) -> None:
     while not condition():
         time.sleep(0.5)
+
+
+def wait_for_records(node: Any) -> None:
+    """The consumer reads the newest events first, so the first day gets its records last."""
+    request = json.dumps({"action": "RERUN", "focus": "workflow:totals", "history": True, "to": FIRST_DAY.isoformat()})
+    path = "/api/v3/bulk-actions?dry_run=true"
+    wait_until(lambda: json.loads(node.call("POST", path, request, "application/json")[1])["key_count"] == REGIONS)
+
+
+def wait_for_runs(node: Any, count: int) -> None:
+    wait_until(lambda: b"SUCCEEDED" in node.call("GET", f"/api/v3/workflows/totals/instances/{count}/runs/1")[1])
 
 
 def wait_until_idle(node: Any) -> None:
@@ -91,12 +103,14 @@ def measure(program: pathlib.Path, partitions: int, events: int) -> tuple[float,
                 node.call("POST", "/api/v3/signal-declarations", json.dumps({"signal": declaration}), "application/json")
             send(node, range(partitions), 0)
             node.call("POST", "/api/v3/workflows/yaml", CONSUMER, "application/yaml")
+            wait_for_records(node)
             wait_until_idle(node)
             before = nodes.cpu_seconds(node.process)
             send(node, random.Random(65).sample(range(partitions), events), 1)
-            wait_until(lambda: b"SUCCEEDED" in node.call("GET", f"/api/v3/workflows/totals/instances/{events}/runs/1")[1])
+            wait_for_runs(node, events)
             event_ms = (nodes.cpu_seconds(node.process) - before) * 1000 / events
             send(node, range(partitions)[-COMPUTED_MAX:], 2)
+            wait_for_runs(node, events + min(partitions, COMPUTED_MAX))
             wait_until_idle(node)
             return event_ms, max(measure_page(node, page) for page in PAGES)
         finally:

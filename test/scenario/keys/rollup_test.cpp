@@ -350,6 +350,9 @@ TEST_CASE("finding a corrected partition does not read the history since its fir
       .size()
     == 2);
   CHECK(events.reads() < 10);
+  for (const auto* region : {"eu", "us", "asia", "eu"})
+    CHECK(events.find("raw", {{"day", model::compact_date_of(20'000)}, {"region", region}}).size()
+          == 2);
 }
 
 TEST_CASE("a signal without periods is late when its newest event is too old") {

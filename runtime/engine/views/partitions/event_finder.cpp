@@ -22,6 +22,8 @@ constexpr std::size_t index_entries_max = 200'000;
 constexpr std::size_t few_events = 4;
 /// Entries of the index that are passed faster than by a new scan.
 constexpr std::size_t skipped_entries_max = 4;
+/// A group is read whole once it has had a lookup for every so many of its events.
+constexpr std::size_t group_events_per_lookup = 16;
 
 std::optional<entity_id> producer_of_event(const stored_signal& event) {
   // Older releases have only written the payload.
@@ -123,6 +125,8 @@ bool event_finder::spend(std::size_t count) {
 
 std::optional<partition_event> event_finder::read_event(const std::string& signal,
                                                         std::int64_t seq_id) {
+  if (auto known = read_ahead_.extract({signal, seq_id}))
+    return std::move(known.mapped());
   auto event = read_.row<stored_signal>(signal_entity(signal),
                                         rows::signal_instance(signal, seq_id));
   if (!event)
@@ -213,6 +217,34 @@ event_finder::id_list event_finder::ids_among(const id_list& among, const std::s
   return ids;
 }
 
+/// As `ids_among`. A caller that visits many regions of a day will need the others too.
+event_finder::id_list event_finder::narrowed(id_list ids, const std::string& signal,
+                                             const std::string& param,
+                                             const model::signal_value& value) {
+  auto& [name, group] = *groups_.try_emplace({signal, param, std::move(ids)}).first;
+  const auto& among = std::get<id_list>(name);
+  if (group.lookups++ * group_events_per_lookup < among.size())
+    return ids_among(among, signal, param, value);
+  if (group.ids.empty() && spend(among.size()))
+    for (const auto id : among)
+      if (auto event = read_event(signal, id); event && event->params.contains(param)) {
+        group.ids[model::key_text(*event->params.find(param))].push_back(id);
+        read_ahead_.try_emplace({signal, id}, std::move(*event));
+      }
+  return group.ids[model::key_text(value)];
+}
+
+bool event_finder::has_entries(const std::string& signal, const rows::key_range& range) {
+  const auto [entry, is_new] = has_entries_.try_emplace(range, false);
+  auto& found = entry->second;
+  if (is_new)
+    scan_index(signal, range, [&found](std::string_view) {
+      found = true;
+      return false;
+    });
+  return found;
+}
+
 /// The events whose value starts with the date as it is written, by their normalized `key_text`.
 const event_finder::ids_by_value&
 event_finder::ids_of_day(const std::string& signal, const std::string& param, std::int64_t day) {
@@ -239,13 +271,19 @@ event_finder::ids_of_day(const std::string& signal, const std::string& param, st
     return true;
   };
   const value_index index{signal, param};
+  const std::int64_t scale = is_declared_hour(declared, param) ? 100 : 1;
+  const auto strings = [&](const std::string& prefix) {
+    return rows::key_range{index.from({prefix}), index.after_prefix(prefix)};
+  };
+  const auto integers = [&](std::int64_t first, std::int64_t count) {
+    return rows::key_range{index.from({first * scale}), index.from({(first + count) * scale})};
+  };
+  // A month rarely has more than one spelling.
   for (const auto& prefix : {compact, model::iso_date_of(day)})
-    scan_index(signal, {index.from({prefix}), index.after_prefix(prefix)}, add);
-  const auto is_hour = is_declared_hour(declared, param);
-  scan_index(signal,
-             {index.from({is_hour ? date * 100 : date}),
-              index.up_to({is_hour ? date * 100 + 99 : date})},
-             add);
+    if (has_entries(signal, strings(prefix.substr(0, prefix.size() - 2))))
+      scan_index(signal, strings(prefix), add);
+  if (has_entries(signal, integers(date - date % 100, 100)))
+    scan_index(signal, integers(date, 1), add);
   return found;
 }
 
@@ -308,7 +346,7 @@ event_finder::id_list event_finder::candidate_ids(const run_input& partition, st
   }
   for (auto param = params.begin(); param != params.end() && ids.size() > few_events; ++param)
     if (param != lead && !is_declared_hour(scheme(signal), param->first))
-      ids = ids_among(ids, signal, param->first, param->second);
+      ids = narrowed(std::move(ids), signal, param->first, param->second);
   return ids;
 }
 

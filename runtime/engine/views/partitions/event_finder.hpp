@@ -71,6 +71,12 @@ private:
   using id_list = std::vector<std::int64_t>;
   using ids_by_value = std::map<std::string, id_list>;
 
+  /// The events of a period, and the values of one further param among them.
+  struct event_group {
+    std::size_t lookups = 0;
+    ids_by_value ids{}; ///< empty until its events have been read
+  };
+
   std::optional<partition_event> read_event(const std::string& signal, std::int64_t seq_id);
   void scan_index(const std::string& signal, const rows::key_range& range,
                   const std::function<bool(std::string_view key)>& visit);
@@ -80,6 +86,9 @@ private:
                        const model::signal_value& value, std::size_t count);
   id_list ids_among(const id_list& among, const std::string& signal, const std::string& param,
                     const model::signal_value& value);
+  id_list narrowed(id_list ids, const std::string& signal, const std::string& param,
+                   const model::signal_value& value);
+  bool has_entries(const std::string& signal, const rows::key_range& range);
   const ids_by_value& ids_of_day(const std::string& signal, const std::string& param,
                                  std::int64_t day);
   id_list ids_of_period(const std::string& signal, const std::string& param,
@@ -90,6 +99,9 @@ private:
   std::map<std::string, model::partition_scheme> schemes_;
   /// By signal, param and day. All regions and hours of a day share one scan of the index.
   std::map<std::tuple<std::string, std::string, std::int64_t>, ids_by_value> days_;
+  std::map<std::tuple<std::string, std::string, id_list>, event_group> groups_;
+  std::map<std::pair<std::string, std::int64_t>, partition_event> read_ahead_;
+  std::map<rows::key_range, bool> has_entries_;
   std::size_t reads_max_;
   std::size_t reads_ = 0;
   bool incomplete_ = false;
