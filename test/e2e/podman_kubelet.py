@@ -126,7 +126,8 @@ class RunningPod(threading.Thread):
             return False
         images, self.container = self.kubelet.images, f"{self.pod_name}-{container['name']}"
         with (self.directory / "output").open("w") as output:
-            process = subprocess.Popen([*images.command, "run", "--rm", *self._flags(container), container["image"]], stdout=output, stderr=output)
+            process = subprocess.Popen([*images.command, "run", "--rm", *self._flags(container), container["image"]],
+                                       stdout=output, stderr=output, cwd=self.directory)
         self.states[container["name"]] = {"running": {"startedAt": _now()}}
         self._report("Running" if container in self.spec["containers"] else "Pending")
         is_signalled = False

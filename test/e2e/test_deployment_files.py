@@ -15,7 +15,7 @@ def configuration(environment):
     """The configuration that the variables give; `tuttid` ignores a variable that names no option."""
     manual = subprocess.check_output([BIN / "tuttid", "--help"], text=True)
     for name in environment:
-        assert "--" + name.removeprefix("TUTTI_").lower().replace("_", "-") + " " in manual
+        assert "--" + name.removeprefix("TUTTI_").lower().replace("_", "-") in manual.split()
     return subprocess.check_output([BIN / "tuttid", "--print-config"], env=environment | {"TUTTI_DATA": "data"}, text=True)
 
 
@@ -26,6 +26,10 @@ def test_the_chart_configures_members_and_executors():
             "process-slots = 0"} <= set(member)
     assert 'sandbox = "off"' not in member
     assert 'role = "executor"' in configuration(pod_environment(rendered, "Deployment"))
+
+
+def test_the_relay_replaces_the_service_for_steps():
+    assert "TUTTI_STEP_SERVER" not in pod_environment(manifests("executors.options.step-relay=true"), "Deployment")
 
 
 def test_without_executors_the_members_run_steps():

@@ -99,7 +99,7 @@ def test_a_push_warns(node, text, named):
 def test_a_job_adds_to_the_pod_of_its_template(node, pod):
     params = "{command: {type: STRING, value: work}, kubernetes: {type: MAP, value: {image: {type: STRING, value: trainer}}}}"
     node.tutti("template", "push", node.file(
-        f"{{owner: ana, status: stable, support: ana, definition: {{job_type: train, step_type: Shell, params: {params}}}}}", "train.yaml"))
+        f"owner: ana\nstatus: stable\nsupport: ana\ndefinition: {{job_type: train, step_type: Shell, params: {params}}}", "train.yaml"))
     node.push(f"tutti: 1\nworkflow: {{id: templated, owner: ana, jobs: [job: {{id: a, type: train, kubernetes: {pod}}}]}}")
 
 

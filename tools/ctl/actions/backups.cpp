@@ -4,7 +4,9 @@
 #include "actors/http/filters.hpp"
 #include "config/options/values.hpp"
 #include "runtime/base/duration.hpp"
+#include "runtime/base/list_text.hpp"
 #include "runtime/base/shell_word.hpp"
+#include "runtime/base/text.hpp"
 
 #include <thread>
 
@@ -46,6 +48,7 @@ std::vector<flag> with_s3_flags(std::vector<flag> flags) {
                 {"s3-identity-endpoint", 0, "URL", "service that issues the credentials"},
                 {"outbound-proxy", 0, "URL", "HTTP proxy for S3 and STS"},
                 {"outbound-proxy-auth-file", 0, "FILE", "USER:PASSWORD for the proxy"},
+                {"outbound-no-proxy", 0, "HOSTS", "hosts that bypass the proxy"},
                 {"concurrency", 0, "N", "files to transfer at a time; 32 by default"}});
   return flags;
 }
@@ -71,7 +74,8 @@ result<std::shared_ptr<backup::archive>> open_backup_location(const invocation& 
     access.concurrency = *count;
   }
   access.proxy = std::make_shared<const remote::outbound_proxy>(remote::outbound_proxy{
-    call.given.text("outbound-proxy"), call.given.text("outbound-proxy-auth-file")});
+    call.given.text("outbound-proxy"), call.given.text("outbound-proxy-auth-file"),
+    split_list(lower(call.given.text("outbound-no-proxy")))});
   if (auto ok = access.proxy->validate(); !ok)
     return ok.error();
   access.spool_directory = call.given.text("data");

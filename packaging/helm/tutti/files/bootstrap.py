@@ -36,7 +36,7 @@ TOKEN_COMMANDS = {
     "admin-token": ["token", "create", "--for", os.environ["BOOTSTRAP_ADMIN"], "--admin", "--purpose", "setup"],
 }
 RESTORE_OPTIONS = ("blob-store", "s3-endpoint", "s3-region", "s3-credentials-file", "s3-ca-file", "s3-identity",
-                   "s3-identity-endpoint", "s3-encryption", "s3-kms-key")
+                   "s3-identity-endpoint", "s3-encryption", "s3-kms-key", "outbound-proxy", "outbound-proxy-auth-file", "outbound-no-proxy")
 FAILURES = (OSError, ValueError, http.client.HTTPException, subprocess.SubprocessError)
 
 

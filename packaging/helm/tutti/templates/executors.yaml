@@ -14,6 +14,9 @@
   "drain-timeout" (printf "%ds" (int $pool.drainSeconds))
   "drain-stops-steps" true
   "sandbox" "off") $pool.options }}
+{{- if and (eq (toString (get $options "step-relay")) "true") (not (hasKey $pool.options "step-server")) }}
+{{- $_ := unset $options "step-server" }}
+{{- end }}
 {{- with last . }}
 {{- $_ := set $options "labels" (list (printf "pool=%s" .) $options.labels | compact | join ",") }}
 {{- end }}
