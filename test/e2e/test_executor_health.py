@@ -87,7 +87,7 @@ def test_an_executor_that_cannot_start_processes_gets_no_steps_until_it_can(
         assert attempt_statuses(member, run.succeeded().name) == ["PLATFORM_FAILED", "SUCCEEDED"]
 
         # The fault of a step is not that of its executor.
-        assert Run(member, job("touch made", "make", output_files=["made"]), job("true", input_files={"absent": "make/absent"})).wait() == "FAILED"
+        assert Run(member, job("touch made", "make", output_files=["*"]), job("true", input_files={"absent": "make/absent"})).wait() == "FAILED"
         Run(member, job("true")).succeeded()
     assert executor.log.read_text().count("executor-unhealthy") == 1
 
