@@ -38,6 +38,13 @@ void add_full_disk(boost::json::array& out, cluster::node_no member, const std::
               "tutti node");
 }
 
+void add_unusable_store(boost::json::array& out, cluster::node_no member) {
+  add_problem(out, "blob_store", fmt::format("node {}", member),
+              "the node cannot use the blob store; check its option blob-store, its credentials "
+              "and its network",
+              "tutti node");
+}
+
 std::vector<surveyed_node> survey_members(node_links& links) {
   const auto promise = std::make_shared<std::promise<std::vector<surveyed_node>>>();
   auto future = promise->get_future();
@@ -71,6 +78,8 @@ boost::json::array platform_problems::current() {
   if (const auto rejection = node_.blob_store().rejection())
     add_problem(found, "blob_store", fmt::format("node {}", node_.id()), rejection->message,
                 "tutti node");
+  else if (node_.blob_store().is_unusable())
+    add_unusable_store(found, node_.id());
   add_backup(found);
   add_executors(found);
   const std::scoped_lock guard{mutex_};
@@ -100,6 +109,9 @@ void platform_problems::add_members(boost::json::array& out) const {
   for (const auto& member : seen)
     if (member.read_only && member.node != node_.id())
       add_full_disk(out, member.node, "its disk is full or failing");
+  for (const auto& member : seen)
+    if (member.gauges.lacks_blob_store && member.node != node_.id())
+      add_unusable_store(out, member.node);
   for (const auto& broken : broken_links_of(seen))
     add_problem(out, "link", fmt::format("nodes {} and {}", broken.first, broken.second),
                 cluster::broken_link_warning(broken), "tutti cluster status");

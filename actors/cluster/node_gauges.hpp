@@ -13,6 +13,7 @@ struct node_gauges {
   std::int64_t resident_bytes = 0;
   std::int64_t memory_limit_bytes = 0;
   std::int64_t free_disk_bytes = 0;
+  bool lacks_blob_store = false; ///< it rejects the store, or cannot use it
 
   bool operator==(const node_gauges&) const = default;
 
@@ -22,7 +23,8 @@ struct node_gauges {
                       model::field(2, "processor_ms", &self::processor_ms),
                       model::field(3, "resident_bytes", &self::resident_bytes),
                       model::field(4, "memory_limit_bytes", &self::memory_limit_bytes),
-                      model::field(5, "free_disk_bytes", &self::free_disk_bytes));
+                      model::field(5, "free_disk_bytes", &self::free_disk_bytes),
+                      model::field(590, "lacks_blob_store", &self::lacks_blob_store));
   }
 };
 

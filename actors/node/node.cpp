@@ -359,7 +359,8 @@ void node::start_pool(executor_deps& work) {
   };
   if (!cluster_)
     return;
-  work.is_healthy = [this] { return !read_only(); };
+  // A store that only fails may do so for all members, and most steps do not need it.
+  work.is_healthy = [this] { return !read_only() && !blobs_->rejection(); };
   work.pool.is_healthy = [this] { return can_serve_executors(*this); };
   cluster_->wire_up(pool_, work.pool);
 }

@@ -17,6 +17,8 @@
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 
 #include <algorithm>
@@ -469,6 +471,23 @@ void supervisor::report_start() {
 
 // -- at the end -----------------------------------------------------------------------------------
 
+namespace {
+
+bool is_on_full_disk(const worker::run_folder& folder) {
+  constexpr std::uint64_t usable_min_bytes = 65'536;
+  struct statvfs disk = {};
+  if (::fstatvfs(folder.fd(), &disk) != 0 || disk.f_blocks == 0)
+    return false;
+  return disk.f_bavail * disk.f_frsize < usable_min_bytes;
+}
+
+bool has_written_output(const worker::run_folder& folder) {
+  struct stat file = {};
+  return ::fstatat(folder.fd(), worker::file_name::output, &file, 0) == 0 && file.st_size > 0;
+}
+
+} // namespace
+
 void supervisor::complete_result() {
   // All writers are gone, so what is in the pipes is all there will be. The bound is for a
   // stranger who got hold of a pipe.
@@ -502,6 +521,13 @@ void supervisor::complete_result() {
   result_.stderr_dropped = err_log_.dropped();
   if (!first_ended_)
     result_.end_time = now_ms();
+  // A job that has reported its failure may have ruled out a retry.
+  if (failed && !result_.terminated && result_.how != job_result::outcome::refused_to_start
+      && !scanner_.text() && !has_written_output(folder_) && is_on_full_disk(folder_)) {
+    result_.how = job_result::outcome::lost;
+    result_.message = "The process failed while the disk of its node was full"
+                      + (result_.message.empty() ? "" : ": " + result_.message);
+  }
   // It is not the job's fault, and in a cluster others may take it for lost already.
   if (out_of_touch_ || interrupted_)
     result_.how = job_result::outcome::lost;

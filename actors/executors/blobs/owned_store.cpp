@@ -19,6 +19,9 @@ constexpr auto store_claim_key = "claim";
 /// After this time, another location may replace one whose marker was never written.
 constexpr std::int64_t store_claim_timeout_ms = 30'000;
 constexpr std::int64_t store_sample_interval_ms = 600'000;
+constexpr std::int64_t store_failing_after_ms = 3000;
+/// A probe only reads, so it must not hide failing writes before executors have left.
+constexpr std::int64_t store_probe_delay_ms = 15'000;
 
 /// Says that the cluster has a blob store. It precedes the marker, so that two members with
 /// different locations do not both mark theirs. Stored: append members only.
@@ -162,6 +165,25 @@ std::optional<error> owned_store::rejection() const {
   return rejection_;
 }
 
+template <class T>
+result<T> owned_store::record_health(result<T> outcome) {
+  if (outcome || outcome.error().code == ec::not_found) {
+    first_failure_ms_ = 0;
+    is_failing_ = false;
+    return outcome;
+  }
+  const auto now_ms = deps_.now_ms();
+  next_probe_ms_ = now_ms + store_probe_delay_ms;
+  if (std::int64_t first_ms = 0; !first_failure_ms_.compare_exchange_strong(first_ms, now_ms))
+    is_failing_ = now_ms - first_ms >= store_failing_after_ms;
+  return outcome;
+}
+
+void owned_store::probe_after_failure() {
+  if ((first_failure_ms_ != 0 || is_failing_) && deps_.now_ms() >= next_probe_ms_)
+    static_cast<void>(record_health(store_->read_marker()));
+}
+
 /// Objects are named by their digest, so any store may be read. But one that is missing in the
 /// wrong store is not lost.
 template <class T>
@@ -178,13 +200,13 @@ result<std::int64_t> owned_store::size_of(const std::string& key) {
 
 result<std::string> owned_store::read(const std::string& key, std::int64_t offset,
                                       std::int64_t length) {
-  return unless_rejected(store_->read(key, offset, length));
+  return unless_rejected(record_health(store_->read(key, offset, length)));
 }
 
 status owned_store::put(const std::string& key, const std::filesystem::path& file,
                         std::int64_t size, const std::string& sha256) {
   const auto ok = verify();
-  return ok ? store_->put(key, file, size, sha256) : ok;
+  return record_health(ok ? store_->put(key, file, size, sha256) : ok);
 }
 
 result<bool> owned_store::erase_some(const std::string& directory) {

@@ -36,6 +36,12 @@ public:
   /// Why the store is known not to be that of this cluster. It does not block.
   std::optional<error> rejection() const;
 
+  /// Whether its requests have only failed for several seconds. It does not block.
+  bool is_failing() const { return is_failing_; }
+
+  /// Sends a request if the last one has failed, since a node that is avoided gets no others.
+  void probe_after_failure();
+
   status put(const std::string& key, const std::filesystem::path& file, std::int64_t size,
              const std::string& sha256) override;
   result<std::int64_t> size_of(const std::string& key) override;
@@ -55,10 +61,16 @@ private:
   template <class T>
   result<T> unless_rejected(result<T> outcome);
 
+  template <class T>
+  result<T> record_health(result<T> outcome);
+
   std::unique_ptr<markable_store> store_;
   owner_deps deps_;
   std::atomic<bool> is_verified_{false};
   std::atomic<std::uint64_t> finished_checks_{0};
+  std::atomic<std::int64_t> first_failure_ms_{0}; ///< since the last success; 0 = none
+  std::atomic<bool> is_failing_{false};
+  std::atomic<std::int64_t> next_probe_ms_{0};
   std::mutex check_lock_;
   status last_check_ = unit{};
   std::int64_t next_sample_ms_ = 0;

@@ -167,6 +167,10 @@ std::optional<error> blob_part::rejection() const {
   return store_ ? store_->rejection() : std::nullopt;
 }
 
+bool blob_part::is_unusable() const {
+  return store_ && (store_->is_failing() || store_->rejection());
+}
+
 blob_part::~blob_part() {
   stop();
 }
@@ -256,8 +260,8 @@ void blob_part::collect() {
   while (!stopped_.wait_for(guard, blob_collection_interval, [this] { return stopping_; })) {
     guard.unlock();
     // It logs a rejection, and whoever uses the store reports the other failures.
-    if (store_)
-      static_cast<void>(store_->verify());
+    if (store_ && store_->verify())
+      store_->probe_after_failure();
     service_->staging().discard_abandoned();
     uploads_->expire();
     // A failure ends the round. The next round starts with the next shard, so that none starves.

@@ -52,6 +52,9 @@ public:
   /// Why `blob-store` is known not to be the store of this cluster.
   std::optional<error> rejection() const;
 
+  /// Whether the store is rejected, or keeps failing the requests of this node.
+  bool is_unusable() const;
+
   /// The sums over the shards that this node leads.
   engine::blob_totals totals() const;
 

@@ -206,7 +206,7 @@ private:
 } // namespace
 
 bool can_serve_executors(const node& member) {
-  return !is_in_minority(member) && !member.read_only() && !member.blob_store().rejection();
+  return !is_in_minority(member) && !member.read_only() && !member.blob_store().is_unusable();
 }
 
 result<std::unique_ptr<service_port>>

@@ -1,5 +1,6 @@
 #include "actors/node/monitoring/node_status.hpp"
 
+#include "actors/node/blobs/blob_part.hpp"
 #include "actors/node/version.hpp"
 
 #include <boost/json.hpp>
@@ -36,7 +37,8 @@ node_gauges node::gauges() const {
           .resident_bytes = resident_bytes(),
           .memory_limit_bytes = ::tutti::config::memory_of_machine(),
           .free_disk_bytes
-          = static_cast<std::int64_t>(disk_space_of(options_.data).free_bytes.value_or(0))};
+          = static_cast<std::int64_t>(disk_space_of(options_.data).free_bytes.value_or(0)),
+          .lacks_blob_store = blobs_ && blobs_->is_unusable()};
 }
 
 boost::json::object node_status(const node& of, const std::string& data, const std::string& address,
