@@ -13,7 +13,7 @@ from files_harness import Run, archive, reference
 from harness import BIN, PATIENCE, Node, eventually, free_address
 from isolation_harness import job, need_namespaces
 from login_harness import LoginNode
-from platform_harness import attempt_statuses, attention, lines_of, running_executor
+from platform_harness import SmallDisk, attempt_statuses, attention, lines_of, running_executor
 
 
 @pytest.fixture
@@ -90,6 +90,19 @@ def test_an_executor_that_cannot_start_processes_gets_no_steps_until_it_can(
         assert Run(member, job("touch made", "make", output_files=["*"]), job("true", input_files={"absent": "make/absent"})).wait() == "FAILED"
         Run(member, job("true")).succeeded()
     assert executor.log.read_text().count("executor-unhealthy") == 1
+
+
+def test_a_step_that_fails_on_a_full_disk_is_a_platform_failure(member: Node, tmp_path: pathlib.Path) -> None:
+    marks, gate = tmp_path / "marks", tmp_path / "gate"
+    script = f"echo begin >> {marks}; until [ -e {gate} ]; do sleep 0.05; done; seq 30000 > table"
+    with SmallDisk(tmp_path / "full/data", "8m") as disk, running_executor(tmp_path / "full", [member], prefix=disk.prefix):
+        run = Run(member, job(script, retry={"errors": 0, "platform": 1, "backoff": "1s"}))
+        eventually(lambda: lines_of(marks))
+        disk.fill()
+        eventually(lambda: attention(member, "executor"))
+        gate.touch()
+        with running_executor(tmp_path / "good", [member]):
+            assert attempt_statuses(member, run.succeeded().name) == ["PLATFORM_FAILED", "SUCCEEDED"]
 
 
 @pytest.mark.parametrize(("options", "message"), [
