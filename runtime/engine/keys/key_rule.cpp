@@ -389,6 +389,9 @@ work_key key_rule::restarted_key(work_key key, const model::param_map& changes,
       key.kind = key_kind::day;
     key.time = key.kind == key_kind::day ? day * key_day_ms : *run_ts;
   }
+  for (const auto& name : date_keys_)
+    if (const auto requested = requested_day(changes, name); requested && key.kind == key_kind::day)
+      key.time = *requested * key_day_ms;
   store_key_values(key, std::move(values));
   return key;
 }

@@ -196,7 +196,7 @@ void workflow_processor::move_instance(key_record& from, key_record& to, const r
   if (from.last && from.last->instance_id == spec.instance_id)
     from.last = from.success;
   if (to.day == 0) {
-    to.day = summary.day;
+    to.day = to.key.kind == key_kind::day ? to.key.time / 86'400'000 : summary.day;
     to.is_scheduled = from.is_scheduled && from.key.series == to.key.series;
   }
   auto merged = spec;

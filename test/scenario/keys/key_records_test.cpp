@@ -375,16 +375,19 @@ TEST_CASE("a restart that sets a param back to its default stands for the date")
   CHECK(w.calendar(1, 1) == "done");
 }
 
-TEST_CASE("a run from before protocol 5 counts for the date of its restart") {
-  keyed_world w;
-  w.protocol = [] { return 4; };
-  push_daily(w, keyed_job);
-  w.user_error("a", w.start_day(1));
-  w.finish_jobs();
-  restart_setting(w, "RUN_DATE", "20230102");
-  upgrade(w);
-  CHECK(w.planned(1, 2) == "missing done");
-  CHECK(w.calendar(1, 2) == "missing done");
+TEST_CASE("a restart that changes the date key counts for the new date, also before protocol 5") {
+  for (const auto is_old : {false, true}) {
+    keyed_world w;
+    if (is_old)
+      w.protocol = [] { return 4; };
+    w.push_consumer("wf", {"raw"}, "day: '20230109'");
+    w.send_day("raw", 1);
+    w.user_error("a", 1);
+    w.finish_jobs();
+    restart_setting(w, "day", "20230102");
+    upgrade(w);
+    CHECK(w.planned(1, 2) == "missing done");
+  }
 }
 
 TEST_CASE("before its records exist, a backfill rejects a day that may have run") {
