@@ -70,7 +70,7 @@ def error_document(code):
 
 
 class S3Proxy(RecordingServer):
-    """`rule(request)` may return a status and an error code in place of MinIO's response. Listings have `page_size` keys."""
+    """`rule(request)` may return a status, and an error code or a body, in place of MinIO's response. Listings have `page_size` keys."""
 
     def __init__(self, minio):
         self.minio = minio
@@ -82,7 +82,7 @@ class S3Proxy(RecordingServer):
 
     def respond(self, request):
         if failure := self.rule(request):
-            return failure[0], {}, error_document(failure[1]).encode()
+            return failure[0], {}, failure[1] if isinstance(failure[1], bytes) else error_document(failure[1]).encode()
         with contextlib.closing(http.client.HTTPConnection(self.minio.address, timeout=PATIENCE)) as connection:
             connection.request(request.method, request.target, request.body, dict(request.headers))
             response = connection.getresponse()

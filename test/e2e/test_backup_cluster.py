@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import os
 import signal
 import threading
 import time
@@ -85,10 +86,15 @@ def test_one_survivor_serves_again_and_lists_the_runs_in_progress(start_cluster,
     eventually(lambda: survivor.get("/workflows/waiting/instances/1/runs/1")["status"] == "IN_PROGRESS")
     assert "stop the node" in offline(tmp_path, "recover", "--from", survivor.data, "--data", "data", code=4)
     cluster.stop()
+    stop_time = time.time()
+    # As if the directory had been copied later.
+    for file in (survivor.data / "store").iterdir():
+        os.utime(file, (stop_time + 3600,) * 2)
     runs = offline(tmp_path, "recover", "--from", survivor.data, "--data", "data")["runs"]
     assert {"workflow_id": "waiting", "instance_id": 1, "run_id": 1, "finding": "in_progress"} in runs
     assert offline(tmp_path, "verify", "data")["rows"] > 0
     node = start_node(folder=tmp_path)
+    assert time.time() - stop_time <= node.get("/cluster/resume-plan")["downtime_ms"] / 1000 < 3600
     node.tutti("cluster", "resume")
     assert {final_status(node, "orders", instance) for instance in [*known, start(node, "orders")]} == {"SUCCEEDED"}
     eventually(lambda: node.get("/instances?workflow=orders")["elements"] == [])

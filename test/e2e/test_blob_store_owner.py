@@ -61,6 +61,25 @@ def test_a_member_with_a_mistyped_store_is_not_ready_and_its_backups_fail(start_
     assert back_up(wrong, tmp_path / "backups")["lost_blobs"] == 0
 
 
+def test_a_cluster_with_blobs_but_no_marker_does_not_mark_a_mistyped_store(start_node, tmp_path):
+    # The default directory has no marker, like any store of release 0.3.0.
+    node = start_node("--shards", 2)
+    for workflow in ("first", "second", "third"):
+        Blobs(node, new_instance(node, workflow)).store(b"data")
+    node.stop()
+    shutil.move(node.data / "blobs", tmp_path / "prod")
+    shutil.move(tmp_path / "prod/first", tmp_path / "prd/first")
+    link = free_address()
+    wrong = start_node("--listen", link, "--blob-store", tmp_path / "prd", folder=node.folder)
+    Blobs(wrong, "/workflows/first/instances/1").store(b"more")
+    assert not (tmp_path / "prd/.cluster").exists()
+    eventually(lambda: "only 1 of 3" in wrong.log.read_text())
+    token = wrong.ok("POST", "/cluster/tokens")["token"]
+    start_node("--listen", free_address(), "--join", link, "--token", token, "--blob-store", tmp_path / "prod")
+    eventually(lambda: metric(wrong, "tutti_blob_store_rejected"))
+    assert [path.parent.name for path in tmp_path.glob("*/.cluster")] == ["prod"]
+
+
 def test_an_executor_leaves_a_member_with_a_mistyped_store(start_cluster, tmp_path):
     cluster = start_cluster("--shards", 1, size=0)
     right = cluster.add("--blob-store", tmp_path / "prod", *executor_port())

@@ -110,6 +110,17 @@ def test_credentials_that_s3_rejects_are_replaced_early(start_blobs, service, s3
     assert len(service.issued) == 2
 
 
+def test_a_restore_outlasts_credentials_that_expire_while_it_is_throttled(service, s3, bucket, tmp_path):
+    def throttle_and_expire(request):
+        if len(s3.requests) < 3:
+            return 503, "SlowDown"
+        return request.access_key == service.issued[0]["AccessKeyId"] and (400, "ExpiredToken")
+
+    s3.rule = throttle_and_expire
+    offline(tmp_path, "restore", "--from", f"{bucket}/none", "--list", *s3.endpoint, *identity(service, "container"))
+    assert len(service.issued) == 2
+
+
 @pytest.mark.parametrize(("kind", "failure", "cause"), [
     ("web-identity", (403, f"<ErrorResponse>{error_document('AccessDenied')}</ErrorResponse>"), "AccessDenied"),
     ("container", (200, "<html>"), "no valid key"),

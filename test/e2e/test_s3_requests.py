@@ -5,9 +5,11 @@ import collections
 import contextlib
 import hashlib
 import itertools
+import re
 import threading
 import time
 import types
+import urllib.parse
 
 import pytest
 from backup_harness import back_up, backup_after, offline, restore
@@ -130,6 +132,7 @@ def test_a_restore_outlasts_two_seconds_of_throttling(saved, s3, tmp_path):
 
 @pytest.mark.parametrize(("status", "code", "is_retried"), [
     (500, "InternalError", True), (502, "", True), (429, "", True), (400, "RequestTimeout", True), (400, "ThrottlingException", True),
+    (200, "InternalError", True), (200, b'<?xml version="1.0"?><ListBucketResult><Name>', True),
     (403, "AccessDenied", False), (301, "PermanentRedirect", False), (400, "ExpiredToken", False)])
 def test_only_transient_errors_are_retried(saved, s3, tmp_path, status, code, is_retried):
     s3.rule = lambda _: len(s3.requests) == 1 and (status, code)
@@ -138,6 +141,41 @@ def test_only_transient_errors_are_retried(saved, s3, tmp_path, status, code, is
     if not is_retried:
         assert code in output
         assert "tuttid" not in output
+        assert ("s3-region" in output) == (status == 301)
+
+
+def test_an_upload_that_fails_after_status_200_is_repeated(start_node, s3):
+    node = start_with_values(start_node, "--blob-store", "s3://tutti/late", *s3.access, count=1)
+    failures = [(200, "InternalError")]
+    s3.rule = lambda request: request.method == "PUT" and failures and failures.pop()
+    blobs = Blobs(node, "/workflows/orders/instances/1")
+    value = b"<Error><Code>SlowDown</Code></Error>"
+    assert blobs.read(blobs.store(value)) == value
+
+
+def test_a_restore_finds_the_newest_backup_after_empty_pages_of_a_listing(start_node, s3, tmp_path):
+    def empty_page(request):
+        """As for a range of keys that has only delete markers. MinIO's tokens are keys in Base64."""
+        query = dict(urllib.parse.parse_qsl(request.target.partition("?")[2]))
+        if "start-after" not in query or "continuation-token" in query:
+            return None
+        return 200, (b"<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>%s</NextContinuationToken></ListBucketResult>"
+                     % base64.b64encode(query["start-after"].encode()))
+
+    node = start_with_values(start_node, "--blob-store", "s3://tutti/pages/live", *s3.access, count=1)
+    names = [back_up(node, "s3://tutti/pages/saved")["name"] for _ in range(3)]
+    s3.page_size, s3.rule = 1, empty_page
+    assert offline(tmp_path, "restore", "--from", "s3://tutti/pages/saved", "--data", "data", *s3.access)["name"] == names[-1]
+    s3.rule = lambda _: (200, b"<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>")
+    assert "incomplete listing" in offline(tmp_path, "restore", "--from", "s3://tutti/pages/saved", "--list", *s3.access, code=3)
+
+
+def test_a_restore_reaches_s3_through_a_proxy(saved, s3, minio, tmp_path):
+    (tmp_path / "login").write_text("ops:secret\n")
+    # This name is on loopback too, but does not bypass the proxy.
+    restore("s3://tutti/saved", tmp_path, "--s3-endpoint", minio.url.replace("127.0.0.1", "s3.localhost"),
+            "--s3-credentials-file", minio.credentials, "--outbound-proxy", s3.url, "--outbound-proxy-auth-file", "login")
+    assert {request.headers["Proxy-Authorization"] for request in s3.requests} == {"Basic " + base64.b64encode(b"ops:secret").decode()}
 
 
 def test_a_failed_restore_leaves_nothing_and_can_be_repeated(saved, s3, tmp_path):
@@ -173,6 +211,20 @@ def test_a_service_without_batch_deletion_gets_single_deletions(start_node, s3, 
     delete_workflow(node, "orders")
     back_up_until(node, "s3://tutti/single/saved", lambda _: not minio.keys("tutti", "single/saved/sets/1/"))
     eventually(lambda: minio.keys("tutti", "single/live/") == ["single/live/.cluster"])
+
+
+def test_keys_that_a_batch_deletion_fails_for_are_retried(start_node, s3, minio):
+    def fail_each_key(request):
+        errors = b"".join(b"<Error>%s<Code>InternalError</Code></Error>" % key for key in re.findall(rb"<Key>.*?</Key>", request.body))
+        return request.method == "POST" and (200, b"<DeleteResult>%s</DeleteResult>" % errors)
+
+    def has_deleted_the_first_set(done):
+        assert done.returncode == 0, done.stderr
+        return not minio.keys("tutti", "keys/saved/sets/1/")
+
+    s3.rule = fail_each_key
+    node = start_with_values(start_node, "--blob-store", "s3://tutti/keys/live", *s3.access, count=2)
+    back_up_until(node, "s3://tutti/keys/saved", has_deleted_the_first_set)
 
 
 def test_a_backup_that_cannot_delete_expired_sets_fails_and_says_that_it_was_written(start_node, s3, tmp_path):
