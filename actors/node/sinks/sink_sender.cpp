@@ -143,6 +143,9 @@ void sink_sender::start_batch(const lane_id& id) {
   auto& state = lanes_.at(id);
   state.is_busy = true;
   state.batch = std::move(*batch);
+  // Sending it again would reset the confirmations of the entry's next request in each retry.
+  if (!state.batch.requests.empty() && state.batch.requests.front().id == state.partial_request_id)
+    state.batch.complete_request(true);
   state.stored_error = (*cursor)->error;
   auto endpoint = state.batch.requests.empty() ? sink_endpoint{} : client_.resolve(*sink);
   if (endpoint)
@@ -188,10 +191,13 @@ void sink_sender::finish_request(const lane_id& id, const sink_response& last, b
                                          {"event", state.batch.requests.front().id},
                                          {"why", last.error}});
   }
-  if (last.error.empty() || is_skipped)
+  if (last.error.empty() || is_skipped) {
+    if (const auto& request = state.batch.requests.front(); request.event_count == 0)
+      state.partial_request_id = request.id;
     state.batch.complete_request(!is_skipped);
-  else
+  } else {
     state.batch.report.error = last.error;
+  }
   send_next(id);
 }
 

@@ -41,6 +41,8 @@ private:
     engine::sink_batch batch{};
     sink_endpoint endpoint{};
     std::string stored_error{};
+    /// The last request that was accepted or skipped without completing its entry of the log.
+    std::string partial_request_id{};
     std::int64_t singly_through = 0; ///< see `batch_context`
     int confirmation_count = 0;      ///< retries in a row in which only the event was rejected
     std::chrono::milliseconds backoff{0};
