@@ -59,7 +59,7 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
                      const connections& with)
   : thread_count_(thread_count),
     parked_(
-      std::make_shared<files::parked_uploads>(std::bind_front(&file_part::call_aside, this))) {
+      std::make_shared<files::parked_uploads>(std::bind_front(&file_part::call_for_upload, this))) {
   std::error_code failure;
   const auto data = std::filesystem::canonical(options.data, failure);
   runner_ = std::make_shared<files::staging_runner>(files::staging_deps{
@@ -74,6 +74,7 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
                        const auto& request) { return locate(request.step, request.files.inputs); },
     .plan_sandbox = with.plan_sandbox,
     .call_aside = [this](std::function<void()> call) { call_aside(std::move(call)); },
+    .call_for_upload = std::bind_front(&file_part::call_for_upload, this),
     .call_later = std::bind_front(&file_part::call_later, this),
     .parked = parked_,
     .storage_timeout_ms = options.result_storage_timeout_ms,
@@ -101,12 +102,20 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
 }
 
 void file_part::call_aside(std::function<void()> call) {
+  call_on(pool_, std::move(call));
+}
+
+void file_part::call_for_upload(std::function<void()> call) {
+  call_on(upload_pool_, std::move(call));
+}
+
+void file_part::call_on(std::optional<call_pool>& pool, std::function<void()> call) {
   const std::scoped_lock guard{mutex_};
   if (stopping_)
     return;
-  if (!pool_)
-    pool_.emplace(thread_count_);
-  (*pool_)(std::move(call));
+  if (!pool)
+    pool.emplace(thread_count_);
+  (*pool)(std::move(call));
 }
 
 void file_part::call_later(std::chrono::milliseconds delay, std::function<void()> call) {
@@ -127,6 +136,8 @@ void file_part::stop() {
   parked_->stop();
   if (pool_)
     pool_->stop();
+  if (upload_pool_)
+    upload_pool_->stop();
 }
 
 } // namespace tutti::actors

@@ -43,16 +43,22 @@ public:
   /// Makes a call that may block on one of the threads.
   void call_aside(std::function<void()> call);
 
+  /// The same on other threads, so that a store that hangs does not keep jobs from starting.
+  void call_for_upload(std::function<void()> call);
+
   /// Makes a call that does not block after a delay, unless the node stops first.
   void call_later(std::chrono::milliseconds delay, std::function<void()> call);
 
 private:
+  void call_on(std::optional<call_pool>& pool, std::function<void()> call);
+
   std::size_t thread_count_;
   std::shared_ptr<files::parked_uploads> parked_;
   std::shared_ptr<files::staging_runner> runner_;
   std::mutex mutex_;
   bool stopping_ = false;
   std::optional<call_pool> pool_;
+  std::optional<call_pool> upload_pool_;
   std::optional<later> timer_;
 };
 

@@ -3,8 +3,9 @@
 import threading
 
 import pytest
+from backup_harness import final_status, start
 from executor_harness import executor_port
-from files_harness import Run
+from files_harness import Run, archive, push, reference, upload
 from harness import PATIENCE, eventually
 from isolation_harness import job
 from platform_harness import attempt_statuses, attention, running_executor
@@ -44,6 +45,26 @@ def test_files_and_logs_outlast_the_timeout_of_their_step_while_the_store_hangs(
         assert writer.succeeded().download("a/model").body == b"model\n"
         assert talker.succeeded().log().split() == [str(number) for number in range(1, 2001)]
     assert attempt_statuses(member, writer.name) == attempt_statuses(member, talker.name) == ["SUCCEEDED"]
+
+
+def test_a_step_with_a_bundle_runs_while_uploads_hang(member, s3, tmp_path):
+    # As many as a member stores at a time.
+    count = 12
+    code = archive({"note": "unused"})
+    upload(member, "other", code)
+    push(member, "other", [job("true", bundle=reference(code))]).require_success()
+    repaired = threading.Event()
+    s3.take()
+    s3.rule = lambda _: not repaired.wait(2 * PATIENCE) and (500, "InternalError")
+    with running_executor(tmp_path / "executor", [member], "--process-slots", count):
+        writers = Run(member, *(job(f"echo {n} > model", f"s{n}", output_files=["model"]) for n in range(count)), dag="parallel")
+        try:
+            eventually(lambda: len(s3.requests) >= count)
+            assert final_status(member, "other", start(member, "other")) == "SUCCEEDED"
+            assert "S3 request" not in (tmp_path / "executor/log").read_text(), "it has waited for an upload to fail"
+        finally:
+            repaired.set()
+        writers.succeeded()
 
 
 def test_retries_leave_one_copy_on_the_member_and_survive_a_restart_of_the_executor(member, s3, tmp_path):

@@ -210,7 +210,7 @@ void staging_runner::on_job_ended(const std::string& uuid, const worker::job_end
   // A quick job has not reported its start, and its step would seem to wait for a slot.
   deps_.on_event(uuid, worker::job_started{.time = how.start_time}, {});
   const auto deadline = clock::now() + storage_timeout_of(succeeded, deps_.storage_timeout_ms);
-  deps_.call_aside(
+  deps_.call_for_upload(
     [this, one, ended, deadline] { store_results(one, ended, deadline, first_upload_timeout); });
   deps_.call_later(slow_upload_time, [this, uuid, start_time = how.start_time] {
     report_slow_upload(uuid, start_time);

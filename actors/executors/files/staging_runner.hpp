@@ -30,6 +30,7 @@ struct staging_deps {
     plan_sandbox{};
   /// Makes a call on a thread that may block; not at all once the node stops.
   std::function<void(std::function<void()>)> call_aside{};
+  std::function<void(std::function<void()>)> call_for_upload{};
   /// Makes a call that does not block after a delay; likewise.
   std::function<void(std::chrono::milliseconds, std::function<void()>)> call_later{};
   std::shared_ptr<parked_uploads> parked{};

@@ -154,7 +154,7 @@ blob_part::blob_part(node& owner, std::shared_ptr<blobs::blob_service> service,
   auto* cluster = owner.cluster();
   uploads_ = std::make_shared<upload_router>(upload_router::dependencies{
     .service = service_,
-    .run = std::bind_front(&blob_part::run, this),
+    .run = std::bind_front(&blob_part::run_on, this, std::ref(upload_pool_)),
     .peers = std::bind_front(upload_peers_of, cluster),
     .send = [cluster](cluster::node_no to, shard_word kind, std::string_view payload) {
       return cluster->links().send(to, link::lane::bulk, kind_of(kind), payload);
@@ -188,17 +188,23 @@ void blob_part::stop() {
   service_->stop();
   if (pool_)
     pool_->stop();
+  if (upload_pool_)
+    upload_pool_->stop();
   if (collector_.joinable())
     collector_.join();
 }
 
 void blob_part::run(std::function<void()> task) {
+  run_on(pool_, std::move(task));
+}
+
+void blob_part::run_on(std::optional<call_pool>& pool, std::function<void()> task) {
   const std::lock_guard guard{lock_};
   if (stopping_)
     return;
-  if (!pool_)
-    pool_.emplace(blob_threads);
-  (*pool_)(std::move(task));
+  if (!pool)
+    pool.emplace(blob_threads);
+  (*pool)(std::move(task));
 }
 
 bool blob_part::leads(engine::shard_no shard) const {

@@ -63,6 +63,7 @@ public:
   void stop();
 
 private:
+  void run_on(std::optional<call_pool>& pool, std::function<void()> task);
   bool leads(engine::shard_no shard) const;
   status collect_shard(engine::shard_no shard);
   void verify_store_at_start();
@@ -76,6 +77,8 @@ private:
   std::condition_variable stopped_;
   bool stopping_ = false;
   std::optional<call_pool> pool_; ///< starts with the first request
+  /// Likewise. Uploads to a store that hangs must not block the reads of bundles.
+  std::optional<call_pool> upload_pool_;
   std::thread collector_;
 };
 

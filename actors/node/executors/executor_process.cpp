@@ -125,7 +125,7 @@ void executor_process::open_log_uploads() {
       [this](const std::string& job) {
         return log_reader{std::bind_front(&executor_process::read_log, this, job)};
       },
-    .call_aside = std::bind_front(&file_part::call_aside, files_.get()),
+    .call_aside = std::bind_front(&file_part::call_for_upload, files_.get()),
     .call_later = std::bind_front(&file_part::call_later, files_.get()),
     .on_delayed =
       [this](const std::string& job, const std::string& obstacle) {

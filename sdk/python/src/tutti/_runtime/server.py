@@ -18,8 +18,6 @@ if TYPE_CHECKING:
 
 # Long enough for a node to restart, or a cluster to elect new leaders.
 _RETRY_SECONDS = 300
-# For a value that the step can leave to its node instead.
-_SHORT_RETRY_SECONDS = 5
 _PAGE_SIZE = 1000
 
 
@@ -77,7 +75,8 @@ class StepServer(BlobStore):
                 return self._blobs.put(path)
         if not self._pending:
             try:
-                return self._open_store(_SHORT_RETRY_SECONDS).put(path)
+                # Retries would count toward the step's timeout.
+                return self._open_store(retry_seconds=0).put(path)
             except TuttiError as error:
                 if not _is_outage(error):
                     raise
