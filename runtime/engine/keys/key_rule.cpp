@@ -306,8 +306,11 @@ std::optional<keyed_start> key_rule::key_of(const run_spec& spec, bool is_daily,
   for (const auto& name : date_keys_) {
     const auto* value = values.find(name);
     const auto day = value ? model::day_of_key(*value) : std::nullopt;
-    if (day && !spec.run_params.contains(name))
-      found = day_key(*day, false); // Its fixed default.
+    if (day && !spec.run_params.contains(name)) {
+      found = day_key(*day, false); // Its fixed default, which moves no built-in date.
+      if (*day != now / key_day_ms && !date_uses{definition_}.is_empty())
+        values.set(std::string{mixed_dates_value}, "dates");
+    }
     if (day && found)
       values.erase(name);
   }
@@ -357,6 +360,21 @@ std::optional<work_key> key_rule::scheduled_between(const work_key& key,
   return first;
 }
 
+status key_rule::check_rerun(const work_key& key, const run_spec& spec) const {
+  work_key current;
+  store_key_values(current, values_of(spec.run_params));
+  for (const auto& name : key_params_) {
+    const auto* value = current.values.find(name);
+    const auto* own = key.values.find(name);
+    if (value && !spec.run_params.contains(name) && (!own || *own != *value)
+        && std::ranges::count(date_keys_, name) == 0)
+      return bad_request(
+        "the start of [" + key.text() + "] has no value for [" + name
+        + "], which is now a key of start_on; send its events again, or start it manually");
+  }
+  return unit{};
+}
+
 bool key_rule::has_unkeyed_events(const run_spec& spec) const {
   return spec.signals && (spec.signals->chain.empty() || key_params_.empty());
 }
@@ -390,8 +408,12 @@ work_key key_rule::restarted_key(work_key key, const model::param_map& changes,
     key.time = key.kind == key_kind::day ? day * key_day_ms : *run_ts;
   }
   for (const auto& name : date_keys_)
-    if (const auto requested = requested_day(changes, name); requested && key.kind == key_kind::day)
+    if (const auto requested = requested_day(changes, name);
+        requested && key.kind == key_kind::day && key.time != *requested * key_day_ms) {
       key.time = *requested * key_day_ms;
+      if (!date_uses{definition_}.follow(changes))
+        values.set(std::string{mixed_dates_value}, "dates");
+    }
   store_key_values(key, std::move(values));
   return key;
 }

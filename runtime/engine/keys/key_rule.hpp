@@ -40,6 +40,10 @@ public:
   /// `until`.
   std::optional<work_key> scheduled_between(const work_key& key, const key_record& until) const;
 
+  /// Errors: this definition would fill a key of `start_on` with a default that `key` does not
+  /// have.
+  status check_rerun(const work_key& key, const run_spec& spec) const;
+
   /// Whether a signal trigger without keys has started the run.
   bool has_unkeyed_events(const run_spec& spec) const;
 

@@ -6,6 +6,7 @@
 #include "runtime/engine/keys/intervals.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/json.hpp"
 
 #include <algorithm>
 
@@ -22,6 +23,13 @@ bool is_unfinished(time_state state) {
 bool has_past_step(const model::workflow& definition) {
   return std::ranges::any_of(definition.steps,
                              [](const model::step& step) { return step.depends_on_past == true; });
+}
+
+/// Code in a bundle is not seen.
+bool names_run_events(const model::workflow& definition) {
+  const auto text = model::json_text(definition);
+  return text.find("TUTTI_EVENTS") != std::string::npos
+         || text.find("tutti.events(") != std::string::npos;
 }
 
 bool has_one_time_trigger(const model::workflow& definition) {
@@ -327,20 +335,29 @@ void workflow_processor::follow_key_runs() {
   }
 }
 
-/// The run reads its inputs from now on, so it covers the events that have been offered.
+/// The run reads its inputs from now on, so it covers the events that have been offered. A run
+/// that reads the events themselves covers only those that it was started for.
 void workflow_processor::record_key_launch(key_record& record, const key_run& run,
                                            run_summary& summary) {
+  const auto may_lack_events = record.pending ? record.pending->instance_id != run.instance_id
+                                              : run.run_id > 1 && !record.offered.empty();
+  auto lacks_events = false;
+  if (may_lack_events) {
+    const auto definition = definition_of(summary.version_id);
+    lacks_events = !definition || names_run_events((*definition)->workflow);
+  }
+  const auto reads_again = !run.is_partial && !lacks_events;
   auto inputs = inputs_of(run.instance_id, summary);
   if (!run.is_partial)
     std::erase_if(inputs.all, [](const run_input& input) { return !input.is_trigger; });
   for (auto& input : inputs.all)
-    if (input.is_trigger && (!run.is_partial || input.read_time == 0)) {
+    if (input.is_trigger && (reads_again || input.read_time == 0)) {
       const auto* offered = record.offered.find(input.signal);
       input.read_time = ctx_.now;
       input.read_seq_id = std::max(input.read_seq_id, offered ? *offered : 0);
     }
   store_inputs(run.instance_id, summary, inputs);
-  if (run.is_partial)
+  if (!reads_again)
     return;
   record.launch_time = ctx_.now;
   if (record.pending

@@ -111,6 +111,9 @@ status workflow_processor::create_instance(const start_run& x, std::int64_t vers
     note_refused_trigger(x, spec.error());
     return refuse(spec.error());
   }
+  if (starting_key_ && starting_key_->pending && starting_key_->pending->is_rerun)
+    if (auto ok = key_rule{(*definition)->workflow}.check_rerun(starting_key_->key, *spec); !ok)
+      return refuse(ok.error());
   prepare_key(*spec, (*definition)->workflow);
   if (trial_)
     spec->properties.bundle_workflow_id = trial_->bundle_workflow_id;

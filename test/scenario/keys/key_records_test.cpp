@@ -390,6 +390,13 @@ TEST_CASE("a restart that changes the date key counts for the new date, also bef
   }
 }
 
+TEST_CASE("the default of a date key does not stand for its day if the workflow uses RUN_DATE") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"}, "day: '20230101'\nsince: $RUN_DATE");
+  w.done("a", w.start());
+  CHECK(w.planned(1, 1) == "missing");
+}
+
 TEST_CASE("before its records exist, a backfill rejects a day that may have run") {
   keyed_world w;
   w.protocol = [] { return 4; };

@@ -307,4 +307,29 @@ TEST_CASE("a rerun does not wait behind a failure that blocks the queue") {
   CHECK(instance_count(w) == 1);
 }
 
+TEST_CASE("a rerun does not fill a renamed key with its default") {
+  world w;
+  const auto job = one_job("retry: {errors: 0}");
+  w.push("start_on: {raw: {day: $day, region: $region}}\n" + job);
+  let_jobs_end(w, "wf");
+  send_event(w, "raw", R"({"day": "20260101", "region": "us"})");
+  w.push("area: eu\nstart_on: {raw: {day: $day, region: $area}}\n" + job);
+  CHECK(rerun(w, from_raw + R"(, "states": ["failed"])").starts_with("wf: Started 0 runs, but"));
+  CHECK(instance_count(w) == 1);
+}
+
+TEST_CASE("a run that reads its events does not cover those that it was not started for") {
+  world w;
+  const std::string reads_events = "variable: TUTTI_EVENTS";
+  push_triggered(w, reads_events);
+  let_jobs_end(w);
+  send_day(w, 0);
+  send_day(w, 0);
+  w.restart(run_policy::restart_from_beginning, 1);
+  CHECK(rerun(w) == "wf: Started 1 run");
+  miss_days(w, 1, 1, reads_events);
+  start_day(w, "wf", 1);
+  CHECK(rerun(w) == "wf: Started 1 run");
+}
+
 } // namespace tutti::scenario
