@@ -15,6 +15,8 @@ constexpr std::int64_t day_s = 86'400;
 
 class restored_world : public world {
 public:
+  using world::world;
+
   /// Pauses all shards with the present state, and moves the clock without firing a timer.
   /// What has happened since `backup_time` counts as having happened during the pause.
   void restore_after(std::int64_t seconds, std::optional<time_ms> backup_time = {}) {
@@ -191,7 +193,8 @@ TEST_CASE("the downtime of a restore counts toward a sleep") {
 
 TEST_CASE("a resume that is interrupted and repeated extends each timeout once") {
   constexpr auto step_count = 1010;
-  restored_world w;
+  // Loading so large a run for each message would take long.
+  restored_world w{true};
   std::string jobs = "jobs:";
   for (auto i = 0; i < step_count / 2; ++i)
     jobs += "\n  - job: {id: s" + std::to_string(i)
