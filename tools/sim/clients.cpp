@@ -28,7 +28,7 @@ bool belongs_to_feature(const std::string& workflow_id) {
   static const auto features = all_features();
   return std::ranges::find(features, workflow_id, &feature_info::name) != features.end()
          || workflow_id.starts_with("joins-") || workflow_id.starts_with("keys-")
-         || model::trial_base_id(workflow_id);
+         || workflow_id.starts_with("rollups-") || model::trial_base_id(workflow_id);
 }
 
 } // namespace
