@@ -86,10 +86,11 @@ void take_key_from_date(run_spec& spec, const model::workflow& definition, const
   const auto has_fixed_default = declared && declared->literal
                                  && declared->mode < model::param_mode::immutable
                                  && literal_key(declared).find('$') == std::string::npos;
-  if (declared && !(time && has_fixed_default))
+  const auto date = model::day_of_key(literal_key(spec.run_params.find("RUN_DATE")));
+  if (declared && !((time || date) && has_fixed_default))
     return;
   constexpr std::int64_t last_day = 84'000;
-  const auto day = (time ? *time : now) / 1000 / key_day_s;
+  const auto day = time ? *time / 1000 / key_day_s : date.value_or(now / 1000 / key_day_s);
   if (day >= 0 && day <= last_day)
     spec.run_params.set(key, model::make_param(period == model::period_unit::day
                                                  ? format_date_key(day, declared, {})

@@ -178,6 +178,9 @@ private:
     if (std::exchange(row.unmatched, false))
       events_.write(signal, **found);
     match.events.push_back({.name = signal, .seq_id = seq_id, .producer = row.producer});
+    for (const auto older : row.replaced)
+      if (match.replaced.size() < merged_events_max)
+        match.replaced.push_back({.name = signal, .seq_id = older});
     match.time = std::max(match.time, row.time);
     match.newest.set(signal, {seq_id, std::move(row.params)});
     return unit{};
@@ -189,22 +192,44 @@ private:
   std::size_t bytes_ = 0;
 };
 
-/// Replaces the event of the same partition. False if its keys need no visit: that one is newer, or
-/// it is the same and another member stands for the rollup.
-result<bool> hold_event(held_events& events, const signal_came& event, std::string join,
-                        bool is_first_member, time_ms now) {
-  const auto previous = events.find(event.name, join + '\0');
+void add_replaced(std::vector<std::int64_t>& replaced, std::int64_t seq_id) {
+  if (const auto at = std::ranges::lower_bound(replaced, seq_id);
+      at == replaced.end() || *at != seq_id)
+    replaced.insert(at, seq_id);
+  if (replaced.size() > merged_events_max)
+    replaced.erase(replaced.begin());
+}
+
+enum class hold_result : std::uint8_t {
+  added,
+  known,    ///< it was held already
+  carried,  ///< a newer event of its partition will be offered with it
+  replaced, ///< a newer event has been offered without it
+};
+
+/// Replaces the event of the same partition, unless that one is newer.
+result<hold_result> hold_event(held_events& events, const signal_came& event, std::string join,
+                               time_ms now) {
+  auto previous = events.find(event.name, join + '\0');
   // Another declaration has given this event another place.
   const auto moved = event.replayed_time != 0 ? events.read(event.name, event.seq_id)
                                               : std::optional<held_events::event>{};
   if (!previous || !moved)
     return previous ? moved.error() : previous.error();
   if (*previous && (*previous)->seq_id == event.seq_id)
-    return is_first_member;
+    return hold_result::known;
   if (*moved)
     events.erase(event.name, **moved);
-  if (*previous && (*previous)->seq_id > event.seq_id)
-    return false;
+  if (*previous && (*previous)->seq_id > event.seq_id) {
+    add_replaced((*previous)->row.replaced, event.seq_id);
+    events.write(event.name, **previous);
+    return (*previous)->row.unmatched ? hold_result::carried : hold_result::replaced;
+  }
+  std::vector<std::int64_t> replaced;
+  if (*previous && (*previous)->row.unmatched) {
+    replaced = (*previous)->row.replaced;
+    add_replaced(replaced, (*previous)->seq_id);
+  }
   if (*previous)
     events.erase(event.name, **previous);
   events.write(event.name, {.seq_id = event.seq_id,
@@ -212,8 +237,9 @@ result<bool> hold_event(held_events& events, const signal_came& event, std::stri
                                     .params = event.params,
                                     .time = event.replayed_time != 0 ? event.replayed_time : now,
                                     .unmatched = true,
-                                    .producer = event.producer}});
-  return true;
+                                    .producer = event.producer,
+                                    .replaced = std::move(replaced)}});
+  return hold_result::added;
 }
 
 result<incomplete_key> describe_key(const held_events& events, const trigger_state& trigger,
@@ -302,13 +328,22 @@ result<join_page> join_event(const std::string& workflow_id, const trigger_state
     return join_page{};
   // A newer event that has replaced this one visits all keys itself.
   result<bool> is_newest = true;
-  if (request.cursor.empty())
-    is_newest
+  auto is_replaced = false;
+  if (request.cursor.empty()) {
+    const auto held
       = hold_event(events, event,
                    encode_join_key(*key, key->size()) + encode_join_key(*member, member->size()),
-                   input.members.is_first(input.window_of(*key), *member), ctx.now);
-  else if (const auto held = events.read(event.name, event.seq_id); !held || !*held)
+                   ctx.now);
+    if (!held)
+      return held.error();
+    // Among the events that are read again, the first member stands for its rollup.
+    is_newest = *held == hold_result::added
+                || (*held == hold_result::known
+                    && input.members.is_first(input.window_of(*key), *member));
+    is_replaced = *held == hold_result::replaced;
+  } else if (const auto held = events.read(event.name, event.seq_id); !held || !*held) {
     is_newest = held ? result<bool>{false} : held.error();
+  }
   if (!is_newest)
     return is_newest.error();
   key_joiner joiner{events, trigger};
@@ -320,7 +355,9 @@ result<join_page> join_event(const std::string& workflow_id, const trigger_state
     return completed.error();
   for (auto& change : events.take_changes())
     out.rows.push_back(std::move(change));
-  return joiner.take();
+  auto page = joiner.take();
+  page.is_replaced = is_replaced && is_whole;
+  return page;
 }
 
 result<std::vector<incomplete_key>> incomplete_keys(const std::string& workflow_id,

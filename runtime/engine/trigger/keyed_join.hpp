@@ -30,17 +30,23 @@ result<std::vector<std::string>> event_key(const model::signal_trigger& trigger,
 /// An error says why the event is none of the partitions of a rollup. @pre `event_key` accepts it
 status check_rollup_member(const trigger_state& trigger, const signal_came& event);
 
+/// The events that one run lists. Beyond that, the oldest are left out.
+inline constexpr std::size_t merged_events_max = 2000;
+
 /// The events of one key.
 struct key_match {
   trigger_match newest{};
   std::vector<signal_event_ref> events{};
-  time_ms time = 0; ///< of the newest
+  time_ms time = 0;                         ///< of the newest
+  std::vector<signal_event_ref> replaced{}; ///< older events of the same partitions
 };
 
 struct join_page {
   std::vector<key_match> matches{};
   /// Not empty if the event may complete further keys: the `cursor` of the next call.
   std::string cursor{};
+  /// The event is from the history, and a newer one of its partition has been offered already.
+  bool is_replaced = false;
 };
 
 /// Stores the event and finds the keys that it completes. An event with only a part of the key can

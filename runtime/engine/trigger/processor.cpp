@@ -365,11 +365,31 @@ private:
       request.emplace(std::move(*made)).signals->chain = {workflow_id()};
     if (!request)
       return;
-    request->signals->events = std::move(match.events);
-    send(workflow_entity(workflow_id()),
-         offer_key{.start = std::move(*request),
-                   .is_missed = is_missed,
-                   .event_time = event.replayed_time != 0 ? match.time : 0});
+    offer_key offer{.start = std::move(*request),
+                    .event_time = event.replayed_time != 0 ? match.time : 0};
+    if (!match.replaced.empty())
+      offer_events(offer, std::move(match.replaced));
+    offer.is_missed = is_missed;
+    offer.start.signals->events = std::move(match.events);
+    send(workflow_entity(workflow_id()), std::move(offer));
+  }
+
+  /// An offer without signal IDs starts nothing. It adds events to the offer that follows it, or
+  /// with `is_missed` to an earlier one.
+  void offer_events(offer_key offer, std::vector<signal_event_ref> events) {
+    offer.start.request.initiator.signal_id_map.reset();
+    offer.start.signals->chain = {workflow_id()};
+    offer.start.signals->events = std::move(events);
+    send(workflow_entity(workflow_id()), std::move(offer));
+  }
+
+  void offer_replaced(const trigger_state& trigger, const signal_came& event) {
+    auto request = start_of(workflow_id(), trigger, {{event.name, {event.seq_id, event.params}}},
+                            ctx_);
+    if (request && event.replayed_time != 0)
+      offer_events(
+        {.start = std::move(*request), .is_missed = true, .event_time = event.replayed_time},
+        {{.name = event.name, .seq_id = event.seq_id}});
   }
 
   /// An error says why the event cannot start a run.
@@ -399,6 +419,8 @@ private:
       return page.error();
     for (auto& match : page->matches)
       start_key(trigger, std::move(match), request.event);
+    if (page->is_replaced)
+      offer_replaced(trigger, request.event);
     if (!page->matches.empty())
       write(trigger);
     if (!page->cursor.empty())

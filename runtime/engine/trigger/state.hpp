@@ -72,6 +72,8 @@ struct trigger_candidate {
   /// In a keyed join: it has not started a run yet, and has a row under `unmatched_join`.
   bool unmatched = false;
   std::optional<entity_id> producer{}; ///< in a keyed join: `stored_signal::producer`
+  /// In a keyed join: older events of its partition that have started no run; sorted.
+  std::vector<std::int64_t> replaced{};
 
   template <class self = trigger_candidate>
   static constexpr auto fields() {
@@ -79,7 +81,8 @@ struct trigger_candidate {
                       model::field(2, "params", &self::params),
                       model::field(3, "time", &self::time),
                       model::field(330, "unmatched", &self::unmatched),
-                      model::field(650, "producer", &self::producer));
+                      model::field(650, "producer", &self::producer),
+                      model::field(660, "replaced", &self::replaced));
   }
 };
 

@@ -4,6 +4,7 @@
 #include "runtime/engine/keys/missing_times.hpp"
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/trigger/key_params.hpp"
+#include "runtime/engine/trigger/keyed_join.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/wording/plain_messages.hpp"
@@ -16,8 +17,6 @@ namespace tutti::engine {
 
 namespace {
 
-/// The events that one run lists. Beyond that, the oldest are left out.
-constexpr std::size_t merged_events_max = 2000;
 constexpr time_ms full_queue_pause_ms = 5000;
 /// A key stops waiting for producers that have kept sending it events for this long.
 constexpr time_ms producer_stream_wait_ms = 600'000;
@@ -90,20 +89,18 @@ status workflow_processor::on(const offer_key& offer) {
   if (!spec || !*spec)
     return spec ? status{unit{}} : spec.error();
   const auto found = key_rule{definition->workflow}.key_of(**spec, false, ctx_.now);
+  if (!offer.start.request.initiator.signal_id_map) {
+    if (found)
+      add_replaced_events(found->key, offer);
+    return unit{};
+  }
   if (!found)
     return offer.is_missed ? status{unit{}} : on(offer.start);
-  auto& record = keys_.find_or_add(found->key);
   const auto& events = offer.start.signals->events;
+  auto& record = keys_.find_or_add(found->key);
   if (std::ranges::none_of(events,
                            [&](const auto& event) { return is_new_event(record, event); })) {
-    // A waiting start passes to the trigger of a new version, since its own would be rejected.
-    const auto is_waiting = record.has_live_start() && record.pending->instance_id == 0;
-    const auto earlier = offer.is_missed && is_waiting
-                           ? keys_.read<start_run>(key_row_of(key_row::offer, record))
-                           : std::nullopt;
-    if (earlier
-        && earlier->request.initiator.signal_id_map == offer.start.request.initiator.signal_id_map)
-      store_offer(record, offer.start, pending_kind::missed);
+    merge_earlier_offer(record, offer);
     return unit{};
   }
   record.is_scheduled = record.is_scheduled || found->is_scheduled;
@@ -111,8 +108,7 @@ status workflow_processor::on(const offer_key& offer) {
   const auto listening_since = mem_.state.keys.listening_since;
   const auto is_historic = listening_since == 0 || offer.event_time < listening_since;
   // The records do not know what has run for the events before them.
-  const auto is_missed
-    = offer.is_missed || (offer.event_time != 0 && is_historic && mem_.state.keys.has_older_runs);
+  const auto is_missed = offer.is_missed || (offer.event_time != 0 && is_historic);
   const auto kind = !is_missed    ? pending_kind::live
                     : is_historic ? pending_kind::historic
                                   : pending_kind::missed;
@@ -125,6 +121,45 @@ status workflow_processor::on(const offer_key& offer) {
     return unit{};
   store_offer(record, offer.start, kind);
   return start_key(record);
+}
+
+/// A join has replaced these events with newer ones. A run lists those that no run has had.
+void workflow_processor::add_replaced_events(const work_key& key, offer_key offer) {
+  if (offer.is_missed) {
+    if (auto* record = keys_.find(key.id()))
+      merge_earlier_offer(*record, offer);
+    return;
+  }
+  auto& record = keys_.find_or_add(key);
+  auto& events = offer.start.signals->events;
+  std::erase_if(events, [&](const auto& event) { return !is_new_event(record, event); });
+  if (events.empty() || (offer.event_time != 0 && offer.event_time < record.launch_time))
+    return;
+  const auto row = key_row_of(key_row::offer, record);
+  auto stored = record.pending ? keys_.read<start_run>(row) : std::nullopt;
+  if (!stored || !stored->signals)
+    return store_offer(record, std::move(offer.start), pending_kind::historic);
+  merge_events(*stored->signals, *offer.start.signals);
+  keys_.put(row, model::encode(*stored));
+  record.pending->has_newer_events = record.pending->instance_id != 0;
+}
+
+/// A new trigger reads the history from the newest event to the oldest.
+void workflow_processor::merge_earlier_offer(key_record& record, const offer_key& offer) {
+  const auto row = key_row_of(key_row::offer, record);
+  auto stored = offer.is_missed && record.pending ? keys_.read<start_run>(row) : std::nullopt;
+  if (!stored || !stored->signals)
+    return;
+  auto other = *offer.start.signals;
+  // A waiting start passes to the trigger of a new version, since its own would be rejected.
+  if (offer.start.request.initiator.signal_id_map && record.pending->instance_id == 0
+      && stored->request.initiator.signal_id_map == offer.start.request.initiator.signal_id_map)
+    other = *std::exchange(*stored, offer.start).signals;
+  else if (offer.event_time <= record.launch_time || stored->signals->has_omitted_events)
+    return;
+  merge_events(*stored->signals, other);
+  keys_.put(row, model::encode(*stored));
+  record.pending->has_newer_events = record.pending->instance_id != 0;
 }
 
 void workflow_processor::follow_producers(key_record& record,

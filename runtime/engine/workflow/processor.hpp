@@ -176,6 +176,8 @@ private:
 
   // key_starts.cpp
   result<std::optional<run_spec>> outline_offer(const start_run& request, workflow_ptr& definition);
+  void add_replaced_events(const work_key& key, offer_key offer);
+  void merge_earlier_offer(key_record& record, const offer_key& offer);
   void follow_producers(key_record& record, const std::vector<signal_event_ref>& events,
                         bool is_live);
   void store_offer(key_record& record, start_run request, pending_kind kind);

@@ -1,5 +1,6 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "test/scenario/keys/keyed_world.hpp"
+#include "test/scenario/support/partition_world.hpp"
 
 /// `start_on`: the runs of a key take turns, and wait for their producers.
 namespace tutti::scenario {
@@ -78,6 +79,48 @@ TEST_CASE("a queued run takes the events that arrive before it starts") {
   CHECK(listed_events(w, 2) == "2 3 4");
   w.done("a", 2);
   CHECK(w.instances() == 2);
+}
+
+TEST_CASE("a join lists the events that have arrived before its other signal") {
+  keyed_world w;
+  w.push_consumer("wf", {"files", "users"});
+  w.finish_jobs();
+  for (const auto* signal : {"files", "files", "files", "users", "users"})
+    w.send_day(signal, 1);
+  CHECK(listed_events(w, 1) == "1 2 3 1");
+  CHECK(listed_events(w, 2) == "3 2");
+}
+
+TEST_CASE("the next run of a key lists all events that its trigger has missed") {
+  keyed_world w;
+  w.finish_jobs();
+  std::int64_t instance = 0;
+  for (const auto& inputs :
+       std::vector<std::vector<std::string>>{{"alone"}, {"another", "joined"}}) {
+    w.push_consumer("wf", inputs);
+    for (const auto& signal : inputs)
+      w.send_day(signal, 1);
+    w.activate("wf", "");
+    w.pass(1);
+    for (auto i = 0; i < 3; ++i)
+      w.send_day(inputs.back(), 1);
+    w.activate("wf", "latest");
+    w.send_day(inputs.back(), 1);
+    REQUIRE(w.instances() == (instance += 2));
+    CHECK(listed_events(w, instance) == std::string{inputs.size() == 1 ? "" : "1 "} + "2 3 4 5");
+  }
+}
+
+TEST_CASE("a rollup that was started manually shows that it lacks partitions") {
+  keyed_world w;
+  declare(w, "name: raw, partitions: {hour: hourly}");
+  w.push("start_on: {raw: {hour: {within: $day}}}\n" + one_noop("announce: {daily: {day: $day}}"));
+  w.start_day(1);
+  send_event(w, "raw", R"({"hour": "2023-01-01T07"})");
+  const auto row = list_partitions(w, {.signal = "daily"}).at(0);
+  CHECK(string_at(row, "value") == "20230101");
+  CHECK(string_at(row, "state") == "stale");
+  CHECK(string_at(row, "partial_input") == "raw has 1 of 24");
 }
 
 TEST_CASE("a manual run of a key delays the run for its next event, but is not delayed itself") {

@@ -35,7 +35,8 @@ list_row partition_row(const json_value& partition) {
   std::string details;
   for (const auto& part :
        {partition_parts_text(member(partition, "parts")), label_of("failed_run", "failed in "),
-        label_of("active_run", "running in "), stale_causes_text(partition)})
+        label_of("active_run", "running in "), stale_causes_text(partition),
+        one_line(text_of(partition, "partial_input"))})
     details += (details.empty() || part.empty() ? "" : "; ") + part;
   const auto date = text_of(partition, "date");
   const auto state = text_of(partition, "state");

@@ -182,7 +182,6 @@ void key_states::drop_replaced(const std::string& signal, std::vector<partition_
   events = std::move(kept);
 }
 
-/// Without those that a rollup drops, because they are none of its partitions.
 std::vector<partition_event> key_states::events_of(const run_input& input) {
   auto partition = input;
   if (input.is_trigger && std::ranges::any_of(input.params, [](const auto& param) {
@@ -190,14 +189,30 @@ std::vector<partition_event> key_states::events_of(const run_input& input) {
       }))
     partition.conditions.erase_if(
       [](const auto& condition) { return model::is_last_hour(condition.first, condition.second); });
-  auto events = events_.find(std::move(partition));
+  return events_.find(std::move(partition));
+}
+
+/// Removes the events that are none of the partitions of a rollup, and notes if it lacks some.
+void key_states::check_rollup(key_state& state, const run_input& input,
+                              std::vector<partition_event>& events) {
   std::vector<std::string> bound;
   for (const auto& param : input.params)
     bound.push_back(param.first);
-  const engine::rollup members{events_.scheme(input.signal), bound, input.window_param};
-  if (input.is_trigger && !members.is_trivial())
-    std::erase_if(events, [&](const auto& event) { return !members.member_of(event.params); });
-  return events;
+  const engine::rollup members{events_.scheme(input.signal), bound, input.window_param,
+                               input.conditions};
+  if (!input.is_trigger || members.is_trivial())
+    return;
+  std::set<rollup_member> found;
+  std::erase_if(events, [&](const auto& event) {
+    const auto member = members.member_of(event.params);
+    if (member)
+      found.insert(*member);
+    return !member;
+  });
+  const auto total = members.count({.first = input.first_day, .last = input.last_day});
+  if (total && found.size() < *total && state.partial_input.empty())
+    state.partial_input = input.signal + " has " + std::to_string(found.size()) + " of "
+                          + std::to_string(*total);
 }
 
 bool key_states::will_trigger(const key_state& state, const run_input& input,
@@ -222,6 +237,7 @@ bool key_states::will_trigger(const key_state& state, const run_input& input,
 // NOLINTNEXTLINE(misc-no-recursion): the depth is limited
 void key_states::evaluate_input(key_state& state, const run_input& input) {
   auto events = events_of(input);
+  check_rollup(state, input, events);
   drop_replaced(input.signal, events);
   for (const auto& event : events) {
     const auto* producer = producer_of(event);
@@ -257,6 +273,7 @@ const key_state& key_states::evaluate(entry& key) {
     if (input.read_time != 0)
       evaluate_input(state, input);
   --depth_;
+  state.expects_trigger = state.expects_trigger && state.partial_input.empty();
   return state;
 }
 

@@ -18,6 +18,7 @@ struct key_state {
   /// The inputs that were announced again, or whose producers are stale. Only the first few.
   json::array causes{};
   std::vector<const key_state*> stale_producers{};
+  std::string partial_input{};   ///< the first rollup that lacks partitions: `raw has 2 of 24`
   bool expects_trigger = false;  ///< an event that will start it is on its way
   bool awaits_producers = false; ///< a stale producer, or one of its own, is running
 
@@ -80,6 +81,7 @@ private:
   const key_state& evaluate(entry& key);
   void evaluate_input(key_state& state, const run_input& input);
   std::vector<partition_event> events_of(const run_input& input);
+  void check_rollup(key_state& state, const run_input& input, std::vector<partition_event>& events);
   bool will_trigger(const key_state& state, const run_input& input, const partition_event& event);
 
   reader& read_;

@@ -304,6 +304,8 @@ private:
         newest = &*part.event;
       if (part.event && part.producer && causes.size() < listed_parts_max)
         causes.insert(causes.end(), part.producer->causes.begin(), part.producer->causes.end());
+      if (part.event && part.producer && !part.producer->partial_input.empty())
+        out.emplace("partial_input", text(part.producer->partial_input));
       part.put_runs(out);
     }
     out["state"] = text(part_state_names.at(static_cast<std::size_t>(state)));
