@@ -67,7 +67,7 @@ void take_date_from_key(run_spec& spec, const model::workflow& definition, const
   if (model::is_built_in_date_key(key)) {
     if (!spec.run_params.contains("RUN_TS"))
       spec.run_params.erase(key);
-  } else if (spec.initiator.type == model::initiator_type::signal) {
+  } else if (spec.initiator.type == model::initiator_type::signal || spec.signals) {
     param.type = model::param_type::text;
     param.literal
       = format_date_key(*day, definition.params ? definition.params->find(key) : nullptr, supplied);

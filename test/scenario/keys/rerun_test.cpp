@@ -318,6 +318,16 @@ TEST_CASE("a rerun does not fill a renamed key with its default") {
   CHECK(instance_count(w) == 1);
 }
 
+TEST_CASE("a rerun writes the date key in the format of the active version") {
+  world w;
+  push_triggered(w);
+  let_jobs_end(w, "wf");
+  send_day(w, 0);
+  push_triggered(w, "day: '2020-05-05'");
+  rerun(w);
+  CHECK(string_at(w.view(2).at("params").at("day"), "evaluated_result") == "2026-01-01");
+}
+
 TEST_CASE("a run that reads its events does not cover those that it was not started for") {
   world w;
   const std::string reads_events = "variable: TUTTI_EVENTS";
