@@ -89,7 +89,8 @@ def test_a_record_changes_only_from_the_version_that_its_caller_saw(node, kind):
         assert [send(node, request, value).status for value in ("x", -1, "", "1&expected_version=1")] == [400] * 4
     assert version(node) == present
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
-        answers = list(pool.map(lambda _: send(node, store, present), range(6)))
+        # The same change by one user within a millisecond would count as a retry.
+        answers = list(pool.map(lambda n: send(node, store, present, f"user{n}"), range(6)))
     assert collections.Counter(answer.json["reason"] if answer.status != 200 else "" for answer in answers) == {"": 1, "state_changed": 5}
     send(node, delete, version(node)).require_success()
     assert version(node) == 0
