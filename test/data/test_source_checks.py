@@ -281,6 +281,14 @@ def test_a_limit_neither_sends_old_rows_nor_stalls(tmp_path, query):
     assert column(Poller(sql.run, settings | {"lookback": 100}, connection).drain(), "id") == list(range(1, 501))
 
 
+@pytest.mark.parametrize("query", [
+    "with page as (select * from t where id > :cursor order by id limit 3) select id from page where id in (1, 19, 20)",
+    "select id from t where id in (select id from t where id > :cursor order by -id limit 1) and id in (1, 19, 20)"])
+def test_a_page_that_is_filtered_or_in_another_order_hides_no_row(tmp_path, query):
+    _, connection = sqlite_database(tmp_path / "d.db", rows(20))
+    assert column(Poller(sql.run, {"query": query, "cursor": "id", "start": 0}, connection).drain(), "id") == [1, 19, 20]
+
+
 def test_a_limit_of_the_newest_rows_is_kept(tmp_path):
     _, connection = sqlite_database(tmp_path / "d.db", rows(5))
     settings = {"query": "select id from t where id > :cursor order by id desc limit 1", "cursor": "id", "start": 0}

@@ -140,8 +140,7 @@ def test_a_query_with_a_cursor(seed, tmp_path):
     def change_query(columns):
         tail = dice.choice(["", "order by at limit 1", "order by at limit 4", "limit 5", "order by at limit 3 offset 0", "order by at limit 0, 3"])
         settings["query"] = f"select {', '.join(columns)} from t where at {operator} :cursor {tail}"
-        if "order" in tail:
-            settings["query"] = dice.choice(NESTINGS).format(settings["query"])
+        settings["query"] = dice.choice(NESTINGS).format(settings["query"])
         return columns
 
     def insert(count):

@@ -22,7 +22,7 @@ def find_limits(tokens: Sequence[Token]) -> Iterator[Limit]:
         clause = " ".join(words[index] for index in own)
         key = clause.partition(" order by ")[2].partition(" ,")[0].rpartition(". ")[2].split()
         is_column = bool(key) and key[1:2] in ([], ["asc"], ["limit"], ["fetch"], ["offset"], ["nulls"])
-        is_table = start == 0 or (start > 1 and words[start - 2] in ("from", "join", "as", "materialized"))
+        is_table = start == 0 or (start > 1 and words[start - 2] in ("from", "join", "as", "materialized", "in"))
         skips = any(words[index] == "offset" and _word(words, index + 1).isdecimal() and int(words[index + 1]) for index in own)
         for index in own:
             if (at := _count_after(words, index)) is not None:

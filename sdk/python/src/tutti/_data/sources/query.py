@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import decimal
+import heapq
 import urllib.parse
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
@@ -18,6 +19,7 @@ from tutti._data.sources.seen import SEEN_MAX
 from tutti._data.table_names import tables_of
 
 _NO_LIMIT = 2**31 - 1
+_NEW_ROWS_PER_PAGE_MAX = 10_000
 # A time without a zone may be ahead of UTC by this much.
 _ZONE_OFFSET_MAX = dt.timedelta(hours=14)
 
@@ -65,18 +67,20 @@ class Query:
 
         They add no later rows, because the outer query may aggregate a page."""
         rows: dict[str, Row] = {}
+        is_ordered = all(page.is_outermost or page.order == str(self.column).lower() for page in self._pages)
         last, count, scale = None, 0, 1
         while True:
-            page = list(self._run(value, size, scale, looks_back=looks_back))
+            page = heapq.nsmallest(SEEN_MAX + 1, self._run(value, size, scale, looks_back=looks_back), key=lambda row: row.position)
             if last is None:
-                last = max((row.position for row in page if is_after(row.position, value)), default=None)
+                last = max([row.position for row in page if is_after(row.position, value)][:_NEW_ROWS_PER_PAGE_MAX], default=None)
             taken = [row for row in page if last is None or row.position <= last]
-            rows.update((row.digest, row) for row in taken)
-            if len(taken) < len(page) or len(page) <= count:
-                return page if len(taken) >= size else list(rows.values())
-            if scale > 1 and len(page) > SEEN_MAX:
+            if len(taken) > SEEN_MAX:
                 raise DataError(f"more than {SEEN_MAX:,} rows have the same {self.column} or are within the lookback")
-            count, scale = len(page), scale * 2
+            rows.update((row.digest, row) for row in taken)
+            if scale >= _NO_LIMIT or (is_ordered and len(taken) < len(page)):
+                return page if len(taken) >= size else list(rows.values())
+            # A result that does not grow need not be the end of the table, because the outer query may filter a page.
+            count, scale = len(page), scale * 2 if is_ordered and len(page) > count else _NO_LIMIT
 
     def _run(self, value: Any, size: int, inner_scale: int, *, looks_back: bool) -> Iterator[Row]:
         text = self._statement.text
