@@ -56,7 +56,8 @@ TEST_CASE("values of signals keep their spelling and the type of what they refer
                   "b: {type: STRING, value: 010}, c: {type: LONG, value: 7}}}]")));
   CHECK(steps_json(one_job("wait_for: {s: {a: {'>=': 3}}, t: {}}"))
         == steps_json(one_job("signal_dependencies: [{name: s, match_params: {a: {operator: '>=', "
-                              "param: {type: LONG, value: 3}}}}, {name: t}]")));
+                              "param: {type: LONG, value: 3}}}, any_date_format: true}, "
+                              "{name: t}]")));
 }
 
 TEST_CASE("a name of a key with another shape, or with a type, stays a param") {
