@@ -47,6 +47,14 @@ void merge_events(run_signals& signals, const run_signals& earlier) {
   }
 }
 
+/// Adds the events of a run that did not succeed, except those of signals that are no longer read.
+void inherit_events(run_signals& signals, run_signals unprocessed) {
+  std::erase_if(unprocessed.events, [&](const signal_event_ref& event) {
+    return std::ranges::count(signals.events, event.name, &signal_event_ref::name) == 0;
+  });
+  merge_events(signals, unprocessed);
+}
+
 bool is_new_event(const key_record& record, const signal_event_ref& event) {
   const auto* offered = record.offered.find(event.name);
   return !offered || *offered < event.seq_id;
@@ -237,10 +245,18 @@ status workflow_processor::start_key(key_record& record) {
     record.links.paused_until = ctx_.now + full_queue_pause_ms;
     return unit{};
   }
-  const auto request = keys_.read<start_run>(key_row_of(key_row::offer, record));
+  const auto row = key_row_of(key_row::offer, record);
+  auto request = keys_.read<start_run>(row);
   if (!request)
     return keys_.failure().value_or(
       error{ec::corrupt, "a pending key of workflow [" + state.workflow_id + "] has no request"});
+  if (request->signals && record.last && record.last->state != time_state::succeeded) {
+    auto last = keys_.read<key_request>(key_row_of(key_row::request, record));
+    if (last && last->signals) {
+      inherit_events(*request->signals, std::move(*last->signals));
+      keys_.put(row, model::encode(*request));
+    }
+  }
   const auto before = state.latest_instance_id;
   starting_key_ = &record;
   auto started = start(*request, arrival::latest);
@@ -260,7 +276,7 @@ status workflow_processor::start_key(key_record& record) {
   return started;
 }
 
-/// A queued run gets the events that were merged into it.
+/// A queued run gets the events that were merged into it, and so does its rerun.
 launch_run workflow_processor::launch_request(run_ref run, const run_summary& summary) {
   launch_run request{.dequeued_at = ctx_.now};
   const auto* record = keys_.find(summary.key);
@@ -270,6 +286,11 @@ launch_run workflow_processor::launch_request(run_ref run, const run_summary& su
   if (auto offer = keys_.read<start_run>(key_row_of(key_row::offer, *record))) {
     request.signals = std::move(offer->signals);
     request.signal_ids = std::move(offer->request.initiator.signal_id_map);
+    const auto row = key_row_of(key_row::request, *record);
+    if (auto kept = keys_.read<key_request>(row)) {
+      kept->signals = request.signals;
+      keys_.put(row, model::encode(*kept));
+    }
   }
   return request;
 }

@@ -81,6 +81,20 @@ TEST_CASE("a queued run takes the events that arrive before it starts") {
   CHECK(w.instances() == 2);
 }
 
+TEST_CASE("the events of a failed run pass to the next run of its key") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"}, "run_strategy: sequential");
+  for (const auto day : {1, 2, 2})
+    w.send_day("raw", day);
+  w.done("a", 1);
+  w.user_error("a", 2);
+  w.send_day("raw", 2);
+  CHECK(listed_events(w, 3) == "2 3 4");
+  w.done("a", 3);
+  w.send_day("raw", 2);
+  CHECK(listed_events(w, 4) == "5");
+}
+
 TEST_CASE("a join lists the events that have arrived before its other signal") {
   keyed_world w;
   w.push_consumer("wf", {"files", "users"});
