@@ -29,6 +29,8 @@ public:
   relay_transport(const link::hub_options& options, link::hub_listener& listener,
                   std::shared_ptr<node_clock> clock);
   ~relay_transport() override;
+  relay_transport(const relay_transport&) = delete;
+  relay_transport& operator=(const relay_transport&) = delete;
 
   /// Opens, pings and closes tunnels. Returns true if it must be called again after
   /// `tick_interval`; otherwise it is needed again when a link goes down or a member is added.

@@ -291,6 +291,7 @@ json::value signal_condition(const param_key& key, const entry& item, const path
 }
 
 json::value signal_list(const node& x, const path& where, const form_context& ctx, bool waits) {
+  const auto* params_field = waits ? "match_params" : "params";
   json::array all;
   for (const auto& map : one_or_many(x))
     for (const auto& signal : map.entries) {
@@ -305,7 +306,7 @@ json::value signal_list(const node& x, const path& where, const form_context& ct
       json::object made{{"name", signal.key.text}};
       const auto has_conditions = waits && !params.empty();
       if (!params.empty())
-        made[waits ? "match_params" : "params"] = std::move(params);
+        made[params_field] = std::move(params);
       if (has_conditions)
         made["any_date_format"] = true;
       all.push_back(std::move(made));

@@ -103,12 +103,12 @@ result<bool> owned_store::check_owner() {
   if (deps_.in_cluster)
     if (auto is_plausible = has_most_objects(); !is_plausible || !*is_plausible)
       return is_plausible;
-  if (!*stored || claim->location != deps_.location) {
-    auto ok = record_claim(false, *stored ? (*stored)->version : 0);
-    // Members usually start together, and find each other's claim for the same location.
-    if (!ok)
-      return ok.error().code == ec::conflict ? check_owner() : ok.error();
-  }
+  const auto is_claimed = *stored && claim->location == deps_.location;
+  const auto version = *stored ? (*stored)->version : 0;
+  const auto claimed = is_claimed ? status{unit{}} : record_claim(false, version);
+  // Members usually start together, and find each other's claim for the same location.
+  if (!claimed)
+    return claimed.error().code == ec::conflict ? check_owner() : claimed.error();
   const auto ok = store_->write_marker(*id + '\n');
   return ok ? finish_claim() : ok.error();
 }

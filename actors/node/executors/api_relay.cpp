@@ -134,6 +134,7 @@ void api_relay::mark_responded(exchange& open) {
 
 void api_relay::on_disconnected() {
   std::vector<std::uint64_t> numbers;
+  numbers.reserve(open_.size());
   for (const auto& [number, open] : open_)
     numbers.push_back(number);
   queued_.clear();

@@ -96,6 +96,7 @@ private:
 
   std::optional<model::period_unit> read_period(const entry& item, const path& where) {
     std::vector<std::string_view> names;
+    names.reserve(declared_periods.size());
     for (const auto unit : declared_periods)
       names.push_back(model::period_adjective(unit));
     const auto found = std::ranges::find(names, item.value.text);

@@ -132,7 +132,7 @@ private:
       for (const auto& key : sweep.next(read_, keys_, now_)) {
         const auto& state = *key.state;
         if (key.need == key_need::none) {
-          keys.other_failed_count += state.has_failed() && !state.is_running() ? 1 : 0;
+          keys.other_failed_count += static_cast<int>(state.has_failed() && !state.is_running());
           continue;
         }
         ++(key.need == key_need::missing  ? keys.missing_count

@@ -95,6 +95,12 @@ void store_key_values(work_key& key, ordered_map<std::string> values) {
       key.time = *day * key_day_ms;
 }
 
+void add_event_values(ordered_map<std::string>& values, const run_signals& signals) {
+  for (const auto& [signal, params] : signals.by_name)
+    for (const auto& [name, value] : params)
+      values.set(std::string{signal}.append(".").append(name), model::key_text(value));
+}
+
 } // namespace
 
 key_rule::key_rule(const model::workflow& definition) : definition_(definition) {
@@ -315,9 +321,7 @@ std::optional<keyed_start> key_rule::key_of(const run_spec& spec, bool is_daily,
       values.erase(name);
   }
   if (has_unkeyed_events(spec))
-    for (const auto& [signal, params] : spec.signals->by_name)
-      for (const auto& [name, value] : params)
-        values.set(signal + "." + name, model::key_text(value));
+    add_event_values(values, *spec.signals);
   if (!found)
     if (auto key = undated_key(values, spec.signals.has_value(), now))
       found = keyed_start{.key = std::move(*key)};

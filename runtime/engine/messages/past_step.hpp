@@ -35,7 +35,7 @@ struct past_step_checked {
 
   std::string step_uuid{};
   bool complete = false;
-  std::string failure{}; ///< continues the sentence "instance N ..."
+  std::string failure{};        ///< continues the sentence "instance N ..."
   std::int64_t instance_id = 0; ///< that N; 0 = `failure` names a key, if the run has one
   bool is_watched = false;      ///< the workflow responds again when that instance changes
 

@@ -118,7 +118,7 @@ struct loop_spec {
   model::param_map outer_params{};
   std::optional<model::time_trigger> schedule{}; ///< defines the data interval
   std::optional<model::run_interval> interval{};
-  std::string upstream_digest{};                 ///< as in `run_spec`
+  std::string upstream_digest{}; ///< as in `run_spec`
   /// The body has an approval, and steps outside the loop follow it.
   bool guards_later_steps = false;
 

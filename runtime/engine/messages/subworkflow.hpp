@@ -33,7 +33,7 @@ struct child_order {
   std::optional<std::string> parent_owner{};
   std::optional<model::time_trigger> schedule{}; ///< defines the parent's data interval
   std::optional<model::run_interval> interval{};
-  bool trial = false;                            ///< as in `run_properties`
+  bool trial = false; ///< as in `run_properties`
   std::int64_t priority = 0;
   std::string upstream_digest{}; ///< as in `run_spec`
 

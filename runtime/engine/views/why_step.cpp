@@ -346,6 +346,16 @@ private:
     }
   }
 
+  static void waiting_in_pod(reason& out, const step_state& attempt) {
+    const auto& pod = attempt.executor_pod;
+    const auto is_starting = attempt.state.status == step_status::starting;
+    out.waits_for = is_starting ? "pod" : "process";
+    out.message = (is_starting ? "the process is starting in pod ["
+                               : "the process is running in pod [")
+                  + pod->name + (pod->message.empty() ? "]" : "]: " + pod->message);
+    out.until = attempt.timeout_due;
+  }
+
   void waiting_for_job(reason& out, std::size_t at) const {
     const auto& attempt = attempts_[at];
     const auto& state = attempt.state;
@@ -386,13 +396,8 @@ private:
       out.waits_for = "environment";
       out.message = "it waits for uv to build its Python environment; the timeout of the step has "
                     "not started";
-    } else if (const auto& pod = attempt.executor_pod) {
-      const auto is_starting = state.status == step_status::starting;
-      out.waits_for = is_starting ? "pod" : "process";
-      out.message = (is_starting ? "the process is starting in pod ["
-                                 : "the process is running in pod [")
-                    + pod->name + (pod->message.empty() ? "]" : "]: " + pod->message);
-      out.until = attempt.timeout_due;
+    } else if (attempt.executor_pod) {
+      waiting_in_pod(out, attempt);
     } else {
       out.waits_for = "process";
       out.message = state.status == step_status::starting

@@ -44,19 +44,34 @@ std::map<std::int64_t, run_day> key_counts_by_day(key_ledger& ledger) {
   return changes;
 }
 
+struct day_change {
+  std::int64_t instance = 0;
+  time_state state = time_state::pending;
+  bool added = false;
+};
+
+void apply_day_changes(run_day& counts, const std::vector<day_change>& of_runs,
+                       const run_day& of_keys) {
+  for (const auto& one : of_runs)
+    if (one.added)
+      counts.add(one.instance, one.state);
+    else
+      counts.remove(one.instance, one.state);
+  counts.keys += of_keys.keys;
+  counts.failed_keys += of_keys.failed_keys;
+  counts.stopped_keys += of_keys.stopped_keys;
+  counts.scheduled_keys += of_keys.scheduled_keys;
+  counts.unkeyed += of_keys.unkeyed;
+  counts.has_expired_keys = counts.has_expired_keys || of_keys.has_expired_keys;
+}
+
 } // namespace
 
 /// Ends every decision: the rows of the calendar follow the runs that it changed.
 status workflow_processor::count_run_days() {
-  struct change {
-    std::int64_t instance = 0;
-    time_state state = time_state::pending;
-    bool added = false;
-  };
-
   if (mem_.state.trial)
     return unit{};
-  std::map<std::int64_t, std::vector<change>> changes;
+  std::map<std::int64_t, std::vector<day_change>> changes;
   auto key_changes = key_counts_by_day(keys_);
   for (auto& [run, summary] : summaries_) {
     const auto state = time_state_of(summary);
@@ -87,18 +102,7 @@ status workflow_processor::count_run_days() {
     if (!stored)
       return stored.error();
     auto counts = stored->value_or(run_day{});
-    for (const auto& one : day_changes)
-      if (one.added)
-        counts.add(one.instance, one.state);
-      else
-        counts.remove(one.instance, one.state);
-    const auto& of_keys = key_changes[day];
-    counts.keys += of_keys.keys;
-    counts.failed_keys += of_keys.failed_keys;
-    counts.stopped_keys += of_keys.stopped_keys;
-    counts.scheduled_keys += of_keys.scheduled_keys;
-    counts.unkeyed += of_keys.unkeyed;
-    counts.has_expired_keys = counts.has_expired_keys || of_keys.has_expired_keys;
+    apply_day_changes(counts, day_changes, key_changes[day]);
     write_row(std::move(key), counts);
   }
   return unit{};

@@ -74,7 +74,7 @@ status workflow_processor::migrate_keys() {
                              return std::ssize(runs) < migrated_instances_per_slice;
                            });
   if (!scanned)
-    return scanned;
+    return scanned.error();
   for (const auto& [instance, run] : runs)
     send(instance_entity(id, instance, run), describe_run{});
   index.migrating = std::ssize(runs);

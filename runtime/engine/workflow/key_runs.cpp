@@ -96,6 +96,14 @@ void list_active_run(key_record& record, const key_run& run, bool was_unfinished
     active.erase(active.begin());
 }
 
+bool has_ended_in_queue(const run_summary& summary, time_state before) {
+  const auto state = time_state_of(summary);
+  if (before != time_state::pending)
+    return before == time_state::queued && !is_unfinished(state);
+  return state == time_state::stopped
+         && (summary.start_time == 0 || summary.start_time == summary.end_time);
+}
+
 } // namespace
 
 bool workflow_processor::keeps_records() const {
@@ -310,15 +318,11 @@ void workflow_processor::follow_key_runs() {
     if ((summary.key.empty() && summary.past_key.empty()) || summary.keyed_as == state)
       continue;
     const auto before = std::exchange(summary.keyed_as, state);
-    const auto has_no_duration = summary.start_time == 0 || summary.start_time == summary.end_time;
-    const auto is_cancelled = before == time_state::pending
-                                ? state == time_state::stopped && has_no_duration
-                                : before == time_state::queued && !is_unfinished(state);
     const key_run entry{.instance_id = run.first,
                         .run_id = run.second,
                         .state = state,
                         .is_partial = summary.is_partial,
-                        .is_cancelled = is_cancelled,
+                        .is_cancelled = has_ended_in_queue(summary, before),
                         .end_time = summary.end_time};
     for (const auto* key : {&summary.key, &summary.past_key}) {
       auto* record = keys_.find(*key);

@@ -40,6 +40,13 @@ bool add_past_waiter(key_record& record, const check_past_step& request) {
   return std::ranges::count(waiters, request) > 0;
 }
 
+/// Until it reports, a step that runs again has not completed its key.
+void reopen_past_step(key_record& own, const entity_id& step) {
+  if (const auto* known = own.steps.find(step.step_id);
+      !known || known->instance_id != step.instance_id || known->run_id != step.run_id)
+    own.steps.set(step.step_id, {.instance_id = step.instance_id, .run_id = step.run_id});
+}
+
 } // namespace
 
 /// For as long as there are no records: regular instances form one chain, and the instances of each
@@ -89,10 +96,7 @@ status workflow_processor::check_past_keys(const check_past_step& request, key_r
                                  .is_watched = add_past_waiter(own, request)});
     return unit{};
   }
-  // Until it reports, a step that runs again has not completed its key.
-  if (const auto* known = own.steps.find(step.step_id);
-      !known || known->instance_id != step.instance_id || known->run_id != step.run_id)
-    own.steps.set(step.step_id, {.instance_id = step.instance_id, .run_id = step.run_id});
+  reopen_past_step(own, step);
   const auto is_early = has_uncreated_past(own);
   auto missing = is_early ? missing_past_text(own, version) : is_early.error();
   if (!missing)
@@ -106,8 +110,10 @@ status workflow_processor::check_past_keys(const check_past_step& request, key_r
   for (auto count = 0; previous && count < passed_keys_max;
        previous = keys_.previous_in_chain(*previous), ++count) {
     const auto is_coming = awaits_active_run(*previous, step.step_id);
-    if (!is_coming || *is_coming)
-      return is_coming ? await_previous_key(request, *previous, true) : is_coming.error();
+    if (!is_coming)
+      return is_coming.error();
+    if (*is_coming)
+      return await_previous_key(request, *previous, true);
     const auto* known = previous->steps.find(step.step_id);
     const auto state = known ? known->state : past_state::open;
     const auto is_at_rest = previous->active_count == 0;

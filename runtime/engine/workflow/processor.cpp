@@ -48,21 +48,27 @@ status workflow_processor::on(const resume_entity&) {
   return mem_.state.backfills.unfinished.empty() ? dequeue() : launch_by_priority();
 }
 
+status workflow_processor::run_maintenance() {
+  const auto& state = mem_.state;
+  if (state.retention.since == 0 && all_speak(retention_protocol, ctx_))
+    if (auto ok = adopt(); !ok)
+      return ok;
+  if (state.retention.since != 0 && !retention_is_current(state, ctx_.options->retention))
+    plan_retention();
+  if (state.keys.since == 0 && all_speak(protocol_5, ctx_))
+    if (auto ok = begin_records(); !ok)
+      return ok;
+  follow_key_retention();
+  if (state.drops && state.drops->last_time + signal_drops_shown_ms <= ctx_.now)
+    clear_signal_drops();
+  return unit{};
+}
+
 status workflow_processor::finish() {
   auto& state = mem_.state;
-  if (state.latest_version != 0 && !out_.refusal && !out_.not_yet) {
-    if (state.retention.since == 0 && all_speak(retention_protocol, ctx_))
-      if (auto ok = adopt(); !ok)
-        return ok;
-    if (state.retention.since != 0 && !retention_is_current(state, ctx_.options->retention))
-      plan_retention();
-    if (state.keys.since == 0 && all_speak(protocol_5, ctx_))
-      if (auto ok = begin_records(); !ok)
-        return ok;
-    follow_key_retention();
-    if (state.drops && state.drops->last_time + signal_drops_shown_ms <= ctx_.now)
-      clear_signal_drops();
-  }
+  if (state.latest_version != 0 && !out_.refusal && !out_.not_yet)
+    if (auto ok = run_maintenance(); !ok)
+      return ok;
   if (auto ok = save_backfills(); !ok)
     return ok;
   if (auto ok = save_keys(); !ok)

@@ -106,6 +106,7 @@ private:
 
   // day_counts.cpp
   status count_run_days();
+  status run_maintenance();
 
   // queue.cpp
   void enter_queue(run_ref run);

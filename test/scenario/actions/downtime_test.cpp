@@ -11,7 +11,7 @@ using namespace tutti::scenario;
 
 namespace {
 
-constexpr std::int64_t day_s = 86'400;
+constexpr std::int64_t downtime_day_s = 86'400;
 
 class restored_world : public world {
 public:
@@ -85,7 +85,7 @@ TEST_CASE("after a restore, a step has the time that was left at the backup") {
   w.start();
   w.begins("a");
   w.pass(10);
-  w.restore_after(day_s);
+  w.restore_after(downtime_day_s);
   CHECK(w.plan() == doctest::Contains("timeout: times out 20 s after the resume"));
   CHECK(w.plan() == doctest::Contains("interrupted: "));
   w.resume_cluster();
@@ -101,7 +101,7 @@ TEST_CASE("after a restore, a run has the time that was left at the backup") {
   w.push("timeout: 30\njobs: [job: {id: a, type: shell, command: work}]");
   w.start();
   w.pass(10);
-  w.restore_after(day_s);
+  w.restore_after(downtime_day_s);
   w.resume_cluster();
   w.pass(19);
   CHECK(w.run() == "IN_PROGRESS");
@@ -114,7 +114,7 @@ TEST_CASE("after a restore, a step waits for its signal as long as it had left")
   w.push("jobs: [job: {id: a, type: noop, wait_for: {never: {k: 1}}, wait_timeout: 30s}]");
   w.start();
   w.pass(10);
-  w.restore_after(day_s);
+  w.restore_after(downtime_day_s);
   w.resume_cluster();
   w.pass(19);
   CHECK(w.steps() == "a#1 WAITING_FOR_SIGNALS");
@@ -127,7 +127,7 @@ TEST_CASE("the downtime of a restore does not approve an approval") {
   w.push("jobs: [job: {id: a, approval: {prompt: Pay, timeout: 30s, on_timeout: approve}}]");
   w.start();
   w.pass(10);
-  w.restore_after(day_s);
+  w.restore_after(downtime_day_s);
   CHECK(w.plan() == doctest::Contains("Without an answer it is APPROVED 20 s after the resume"));
   w.resume_cluster();
   w.pass(19);
@@ -141,7 +141,7 @@ TEST_CASE("what starts during the pause has its whole timeout after the resume, 
   w.push("timeout: 40\ndag: sequential\njobs: [job: {id: a, approval: {prompt: Pay, timeout: 30s, "
          "on_timeout: approve}}, job: {id: b, type: shell, command: work}]");
   const auto backup_time = w.now;
-  w.now += day_s * 1000;
+  w.now += downtime_day_s * 1000;
   w.start();
   w.restore_after(100, backup_time);
   CHECK(w.plan() == doctest::Contains("APPROVED 30 s after the resume"));
@@ -175,7 +175,7 @@ TEST_CASE("the plan does not say that a wait for the previous run ends") {
   w.push("run_strategy: parallel\n" + one_job("depends_on_past: true"));
   w.starts(2);
   REQUIRE(w.steps(2) == "a#1 WAITING_FOR_SIGNALS");
-  w.restore_after(day_s);
+  w.restore_after(downtime_day_s);
   CHECK(w.plan() != doctest::Contains("timer: "));
   w.resume_cluster();
 }
@@ -184,7 +184,7 @@ TEST_CASE("the downtime of a restore counts toward a sleep") {
   restored_world w;
   w.push(one_sleep(60));
   w.start();
-  w.restore_after(day_s);
+  w.restore_after(downtime_day_s);
   CHECK(w.plan() == "timer: ends its wait immediately\n");
   w.resume_cluster();
   w.pass(0);

@@ -315,7 +315,7 @@ TEST_CASE("RUN_DATE alone does not stand for a day whose workflow uses another d
        {"RUN_DATE_ISO", "RUN_DATE_MINUS_1", "TARGET_RUN_DATE", "DATA_INTERVAL_START"}) {
     CAPTURE(name);
     keyed_world w;
-    push_daily(w, keyed_job + "since: $" + name);
+    push_daily(w, fmt::format("{}since: ${}", keyed_job, name));
     w.done("a", w.start_day(1));
     CHECK(w.planned(1, 1) == (name == "RUN_DATE_ISO" ? "done" : "missing"));
     CHECK(w.calendar(1, 1) == w.planned(1, 1));

@@ -172,7 +172,8 @@ private:
 
   template <class Read>
   // NOLINTNEXTLINE(misc-no-recursion): the graph has no cycle
-  std::optional<std::uint64_t> digest_of(const dataset& output, const cell& at, Read read) const {
+  std::optional<std::uint64_t> digest_of(const dataset& output, const cell& at,
+                                         const Read& read) const {
     auto digest = stable_hash(output.name);
     for (const auto input : output.inputs) {
       const auto cells = cells_read(datasets_[input].unit, output.unit, at);
@@ -299,7 +300,7 @@ private:
 
   void finish_job(bool succeeds) {
     const auto position = running_.begin() + static_cast<std::ptrdiff_t>(below(running_.size()));
-    const auto ended = *position;
+    const auto ended = std::move(*position);
     running_.erase(position);
     engine_world::pass(1);
     if (succeeds && ended.digest)
@@ -358,6 +359,19 @@ private:
           write_input(index, at);
   }
 
+  void drive_action(std::int64_t id) {
+    std::optional<bulk_driver> driver;
+    for (auto round = 0; round < 2000 && !is_action_finished(*this, id); ++round) {
+      if (!driver || below(20) == 0)
+        driver.emplace(driver_ports(*this));
+      if (driver->poll(now))
+        continue;
+      for (auto count = below(8); count > 0 && !running_.empty(); --count)
+        finish_job(true);
+      pass(1);
+    }
+  }
+
   /// One rerun for each input, by a driver that is sometimes replaced. A manual start is the only
   /// way to run a key of `wait_for` for the first time.
   void repair(model_counts& counts) {
@@ -375,16 +389,7 @@ private:
       if (plan.items.empty())
         continue;
       const auto id = store_rerun(*this, std::move(plan));
-      std::optional<bulk_driver> driver;
-      for (auto round = 0; round < 2000 && !is_action_finished(*this, id); ++round) {
-        if (!driver || below(20) == 0)
-          driver.emplace(driver_ports(*this));
-        if (driver->poll(now))
-          continue;
-        for (auto count = below(8); count > 0 && !running_.empty(); --count)
-          finish_job(true);
-        pass(1);
-      }
+      drive_action(id);
       const auto& rows = reader().of(bulk_entity());
       INFO(boost::json::serialize(read_bulk_action_json(rows, id).value()));
       CHECK(is_action_finished(*this, id));

@@ -42,7 +42,7 @@ void push_daily(world& w) {
     jobs: [{job: {id: a, type: noop, announce: {daily: {day: $day}}}}])");
 }
 
-std::int64_t instance_count(const world& w, const std::string& id = "wf") {
+std::int64_t rollup_run_count(const world& w, const std::string& id = "wf") {
   return views::read_workflow(w.reader(), id).value()->latest_instance_id;
 }
 
@@ -65,12 +65,12 @@ TEST_CASE("a day starts with its last hour, and again when an hour is corrected"
   push_daily(w);
   send_hours(w, "2026-01-05", 0, 6);
   send_hours(w, "2026-01-05", 8, 23);
-  CHECK(instance_count(w) == 0);
+  CHECK(rollup_run_count(w) == 0);
   CHECK(why(w).find("23 of 24, lacks 07") != std::string::npos);
   send_hour(w, "2026-01-05-07");
-  CHECK(instance_count(w) == 1);
+  CHECK(rollup_run_count(w) == 1);
   send_hour(w, "2026-01-05T05");
-  CHECK(instance_count(w) == 2);
+  CHECK(rollup_run_count(w) == 2);
   CHECK(states(w, "daily") == "20260105 present");
 }
 
@@ -80,7 +80,7 @@ TEST_CASE("a day has 23 or 25 hours when the clocks change") {
   push_daily(w);
   send_hours(w, "2026-03-29", 0, 1);
   send_hours(w, "2026-03-29", 3, 23);
-  CHECK(instance_count(w) == 1);
+  CHECK(rollup_run_count(w) == 1);
   send_hours(w, "2026-10-25", 0, 23);
   CHECK(why(w).find("23 of 25, lacks 02+02:00, 02+01:00") != std::string::npos);
   CHECK(why(w).find("is an hour that repeats") != std::string::npos);
@@ -89,7 +89,7 @@ TEST_CASE("a day has 23 or 25 hours when the clocks change") {
         == "2026-10-25T03 present, 2026-10-25T02+01:00 missing, 2026-10-25T02+02:00 present, "
            "2026-10-25T01 present");
   send_hour(w, "2026-10-25T02:00:00+01:00");
-  CHECK(instance_count(w) == 2);
+  CHECK(rollup_run_count(w) == 2);
 }
 
 TEST_CASE("hours in UTC roll up to the local day") {
@@ -97,7 +97,7 @@ TEST_CASE("hours in UTC roll up to the local day") {
   declare(w, "name: raw, timezone: Europe/Berlin, partitions: {hour: hourly}");
   push_daily(w);
   for (auto hour = 22; hour < 22 + 25; ++hour) {
-    CHECK(instance_count(w) == 0);
+    CHECK(rollup_run_count(w) == 0);
     send_hour(w, fmt::format("2026-10-{}T{:02}:00:00.000Z", 24 + hour / 24, hour % 24));
   }
   REQUIRE(states(w, "daily") == "20261025 present");
@@ -146,7 +146,7 @@ TEST_CASE("a changed declaration offers a complete key once, and not for each of
   declare(w, "name: raw, timezone: Europe/Berlin, partitions: {hour: hourly}");
   w.hold_back = nullptr;
   CHECK(offers == 1);
-  CHECK(instance_count(w) == 1);
+  CHECK(rollup_run_count(w) == 1);
 }
 
 TEST_CASE("a declaration does not repeat the runs from before the upgrade") {
@@ -159,9 +159,9 @@ TEST_CASE("a declaration does not repeat the runs from before the upgrade") {
   w.pass(7200);
   w.protocol = nullptr;
   declare(w, "name: raw, partitions: {day: daily, region: [eu]}");
-  CHECK(instance_count(w) == 1);
+  CHECK(rollup_run_count(w) == 1);
   send_event(w, "rates", R"({"day": 20260105})");
-  CHECK(instance_count(w) == 2);
+  CHECK(rollup_run_count(w) == 2);
 }
 
 TEST_CASE("events from before the declaration count once it is pushed") {
@@ -170,7 +170,7 @@ TEST_CASE("events from before the declaration count once it is pushed") {
   send_hours(w, "2026-01-05", 0, 23);
   CHECK(why(w).find("does not declare its param [hour] as a period") != std::string::npos);
   declare(w, "name: raw, partitions: {hour: hourly}");
-  CHECK(instance_count(w) == 1);
+  CHECK(rollup_run_count(w) == 1);
 }
 
 TEST_CASE("a month needs each of its days in each region") {
@@ -181,13 +181,13 @@ TEST_CASE("a month needs each of its days in each region") {
     jobs: [{job: {id: a, type: noop, announce: {monthly: {month: $month}}}}])");
   for (auto day = 1; day <= 29; ++day)
     for (const auto* region : {"eu", "us"}) {
-      CHECK(instance_count(w) == 0);
+      CHECK(rollup_run_count(w) == 0);
       send_event(w, "raw", fmt::format(R"({{"day": 202802{:02}, "region": "{}"}})", day, region));
     }
   CHECK(states(w, "monthly") == "2028-02 present");
   send_event(w, "raw", R"({"day": 20280203, "region": "mars"})");
   CHECK(states(w, "monthly") == "2028-02 present");
-  CHECK(instance_count(w) == 1);
+  CHECK(rollup_run_count(w) == 1);
 }
 
 TEST_CASE("a run that waits for its hours in a loop is stale after a correction") {
@@ -304,7 +304,7 @@ TEST_CASE("a signal is late until its newest due period is complete") {
   world w; // It is 2023-11-14T22:13Z.
   declare(w, "name: raw, freshness: 30m, partitions: {hour: hourly, region: [eu, us]}");
   CHECK(lateness(w) == "on time");
-  w.pass(20 * 60);
+  w.pass(std::int64_t{20} * 60);
   CHECK(lateness(w)
         == "hour=2023-11-14T21 was due 30m after its end, and has 0 of 2, lacks eu, us");
   send_event(w, "raw", R"({"hour": "2023-11-14T21", "region": "eu"})");
@@ -322,7 +322,7 @@ TEST_CASE("a signal is late until its newest due period is complete") {
 TEST_CASE("a missing hour stays late when later hours arrive") {
   world w;
   declare(w, "name: raw, freshness: 30m, partitions: {hour: hourly}");
-  w.pass(3 * 3600);
+  w.pass(std::int64_t{3} * 3600);
   send_hours(w, "2023-11-14", 22, 23);
   CHECK(lateness(w).starts_with("hour=2023-11-14T21 was due"));
   send_hour(w, "2023-11-14T21");

@@ -365,8 +365,6 @@ std::size_t simulate(std::uint64_t seed, std::size_t member_count, std::size_t e
     all.steps.begin(), all.steps.end(), [](const auto& x) { return x.second.end == phase::lost; }));
 }
 
-} // namespace
-
 TEST_CASE("jobs on executors run at most once and finish, while frames and nodes are lost") {
   std::size_t lost = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed)
@@ -395,3 +393,5 @@ TEST_CASE("all members follow an executor that has moved, before its old connect
   for (const auto& one : all.members)
     CHECK(one->pool->status().executors.at(0).node == 2);
 }
+
+} // namespace

@@ -169,6 +169,12 @@ private:
     return all;
   }
 
+  std::optional<engine::key_record> record_for(const std::string& id, std::int64_t day) const {
+    const auto read = engine::read_key_record(reader().of(engine::workflow_entity(id)), id,
+                                              key_id(day));
+    return read ? *read : std::nullopt;
+  }
+
   inspection inspect() const {
     auto all = values();
     if (!all)
@@ -177,9 +183,7 @@ private:
     for (std::int64_t day = 0; day < workload_.day_count; ++day) {
       std::set<std::string> complete{raw_};
       for (const auto& [id, inputs] : workflows_) {
-        const auto read = engine::read_key_record(reader().of(engine::workflow_entity(id)), id,
-                                                  key_id(day));
-        const auto record = read ? *read : std::nullopt;
+        const auto record = record_for(id, day);
         const auto name = fmt::format("{} for {}", id, keyed_first_date + day);
         if (record && record->is_at_work())
           return {.problem = name + " is still at work"};

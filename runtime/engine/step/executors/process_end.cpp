@@ -64,6 +64,13 @@ bool ended_in_time(const job_update& x, std::int64_t timeout_ms) {
          && x.time - x.start_time < (timeout_ms > 0 ? timeout_ms : policy::default_timeout_ms);
 }
 
+/// For a job that was lost or has failed to start.
+std::string_view reason_without_exit(const job_update& x) {
+  if (x.phase == job_update::phase_type::lost)
+    return failure_reason::job_lost;
+  return x.reason.empty() ? legacy_start_failure(x.message) : std::string_view{x.reason};
+}
+
 } // namespace
 
 void process_executor::on_job_ended(const job_update& x) {
@@ -88,9 +95,7 @@ void process_executor::on_job_ended(const job_update& x) {
   if (x.phase == phase::lost && process_.pod)
     return fail_for_lost_pod(x);
   if (x.phase == phase::lost || x.phase == phase::failed_to_start) {
-    const auto reason = x.phase == phase::lost ? failure_reason::job_lost
-                        : x.reason.empty()     ? legacy_start_failure(x.message)
-                                               : std::string_view{x.reason};
+    const auto reason = reason_without_exit(x);
     if (is_definition_mistake(reason))
       return attempt_.fail_at_once(x.message, reason);
     return attempt_.fail(step_status::platform_failed,

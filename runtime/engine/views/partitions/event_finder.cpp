@@ -113,6 +113,39 @@ std::vector<rows::key_range> index_ranges_of(const value_index& index, const key
   return ranges;
 }
 
+/// The rest of a range of the index, which is read from its highest value down.
+struct value_scan {
+  std::string from;
+  std::string to;
+  std::optional<model::day_window> first;
+  std::optional<model::day_window> last;
+  std::size_t added = 0;
+  bool is_ordered = true;
+
+  bool needs_more(std::size_t count) const { return from < to && (added < count || !is_ordered); }
+
+  void advance_past(const model::signal_value& value, const value_index& index, std::size_t count) {
+    to = index.from(value);
+    const auto* string = std::get_if<std::string>(&value.v);
+    const auto day = string ? model::leading_day(*string) : std::nullopt;
+    // The index does not order strings of digits by their value.
+    is_ordered = is_ordered && (!string || day || digits_at(*string, 0) < string->size());
+    if (!day)
+      return;
+    // Within a year, it has all compact dates after all ISO dates.
+    const auto is_too_early = first && *day < first->first;
+    if ((*string)[4] != '-' && (added == count || is_too_early)) {
+      from = std::max(from, index.from({string->substr(0, 4) + '-'}));
+      to = index.after_prefix(string->substr(0, 4) + '-');
+      added = 0;
+    } else if (is_too_early) {
+      to = from;
+    } else if (last && *day > last->last) {
+      to = std::min(to, index.after_prefix(model::iso_date_of(last->last)));
+    }
+  }
+};
+
 } // namespace
 
 bool event_finder::spend(std::size_t count) {
@@ -387,42 +420,24 @@ void event_finder::add_values(const std::string& signal, const std::string& para
   const value_index index{signal, param};
   const auto first = days_of_value(range.from);
   const auto last = days_of_value(range.to);
-  for (auto [from, to] : index_ranges_of(index, range)) {
-    std::size_t added = 0;
-    auto is_ordered = true;
+  for (const auto& [from, to] : index_ranges_of(index, range)) {
+    value_scan scan{.from = from, .to = to, .first = first, .last = last};
     // One seek for each value, from the highest down, skips its other events.
-    for (std::size_t visits = 0; from < to && (added < count || !is_ordered); ++visits) {
+    for (std::size_t visits = 0; scan.needs_more(count); ++visits) {
       id_list ids;
-      add_ids(signal, {from, to}, 1, ids);
+      add_ids(signal, {scan.from, scan.to}, 1, ids);
       incomplete_ = incomplete_ || (!ids.empty() && visits == visits_max);
       const auto event = ids.empty() || visits == visits_max ? std::nullopt
                                                              : read_event(signal, ids.front());
       const auto* value = event ? event->params.find(param) : nullptr;
       if (!value)
         break;
-      to = index.from(*value);
       const auto listed = form(model::key_text(*value));
       if (listed && range.contains(*listed)) {
         values.insert(*listed);
-        ++added;
+        ++scan.added;
       }
-      const auto* string = std::get_if<std::string>(&value->v);
-      const auto day = string ? model::leading_day(*string) : std::nullopt;
-      // The index does not order strings of digits by their value.
-      is_ordered = is_ordered && (!string || day || digits_at(*string, 0) < string->size());
-      if (!day)
-        continue;
-      // Within a year, it has all compact dates after all ISO dates.
-      const auto is_too_early = first && *day < first->first;
-      if ((*string)[4] != '-' && (added == count || is_too_early)) {
-        from = std::max(from, index.from({string->substr(0, 4) + '-'}));
-        to = index.after_prefix(string->substr(0, 4) + '-');
-        added = 0;
-      } else if (is_too_early) {
-        break;
-      } else if (last && *day > last->last) {
-        to = std::min(to, index.after_prefix(model::iso_date_of(last->last)));
-      }
+      scan.advance_past(*value, index, count);
     }
   }
 }

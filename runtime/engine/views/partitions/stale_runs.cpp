@@ -37,6 +37,13 @@ void add_with_producers(const key_state* key, std::set<const key_state*>& seen,
   ordered.push_back(key);
 }
 
+bool may_be_stale(const key_record& record, const key_range& range) {
+  if (!record.success || (record.inputs.all.empty() && !record.pending))
+    return false;
+  const auto input = input_partition(record);
+  return range.contains(input.empty() ? partition_of(record.key, record.day) : input);
+}
+
 } // namespace
 
 json_result stale_runs(const shard_reader& from, const stale_run_query& query) {
@@ -67,11 +74,9 @@ json_result stale_runs(const shard_reader& from, const stale_run_query& query) {
         break;
       events.spend(records.size());
       cursor = records.back().key.id();
+      std::erase_if(records,
+                    [&](const auto& record) { return !may_be_stale(record, query.range); });
       for (auto& record : records) {
-        const auto input = input_partition(record);
-        if (!record.success || (record.inputs.all.empty() && !record.pending)
-            || !query.range.contains(input.empty() ? partition_of(record.key, record.day) : input))
-          continue;
         const auto& key = keys.of(id, std::move(record));
         if (key.is_stale() && query.downstream)
           add_with_producers(&key, seen, ordered);

@@ -72,6 +72,7 @@ value_calendar::inferred(const std::set<std::string>& values,
     if (!std::ranges::all_of(values, [&](const auto& one) { return calendar.form_of(one) == one; }))
       continue;
     std::vector<std::int64_t> days;
+    days.reserve(values.size());
     for (const auto& value : values)
       days.push_back(days_of_value(value).value_or(model::day_window{}).first);
     if (unit == day)
