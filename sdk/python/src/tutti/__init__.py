@@ -26,7 +26,7 @@ _EXPORTS = {
     "Run": "client.sync_client",
     "RunFailed": "errors",
     "RunStatus": "client.responses",
-    "SignalEvent": "_api.events",
+    "SignalEvent": "_api.signal_event",
     "Source": "_api.source",
     "SourceCheck": "_api.source",
     "SourceEvent": "_api.source",
@@ -79,10 +79,10 @@ if TYPE_CHECKING:
     from tutti._api.control import repeat as repeat
     from tutti._api.control import run_date as run_date
     from tutti._api.control import run_time as run_time
-    from tutti._api.events import SignalEvent as SignalEvent
     from tutti._api.events import events as events
     from tutti._api.job import Job as Job
     from tutti._api.options import StepOptions as StepOptions
+    from tutti._api.signal_event import SignalEvent as SignalEvent
     from tutti._api.signals import announce as announce
     from tutti._api.signals import wait_for as wait_for
     from tutti._api.source import Source as Source

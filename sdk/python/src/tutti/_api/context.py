@@ -12,7 +12,7 @@ from tutti._api.active import active_tracer
 from tutti.errors import TuttiError
 
 if TYPE_CHECKING:
-    from tutti._api.events import SignalEvent
+    from tutti._api.signal_event import SignalEvent
 
 _IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".svg")
 

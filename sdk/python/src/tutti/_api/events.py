@@ -2,20 +2,8 @@
 
 from __future__ import annotations
 
-import dataclasses
-from typing import Any
-
 from tutti._api.context import current
-
-
-@dataclasses.dataclass(frozen=True)
-class SignalEvent:
-    """An event of a signal. `seq_id` is its number in the signal. `payload` is empty if the event has none."""
-
-    signal: str
-    seq_id: int
-    params: dict[str, int | str]
-    payload: dict[str, Any]
+from tutti._api.signal_event import SignalEvent
 
 
 def events(signal: str | None = None) -> list[SignalEvent]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tutti._api.events import SignalEvent
+from tutti._api.signal_event import SignalEvent
 from tutti._http.protocol import Api, Operation, api_path
 from tutti.errors import TuttiError
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from tutti._api.context import Context
 
 if TYPE_CHECKING:
-    from tutti._api.events import SignalEvent
+    from tutti._api.signal_event import SignalEvent
 
 # A job gets only the built-in parameters that its definition refers to, so each step has one parameter that joins these with slashes.
 CONTEXT_PARAM = "tutti_context"

@@ -12,7 +12,7 @@ from tutti._values.store import BlobRef, BlobStore
 from tutti.errors import ApiError, ConnectionFailed, TuttiError
 
 if TYPE_CHECKING:
-    from tutti._api.events import SignalEvent
+    from tutti._api.signal_event import SignalEvent
     from tutti._http.connection import Connection
     from tutti._http.protocol import Api
 

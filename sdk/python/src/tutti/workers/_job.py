@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Protocol
 
 from tutti._api.context import Context, job_context
-from tutti._api.events import SignalEvent
+from tutti._api.signal_event import SignalEvent
 from tutti._http.blobs import ServerStore
 from tutti._http.connection import Connection
 from tutti._http.events import read_events
