@@ -40,9 +40,10 @@ key_need need_of(const views::survey::key_state& key, const rerun_scope& scope) 
     return scope.stale && key.is_stale() ? key_need::stale : key_need::none;
   const auto kind = record.pending ? record.pending->kind : pending_kind::live;
   // A restart has moved its only instance to another date.
-  const auto is_vacant = record.is_scheduled && !record.pending && !record.current_run();
-  const auto is_missing = kind == pending_kind::missed
-                          || ((kind == pending_kind::historic || is_vacant) && scope.has_history);
+  const auto is_vacant = !record.pending && !record.current_run();
+  const auto is_historic = kind == pending_kind::historic || (is_vacant && record.is_scheduled);
+  const auto is_missing = kind == pending_kind::missed || (is_historic && scope.has_history)
+                          || (is_vacant && record.has_request && !record.offered.empty());
   return scope.missing && is_missing ? key_need::missing : key_need::none;
 }
 

@@ -101,6 +101,21 @@ void add_event_values(ordered_map<std::string>& values, const run_signals& signa
       values.set(std::string{signal}.append(".").append(name), model::key_text(value));
 }
 
+/// Moves the value of a date key from `values` into the date of the key.
+void take_date_value(const std::string& name, const model::workflow& definition,
+                     const run_spec& spec, time_ms now, ordered_map<std::string>& values,
+                     std::optional<keyed_start>& found) {
+  const auto* value = values.find(name);
+  const auto day = value ? model::day_of_key(*value) : std::nullopt;
+  if (day && !spec.run_params.contains(name)) {
+    found = day_key(*day, false); // Its fixed default, which moves no built-in date.
+    if (*day != now / key_day_ms && !date_uses{definition}.is_empty())
+      values.set(std::string{mixed_dates_value}, "dates");
+  }
+  if (day && found)
+    values.erase(name);
+}
+
 } // namespace
 
 key_rule::key_rule(const model::workflow& definition) : definition_(definition) {
@@ -309,17 +324,8 @@ std::optional<keyed_start> key_rule::key_of(const run_spec& spec, bool is_daily,
     else
       found.reset();
   }
-  for (const auto& name : date_keys_) {
-    const auto* value = values.find(name);
-    const auto day = value ? model::day_of_key(*value) : std::nullopt;
-    if (day && !spec.run_params.contains(name)) {
-      found = day_key(*day, false); // Its fixed default, which moves no built-in date.
-      if (*day != now / key_day_ms && !date_uses{definition_}.is_empty())
-        values.set(std::string{mixed_dates_value}, "dates");
-    }
-    if (day && found)
-      values.erase(name);
-  }
+  for (const auto& name : date_keys_)
+    take_date_value(name, definition_, spec, now, values, found);
   if (has_unkeyed_events(spec))
     add_event_values(values, *spec.signals);
   if (!found)

@@ -25,11 +25,17 @@ bool has_past_step(const model::workflow& definition) {
                              [](const model::step& step) { return step.depends_on_past == true; });
 }
 
-/// Code in a bundle is not seen.
-bool names_run_events(const model::workflow& definition) {
+/// The server does not see the code in a bundle. That code is assumed to read events, except when
+/// the latest instance is restarted, which is how `tutti partitions --rerun` repairs a key.
+bool may_read_run_events(const model::workflow& definition, const key_record& record,
+                         const key_run& run) {
   const auto text = model::json_text(definition);
-  return text.find("TUTTI_EVENTS") != std::string::npos
-         || text.find("tutti.events(") != std::string::npos;
+  const auto has = [&](std::string_view part) { return text.find(part) != std::string::npos; };
+  const auto restarts = [&](const std::optional<key_run>& latest) {
+    return latest && latest->instance_id == run.instance_id;
+  };
+  return has("TUTTI_EVENTS") || has("tutti.events(")
+         || (has(R"("bundle":)") && !restarts(record.last) && !restarts(record.success));
 }
 
 bool has_one_time_trigger(const model::workflow& definition) {
@@ -348,7 +354,7 @@ void workflow_processor::record_key_launch(key_record& record, const key_run& ru
   auto lacks_events = false;
   if (may_lack_events) {
     const auto definition = definition_of(summary.version_id);
-    lacks_events = !definition || names_run_events((*definition)->workflow);
+    lacks_events = !definition || may_read_run_events((*definition)->workflow, record, run);
   }
   const auto reads_again = !run.is_partial && !lacks_events;
   auto inputs = inputs_of(run.instance_id, summary);

@@ -1,3 +1,4 @@
+#include "runtime/engine/blob/state.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "test/scenario/support/partition_world.hpp"
@@ -326,6 +327,34 @@ TEST_CASE("a rerun writes the date key in the format of the active version") {
   push_triggered(w, "day: '2020-05-05'");
   rerun(w);
   CHECK(string_at(w.view(2).at("params").at("day"), "evaluated_result") == "2026-01-01");
+}
+
+TEST_CASE("the code in a bundle is assumed to read its events") {
+  world w;
+  const std::string digest(64, '1');
+  const model::blob_scope scope{"wf"};
+  REQUIRE(w.ask(blob_owner(scope, w.options().shards), put_blob_rows{scope, digest, 4, 0, "code"}));
+  w.push("start_on: {raw: {day: $day}}\n"
+         "jobs: [job: {id: a, type: shell, job_params: {script: x, bundle: 'blob:sha256:"
+         + digest + "'}}]");
+  let_jobs_end(w);
+  send_day(w, 0);
+  send_day(w, 0);
+  w.restart(run_policy::restart_from_beginning, 1);
+  CHECK(rerun(w) == "wf: Started 1 run");
+}
+
+TEST_CASE("a key is missing after a restart has moved its only instance") {
+  world w;
+  push_triggered(w, "day: '20260109'");
+  let_jobs_end(w, "wf");
+  send_day(w, 0);
+  let_jobs_end(w);
+  restart_instance restart;
+  restart.run_params
+    = model::param_map{{"day", model::make_param(model::value{std::string{"20260102"}})}};
+  REQUIRE(w.restart_with(std::move(restart), 1));
+  CHECK(rerun(w, from_raw + R"(, "states": ["missing"])") == "wf: Started 1 run");
 }
 
 TEST_CASE("a run that reads its events does not cover those that it was not started for") {
