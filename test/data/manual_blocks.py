@@ -11,8 +11,8 @@ MARKER = "not run: "
 # The root key that identifies each kind of document.
 DOCUMENT_KINDS = {"by_type": "default_params", "definition": "template", "connection": "connection", "source": "source", "sink": "sink",
                   "signal": "signal", "workflow": "workflow"}
-# Prometheus and Kubernetes.
-FOREIGN_KEYS = {"scrape_configs", "rules", "spec"}
+# Prometheus, Kubernetes and the Helm chart.
+FOREIGN_KEYS = {"scrape_configs", "rules", "spec", "bootstrap", "executors"}
 PROGRAM = "/opt/example/work"
 
 
