@@ -121,21 +121,29 @@ void run_seeds(std::uint64_t count, std::uint64_t count_with_features, int nodes
   options.nodes = nodes;
   std::map<std::string, int> cases;
   auto failed_seeds = 0;
-  for (options.seed = 1; options.seed <= count; ++options.seed) {
-    if (options.seed > count_with_features)
-      options.features.emplace();
+  const auto run_seed = [&](const std::string& flags) {
     const auto found = sim::simulate(options);
     for (const auto& violation : found.violations)
-      FAIL_CHECK("tutti-sim --nodes "
-                 << nodes << " --seeds " << options.seed << ".." << options.seed
-                 << (options.features ? " --features none: " : ": ") << violation);
+      FAIL_CHECK("tutti-sim --nodes " << nodes << " --seeds " << options.seed << ".."
+                                      << options.seed << flags << ": " << violation);
     failed_seeds += found.violations.empty() ? 0 : 1;
     REQUIRE(failed_seeds < 2);
     for (const auto& [name, times] : found.cases)
       cases[name] += times;
+  };
+  for (options.seed = 1; options.seed <= count; ++options.seed) {
+    if (options.seed > count_with_features)
+      options.features.emplace();
+    run_seed(options.features ? " --features none" : "");
   }
-  for (const std::string name : required_cases)
+  // Any change to the engine changes what a seed does, so a rare case gets seeds of its own.
+  for (const std::string name : required_cases) {
+    const auto feature = name.substr(0, name.find(':'));
+    options.features.emplace().insert(feature);
+    for (options.seed = 1; cases[name] == 0 && options.seed <= count_with_features; ++options.seed)
+      run_seed(" --features " + feature);
     CHECK_MESSAGE(cases[name] > 0, "no seed with " << nodes << " nodes has the case " << name);
+  }
 }
 
 } // namespace
