@@ -95,9 +95,7 @@ file_part::file_part(const config::node_options& options, std::size_t thread_cou
     .on_event =
       [report = with.report](const std::string& uuid, const worker::job_event& event,
                              model::job_file_report stored) {
-        auto update = to_update(uuid, event, wall_ms());
-        update.files = std::move(stored);
-        report(std::move(update));
+        report(to_update(uuid, event, wall_ms(), std::move(stored)));
       }});
 }
 

@@ -105,6 +105,18 @@ def test_a_step_that_fails_on_a_full_disk_is_a_platform_failure(member: Node, tm
             assert attempt_statuses(member, run.succeeded().name) == ["PLATFORM_FAILED", "SUCCEEDED"]
 
 
+def test_a_step_warns_about_the_log_that_a_full_disk_has_lost(member: Node, tmp_path: pathlib.Path) -> None:
+    marks, gate = tmp_path / "marks", tmp_path / "gate"
+    script = f"echo begin >> {marks}; until [ -e {gate} ]; do sleep 0.05; done; printf 12345; printf 67 >&2"
+    with SmallDisk(tmp_path / "full/data", "8m") as disk, running_executor(tmp_path / "full", [member], prefix=disk.prefix):
+        assert "incomplete" not in Run(member, job("echo kept")).succeeded().timeline()
+        run = Run(member, job(script))
+        eventually(lambda: lines_of(marks))
+        disk.fill()
+        gate.touch()
+        assert "The log is incomplete: 7 bytes were lost" in run.succeeded().timeline()
+
+
 @pytest.mark.parametrize(("options", "message"), [
     ("--step-relay", "set it on the executors"),
     ("--drain-stops-steps", "set it on the executors"),

@@ -519,6 +519,7 @@ void supervisor::complete_result() {
   result_.stdout_dropped = out_log_.dropped();
   result_.stderr_bytes = err_log_.size();
   result_.stderr_dropped = err_log_.dropped();
+  result_.log_unwritten_bytes = out_log_.unwritten() + err_log_.unwritten();
   if (!first_ended_)
     result_.end_time = now_ms();
   // A job that has reported its failure may have ruled out a retry.

@@ -141,6 +141,8 @@ struct job_result {
   std::optional<std::string> external_id{};
   /// The last lines of standard error, if the job failed.
   std::string failure_log{};
+  /// The bytes of both logs that the disk rejected.
+  std::int64_t log_unwritten_bytes = 0;
 
   bool operator==(const job_result&) const = default;
 };

@@ -96,6 +96,7 @@ void segment_writer::append(std::string_view bytes) {
       file_.reset();
   }
   dropped_ += static_cast<std::int64_t>(bytes.size());
+  unwritten_ += std::ssize(bytes);
 }
 
 void segment_writer::mark_time(std::int64_t time_ms) {

@@ -33,6 +33,9 @@ public:
 
   std::int64_t dropped() const { return dropped_; }
 
+  /// The dropped bytes that the disk rejected, as opposed to those beyond the size limit.
+  std::int64_t unwritten() const { return unwritten_; }
+
 private:
   bool open_segment();
 
@@ -44,6 +47,7 @@ private:
   unique_fd file_;
   std::int64_t size_ = 0;
   std::int64_t dropped_ = 0;
+  std::int64_t unwritten_ = 0;
   unique_fd times_;
   std::int64_t mark_count_ = 0;
   std::int64_t marked_ms_ = 0;

@@ -50,6 +50,7 @@ constexpr result_field result_fields[] = {
   {"stdout_dropped", &job_result::stdout_dropped},
   {"stderr_bytes", &job_result::stderr_bytes},
   {"stderr_dropped", &job_result::stderr_dropped},
+  {"log_unwritten_bytes", &job_result::log_unwritten_bytes},
 };
 
 constexpr job_result::outcome outcomes[]

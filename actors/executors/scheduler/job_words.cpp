@@ -103,8 +103,9 @@ worker::job_spec staged_spec_of(const jobs::launch_order& order, const worker::j
 }
 
 engine::job_update to_update(const std::string& step_uuid, const worker::job_event& event,
-                             engine::time_ms now) {
+                             engine::time_ms now, model::job_file_report stored) {
   engine::job_update news;
+  news.files = std::move(stored);
   news.step_uuid = step_uuid;
   news.time = now;
   auto* ended = std::get_if<worker::job_ended>(&event);
@@ -138,6 +139,9 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   news.message = r.message;
   news.reason = r.reason;
   news.failure_log = r.failure_log;
+  if (r.log_unwritten_bytes > 0)
+    news.files.warnings.push_back("The log is incomplete: " + std::to_string(r.log_unwritten_bytes)
+                                  + " bytes were lost because the node's disk was full or failing");
   if (!r.outputs_error.empty() && news.exit_code == 0 && news.signal == 0) {
     // A job whose outputs cannot be read has failed its contract: a user error.
     news.exit_code = 1;

@@ -26,7 +26,7 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
 
 /// What the runner's events mean to a step.
 engine::job_update to_update(const std::string& step_uuid, const worker::job_event& event,
-                             engine::time_ms now);
+                             engine::time_ms now, model::job_file_report stored = {});
 
 /// `spec_of`, with the bundle, the environment and the files of the job.
 worker::job_spec staged_spec_of(const jobs::launch_order& order, const worker::job_limits& limits,

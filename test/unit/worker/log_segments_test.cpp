@@ -83,6 +83,7 @@ TEST_CASE_FIXTURE(log_fixture, "a disk that refuses costs bytes, not the job") {
   writer.append("abcdefg");
   CHECK(writer.size() == 4);
   CHECK(writer.dropped() == 3);
+  CHECK(writer.unwritten() == 3);
 }
 
 TEST_CASE_FIXTURE(log_fixture, "a negative offset is refused") {
