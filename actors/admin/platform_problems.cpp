@@ -138,6 +138,10 @@ void platform_problems::add_backup(boost::json::array& out) const {
   constexpr std::int64_t overdue_min_ms = 900'000;
   constexpr std::int64_t overdue_intervals = 3;
   const auto state = backups_.describe();
+  if (const auto* stopped = state ? state->if_contains("stopped") : nullptr)
+    add_problem(out, "backup", "continuous backup",
+                "backups have stopped: " + std::string{stopped->at("message").as_string()},
+                "tutti backup status");
   const auto* found = state ? state->if_contains("continuous") : nullptr;
   const auto* continuous = found ? found->if_object() : nullptr;
   if (!continuous || state->at("paused") == true)

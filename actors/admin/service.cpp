@@ -209,6 +209,7 @@ private:
   std::string scrape() {
     metrics::sources from{*node_, options_, request_meter_, started_, !not_ready()};
     from.is_paused = is_paused();
+    from.have_backups_stopped = backups_->have_backups_stopped();
     if (const auto health = backups_->health()) {
       from.backup_age_ms = health->age_ms;
       from.backup_failures = health->failures;

@@ -173,6 +173,7 @@ groups:
         expr: >-
           max by (job) (max_over_time(tutti_backup_age_seconds[1d]))
           unless max by (job) (tutti_backup_age_seconds)
+          or max by (job) (tutti_backup_stopped) > 0
         for: 15m
         labels: {severity: critical}
         annotations:

@@ -210,11 +210,15 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'tutti_backup_age_seconds{job="tutti-bad", instance="a"}', values: '20x10'}
+      - {series: 'tutti_backup_stopped{job="tutti-lost", instance="b"}', values: '1x70'}
+      - {series: 'tutti_backup_stopped{job="tutti-good", instance="b"}', values: '0x70'}
       - {series: 'tutti_backup_age_seconds{job="tutti-good", instance="a"}', values: '20x70'}
     promql_expr_test:
       - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
         eval_time: 1h
-        exp_samples: [{labels: '{alertname="TuttiBackupStopped", job="tutti-bad"}', value: 1}]
+        exp_samples:
+          - {labels: '{alertname="TuttiBackupStopped", job="tutti-bad"}', value: 1}
+          - {labels: '{alertname="TuttiBackupStopped", job="tutti-lost"}', value: 1}
   - interval: 1m
     input_series:
       - {series: 'tutti_sources{job="tutti-bad", instance="a", health="failing"}', values: '1x70'}

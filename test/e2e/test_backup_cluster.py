@@ -12,6 +12,7 @@ import uuid
 from backup_harness import backup_after, final_status, offline, restore, start
 from blob_harness import MANUAL, definition
 from harness import Node, eventually
+from platform_harness import attention
 
 PARALLEL = {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 100}}
 WAITING = """workflow:
@@ -71,6 +72,26 @@ def test_a_backup_under_load_restores_into_a_new_cluster(start_cluster, tmp_path
     new[2].tutti("cluster", "resume")
     assert {final_status(new[1], "orders", instance) for instance in instances} == {"SUCCEEDED"}
     assert verified_replicas(new[0]) == 12
+
+
+def test_backups_have_stopped_while_their_only_member_is_lost(start_cluster, tmp_path):
+    cluster = start_cluster("--shards", 1, size=2)
+    observer, writer = cluster[0], cluster.add("--backup-to", tmp_path)
+    cluster.wait_until_whole()
+    backup_after(observer, 0)
+    assert attention(observer, "backup") == []
+    writer.stop(signal.SIGKILL)
+    assert "backups have stopped: node 3" in eventually(lambda: attention(observer, "backup"))[0]["message"]
+    assert "Continuous backup has stopped" in observer.tutti("backup", "status", "-o", "text").stdout
+    assert b"\ntutti_backup_stopped 1\n" in observer.call("GET", "/metrics", base="").body
+
+    # A restart without the option turns backups off.
+    cluster[2] = Node(writer.folder, *writer.options[:-2])
+    cluster.wait_until_whole()
+    assert cluster[2].get("/backups/status") == {"paused": False}
+    cluster[2].stop(signal.SIGKILL)
+    eventually(lambda: not observer.get("/cluster")["nodes"][2]["up"])
+    assert observer.get("/backups/status") == {"paused": False}
 
 
 def test_one_survivor_serves_again_and_lists_the_runs_in_progress(start_cluster, start_node, tmp_path):

@@ -78,7 +78,7 @@ def test_dashboard_alerts_and_manual_name_the_metrics_that_exist(node, start_nod
 
 def test_alerts_fire_when_they_should_and_queries_are_valid(tmp_path):
     cases = ALERTS.with_name("alerts_test.yaml")
-    assert re.findall(r"alert: (\w+)", ALERTS.read_text()) == re.findall(r'alertname="(\w+)', cases.read_text())
+    assert re.findall(r"alert: (\w+)", ALERTS.read_text()) == list(dict.fromkeys(re.findall(r'alertname="(\w+)', cases.read_text())))
     promtool("test", "rules", cases)
     rules = [{"record": f"panel_{panel['id']}_{query['refId']}", "expr": query["expr"].replace("$__rate_interval", "1m")}
              for panel in json.loads(DASHBOARD.read_text())["panels"] for query in panel.get("targets", [])]

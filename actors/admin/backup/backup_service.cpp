@@ -1,6 +1,7 @@
 #include "actors/admin/backup/backup_service.hpp"
 
 #include "actors/admin/backup/replica_check.hpp"
+#include "actors/admin/backup/responsible_member.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/proxy_settings.hpp"
 #include "actors/node/uuid.hpp"
@@ -13,6 +14,8 @@
 #include <fmt/format.h>
 #include <sys/resource.h>
 #include <unistd.h>
+
+#include <algorithm>
 
 namespace tutti::backup {
 
@@ -44,6 +47,13 @@ void resume_shards(actors::node& owner, shard_no count, const engine::resume_sha
               else
                 resume_shards(owner, shard, {.time = time}, done);
             });
+}
+
+boost::json::object describe_stopped_backups(std::uint64_t member) {
+  return {{"node", member},
+          {"message", fmt::format("node {} took the backups, and is unreachable or was removed; "
+                                  "start a member with the option backup-to",
+                                  member)}};
 }
 
 } // namespace
@@ -116,8 +126,21 @@ void backup_service::maintain() {
     replicas_.close_abandoned_snapshots();
     if (continuous_)
       continuous_->poll();
+    else
+      check_responsible_member();
     guard.lock();
   }
+}
+
+/// @pre this node is a member without `backup-to`
+void backup_service::check_responsible_member() {
+  const auto member = responsible_member(node_);
+  if (!member)
+    return;
+  // The option was removed from this node on purpose.
+  if (*member == node_.id())
+    static_cast<void>(set_responsible_member(node_, 0));
+  lost_member_ = std::ranges::binary_search(replicas_.reachable_nodes(), *member) ? 0 : *member;
 }
 
 void backup_service::stop() {
@@ -258,6 +281,12 @@ result<boost::json::object> backup_service::describe() {
       break;
     }
   }
+  if (node_.cluster() && !*paused && !state.contains("continuous"))
+    check_responsible_member();
+  else
+    lost_member_ = 0;
+  if (const auto member = lost_member_.load(); member != 0)
+    state["stopped"] = describe_stopped_backups(member);
   const std::lock_guard guard{lock_};
   if (!task_.empty())
     state["task"] = task_;
@@ -266,10 +295,12 @@ result<boost::json::object> backup_service::describe() {
 
 void backup_service::resume(const std::function<void(result<bool>)>& done) {
   const auto paused = is_paused(node_);
-  if (paused && *paused)
-    resume_shards(node_, node_.shards(), {.time = actors::wall_ms()}, done);
-  else
-    done(paused);
+  if (!paused || !*paused)
+    return done(paused);
+  // The record names a member of the cluster that was backed up.
+  if (const auto ok = set_responsible_member(node_, 0); !ok)
+    return done(ok.error());
+  resume_shards(node_, node_.shards(), {.time = actors::wall_ms()}, done);
 }
 
 std::optional<backup_health> backup_service::health() const {

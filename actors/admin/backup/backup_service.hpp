@@ -45,6 +45,10 @@ public:
 
   std::optional<backup_health> health() const;
 
+  /// Whether the member that took the continuous backups is lost, and no other has taken over. It
+  /// does not block, and may be a minute old.
+  bool have_backups_stopped() const { return lost_member_ != 0; }
+
 private:
   /// Returns the fields that the result adds to the task.
   using task_body = std::function<result<boost::json::object>()>;
@@ -54,10 +58,12 @@ private:
   void finish_task(const result<boost::json::object>& outcome);
   std::string describe_continuous() const;
   void maintain();
+  void check_responsible_member();
 
   actors::node& node_;
   const config::node_options& options_;
   std::atomic<bool> stopping_{false};
+  std::atomic<std::uint64_t> lost_member_{0};
   mutable std::mutex lock_;
   std::condition_variable stopped_;
   std::shared_ptr<archive> continuous_target_;

@@ -1,5 +1,6 @@
 #include "actors/admin/backup/continuous_backup.hpp"
 
+#include "actors/admin/backup/responsible_member.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
 #include "runtime/base/log.hpp"
@@ -106,6 +107,9 @@ bool continuous_backup::is_responsible() {
       const auto state = replicas_.describe(node);
       is_first = !state || state->empty();
     }
+  // After a failure, the next check tries again.
+  if (is_first && node_.cluster())
+    static_cast<void>(set_responsible_member(node_, node_.id()));
   const std::lock_guard guard{lock_};
   if (!is_first)
     responsible_since_ = last_backup_time_ = 0;

@@ -129,6 +129,8 @@ void add_blobs(exposition& out, const blob_part& part) {
 }
 
 void add_backup_health(exposition& out, const sources& from) {
+  out.gauge("tutti_backup_stopped", "1 if the member that took the continuous backups is lost.")
+    .add(from.have_backups_stopped ? 1 : 0);
   if (!from.backup_age_ms)
     return;
   out.gauge("tutti_backup_age_seconds", "Age of the newest continuous backup.")

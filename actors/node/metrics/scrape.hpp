@@ -18,6 +18,7 @@ struct sources {
   std::int64_t backup_failures = 0;
   std::int64_t backup_lost_blobs = 0;
   std::int64_t backup_pending_blobs = 0;
+  bool have_backups_stopped = false; ///< on the other members
   bool is_paused = false;
 };
 

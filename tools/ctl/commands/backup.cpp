@@ -65,7 +65,10 @@ exit_code show_backup_status(const invocation& call) {
   const auto state = call.link().get("/api/v3/backups/status");
   if (!state)
     return report(call, state.error());
-  auto text = continuous_backup_text(member(*state, "continuous"));
+  const auto& stopped = member(*state, "stopped");
+  auto text = stopped.is_object()
+                ? "Continuous backup has stopped: " + one_line(text_of(stopped, "message")) + ".\n"
+                : continuous_backup_text(member(*state, "continuous"));
   if (const auto& task = member(*state, "task"); task.is_object()) {
     const auto failure = text_of(task, "error");
     text += "Latest task on this node: " + text_of(task, "kind") + " at "

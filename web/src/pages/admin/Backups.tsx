@@ -106,7 +106,7 @@ function BackupList({ from }: { from: string }) {
 export function Backups() {
   const isAdmin = useAllowed(['admin', 'cluster']);
   const status = useApi('/backups/status', { live: false, everyMs: 2000 });
-  const { continuous, task } = status.data ?? {};
+  const { continuous, stopped, task } = status.data ?? {};
   const from = useUrlQuery().from ?? continuous?.to ?? task?.to;
   const [isCreating, setCreating] = useState(false);
   return (
@@ -132,7 +132,13 @@ export function Backups() {
         <Loaded query={status}>
           {() => (
             <div className="form backup-status">
-              <Continuous status={continuous} />
+              {stopped ? (
+                <p>
+                  <State kind="fail">Continuous backup has stopped:</State> {stopped.message}.
+                </p>
+              ) : (
+                <Continuous status={continuous} />
+              )}
               {task && <LastTask task={task} />}
             </div>
           )}
