@@ -295,6 +295,32 @@ def test_a_limit_of_the_newest_rows_is_kept(tmp_path):
     assert Poller(sql.run, settings, connection).drain() == [{"id": 5}]
 
 
+@pytest.mark.parametrize("query", [
+    "select id from t where id > :cursor order by id desc limit 2",
+    "select id from t where id > :cursor order by at desc, -id limit 2",
+    "with newest as (select id from t where id > :cursor order by id desc limit 2) select * from newest order by id limit 10",
+    "select * from (select id from t order by 1 desc limit 2) x where id > :cursor"])
+def test_a_limit_warns_exactly_when_the_cursor_skips_rows(tmp_path, query):
+    database, connection = sqlite_database(tmp_path / "d.db", rows(1))
+    poller = Poller(sql.run, {"query": query, "cursor": "id", "start": 0, "lookback": 5}, connection)
+    poller.drain()
+    for count in (2, 3, 0, 1, 7, 2):
+        database.executemany("insert into t(at) values ('2026-01-05 00:00:00')", [()] * count)
+        report = poller.check()
+        assert (len(report["sent"]), bool(report["warning"])) == (min(count, 2), count > 2)
+
+
+@pytest.mark.parametrize("query", [
+    "select max(id) as id, sum(id) as total from (select id from t where id > :cursor order by id desc limit 2) x",
+    "with t2 as (select id from t where id > :cursor order by id desc limit 1) select (select id from t2) as id",
+    "select id from t where id > :cursor and id % 2 in (select id % 2 from t order by t.id desc limit 1)"])
+def test_a_limit_in_an_aggregate_or_lookup_does_not_warn(postgres, query):
+    postgres.psql("create table if not exists limited as select generate_series(1, 5) as id")
+    settings = {"query": query.replace("from t ", "from limited t "), "cursor": "id", "start": 0}
+    report = Poller(sql.run, settings, postgres.connection()).check()
+    assert (report["sent"][-1]["id"], report["warning"]) == (5, "")
+
+
 def test_one_large_transaction_is_sent(tmp_path):
     _, connection = sqlite_database(tmp_path / "d.db", rows(21_000))
     poller = Poller(sql.run, {"query": "select * from t where at > :cursor", "cursor": "at", "start": "2026-01-01 00:00:00"}, connection)

@@ -81,6 +81,24 @@ def test_a_query_continues_after_a_new_column_and_from_a_position(node, database
     source.delete()
 
 
+def test_rows_that_a_limit_skips_need_attention_and_can_be_sent_later(node, database):
+    settings = {"connection": "cursors", "query": "select id from t where id > :cursor order by id desc limit 1", "cursor": "id", "start": 0}
+    source = Source(node, "newest", sql=settings, **BEGINNING)
+    intended = Source(node, "intended", sql=settings | {"limited_rows": "skip"}, **BEGINNING)
+    assert source.events(1) == intended.events(1) == [{"id": 3}]
+    after_next_check(source)
+    messages = {item.get("source"): item["message"] for item in node.get("/attention")["elements"]}
+    assert "tutti source seek newest --to 0" in messages["newest"]
+    assert "intended" not in messages
+    assert "has skipped rows" in node.tutti("source", "test", "newest").stderr
+    source.push(sql=settings | {"query": settings["query"].replace("desc", "asc")}, **BEGINNING)
+    node.tutti("source", "seek", "newest", "--to", "0")
+    assert source.events(3) == [{"id": 3}, {"id": 1}, {"id": 2}]
+    assert "message" not in source.when(health="ok")
+    for each in (source, intended):
+        each.delete()
+
+
 def test_a_returning_row_is_sent_again_only_on_request(node, database):
     settings = {"connection": "cursors", "query": "select id from t where id = 3 and state = 'done'"}
     pushed = node.ok("POST", "/sources", {"source": {"signal": "once", "sql": settings}})

@@ -124,7 +124,8 @@ bool has_newer_source_settings(const model::source& definition) {
   const auto settings = engine::settings_of(definition);
   const auto is_set = [&](const char* name) { return settings.contains(name); };
   return model::is_built_in_source(definition.type)
-         && (std::ranges::any_of(std::array{"exclude", "max_reset", "returning_rows", "unreadable"},
+         && (std::ranges::any_of(std::array{"exclude", "limited_rows", "max_reset",
+                                            "returning_rows", "unreadable"},
                                  is_set)
              || is_webhook_preset(boost::json::value(settings)));
 }

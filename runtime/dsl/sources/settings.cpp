@@ -42,7 +42,7 @@ struct source_setting {
   std::int64_t most = 0;
 };
 
-constexpr std::array<source_setting, 28> source_settings{{
+constexpr std::array<source_setting, 29> source_settings{{
   {"webhook", "secret", source_value::secret, true},
   {"webhook", "verify", source_value::choice, false, "standard,hmac,bearer,github,stripe,slack"},
   {"webhook", "signature_header"},
@@ -65,6 +65,7 @@ constexpr std::array<source_setting, 28> source_settings{{
   {"sql", "start", source_value::scalar},
   {"sql", "lookback", source_value::distance},
   {"sql", "returning_rows", source_value::choice, false, "send,skip"},
+  {"sql", "limited_rows", source_value::choice, false, "warn,skip"},
   {"sql", "dataset"},
   {"iceberg", "table", source_value::string, true},
   {"iceberg,delta", "per", source_value::choice, false, "partition,commit"},
@@ -203,6 +204,7 @@ private:
     } else if (type == "sql") {
       forbid("start", "without cursor");
       forbid("lookback", "without cursor");
+      forbid("limited_rows", "without cursor");
     }
     if (is_set_to("verify", "hmac"))
       require("signature_header", " with verify: hmac");

@@ -108,6 +108,8 @@ struct commit_source {
   bool is_recurrence = false;
   /// The IDs of the messages that were decoded completely, also of those without an event.
   std::vector<std::string> decoded_ids{};
+  /// What needs attention although the check has succeeded. It continues "source [name] ...".
+  std::string warning{};
 
   template <class Self = commit_source>
   static constexpr auto fields() {
@@ -120,7 +122,8 @@ struct commit_source {
                       field(10, "dataset_name", &Self::dataset_name),
                       field(670, "pages", &Self::pages),
                       field(671, "is_recurrence", &Self::is_recurrence),
-                      field(672, "decoded_ids", &Self::decoded_ids));
+                      field(672, "decoded_ids", &Self::decoded_ids),
+                      field(673, "warning", &Self::warning));
   }
 };
 

@@ -27,9 +27,10 @@ constexpr std::int64_t source_test_events_max = 20;
 struct check_report_field {
   std::string_view name;
   boost::json::kind kind; ///< null: any
+  bool needs_pages = false;
 };
 
-constexpr std::array<check_report_field, 12> check_report_fields{{
+constexpr std::array<check_report_field, 13> check_report_fields{{
   {"check", boost::json::kind::string},
   {"events", boost::json::kind::array},
   {"messages", boost::json::kind::array},
@@ -40,8 +41,9 @@ constexpr std::array<check_report_field, 12> check_report_fields{{
   {"duration_ms", boost::json::kind::int64},
   {"dataset", boost::json::kind::object},
   {"error", boost::json::kind::string},
-  {"pages", boost::json::kind::object},
-  {"recurrence", boost::json::kind::bool_},
+  {"pages", boost::json::kind::object, true},
+  {"recurrence", boost::json::kind::bool_, true},
+  {"warning", boost::json::kind::string, true},
 }};
 
 /// Empty if there is none.
@@ -52,8 +54,7 @@ std::string check_report_violation(const boost::json::value& report, bool has_pa
     const auto* known = std::find_if(check_report_fields.begin(), check_report_fields.end(),
                                      [&](const auto& one) { return field.key() == one.name; });
     const auto& value = field.value();
-    if (known == check_report_fields.end()
-        || (!has_pages && (known->name == "pages" || known->name == "recurrence")))
+    if (known == check_report_fields.end() || (!has_pages && known->needs_pages))
       return fmt::format("unknown field [{}]", field.key_c_str());
     if (known->kind == boost::json::kind::null) {
       if (model::to_text(value).size() > source_cursor_bytes_max)
@@ -192,6 +193,7 @@ commit_source read_check_report(const source_check& check, const boost::json::va
     .dataset_namespace = scalar_at(report, "/dataset/namespace").substr(0, source_text_bytes_max),
     .dataset_name = scalar_at(report, "/dataset/name").substr(0, source_text_bytes_max)};
   out.is_recurrence = scalar_at(report, "/recurrence") == "true";
+  out.warning = scalar_at(report, "/warning").substr(0, source_text_bytes_max);
   source_decoder decoder{check.source.definition, restricts_params, out};
   for (const auto& event : list("events"))
     decoder.add_event(event);
@@ -236,6 +238,8 @@ boost::json::object test_json(const commit_source& found) {
                           {"lag", found.lag}};
   out["events"] = std::move(events);
   out["unreadable"] = std::move(unreadable);
+  if (!found.warning.empty())
+    out["warnings"].emplace_array().emplace_back("the source " + found.warning);
   if (!found.error.empty())
     out["error"] = found.error;
   return out;

@@ -147,6 +147,10 @@ status store_findings(source_state& source, const commit_source& found, const su
     out.rows.push_back({rows::source_cursor(signal), found.cursor});
   for (const auto& page : found.pages)
     out.rows.push_back({rows::source_page(signal, page.name), page.text});
+  if (!found.warning.empty()) {
+    source.status.warning = found.warning;
+    source.status.last_warning = ctx.now;
+  }
   return store_unreadable(source, found, ctx, out);
 }
 

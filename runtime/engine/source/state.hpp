@@ -78,6 +78,8 @@ struct source_status {
   /// The cursor before the first unreadable message that a full source has left in its Kafka topic.
   /// Empty if the source had no cursor then.
   std::optional<std::string> overflow_cursor{};
+  std::string warning{}; ///< the latest one of any check
+  time_ms last_warning = 0;
 
   template <class Self = source_status>
   static constexpr auto fields() {
@@ -97,7 +99,8 @@ struct source_status {
       field(674, "rejection_streak", &Self::rejection_streak),
       field(675, "rejection_count", &Self::rejection_count),
       field(676, "last_rejection", &Self::last_rejection),
-      field(677, "overflow_cursor", &Self::overflow_cursor));
+      field(677, "overflow_cursor", &Self::overflow_cursor), field(678, "warning", &Self::warning),
+      field(679, "last_warning", &Self::last_warning));
   }
 };
 

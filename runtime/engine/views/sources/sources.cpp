@@ -27,8 +27,8 @@ namespace tutti::engine::views {
 
 namespace {
 
-/// For this long, an unreadable message is a problem.
-constexpr std::int64_t unreadable_shown_ms = std::int64_t{24} * 3600 * 1000;
+/// For this long, an unreadable message or a warning is a problem.
+constexpr std::int64_t source_problem_shown_ms = std::int64_t{24} * 3600 * 1000;
 
 std::string last_good_check_text(const source_status& progress) {
   if (progress.last_success == 0)
@@ -198,7 +198,10 @@ std::optional<source_problem> problem_of(const source_view& source, time_ms now)
                                "source decode', or run 'tutti source discard'",
                                progress.kept.count),
                    progress.last_unreadable);
-  if (progress.last_unreadable > std::max(definition.modify_time, now - unreadable_shown_ms))
+  const auto shown_after = std::max(definition.modify_time, now - source_problem_shown_ms);
+  if (progress.last_warning > shown_after)
+    return problem(progress.warning, progress.last_warning);
+  if (progress.last_unreadable > shown_after)
     return problem(fmt::format("has skipped unreadable messages ({} in total)",
                                progress.unreadable_count),
                    progress.last_unreadable);

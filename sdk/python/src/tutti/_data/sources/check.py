@@ -64,6 +64,7 @@ class Findings:
         self.lag = 0  # the facts that were not added
         self.more = False
         self.is_recurrence = False  # The events are new even if their IDs are known.
+        self.warning = ""  # It continues "source [name] ...".
         self.events: list[dict[str, Any]] = []
         self.messages: list[dict[str, Any]] = []
         self.unreadable: list[dict[str, Any]] = []
@@ -124,7 +125,7 @@ class Findings:
                   "lag": lag, "more": self.more or lag > 0, "dataset": self.dataset}
         if self._check.pages is not None:
             backlog = self._backlog.pages(self.lag, is_recurrence=self.is_recurrence) if self._backlog else {}
-            report |= {"pages": self._pages | backlog, "recurrence": self.is_recurrence}
+            report |= {"pages": self._pages | backlog, "recurrence": self.is_recurrence, "warning": self.warning}
         return report
 
 

@@ -14,6 +14,7 @@ class Limit(NamedTuple):
     # It takes the first rows after :cursor. Any other limit selects rows, such as the newest ones or one for each group.
     is_page: bool
     order: str  # the column that the rows are first sorted by; empty for an expression
+    cuts_rows: bool  # It applies to the rows that the cursor moves over, and not to a value or a table that is looked up.
 
 
 def find_limits(tokens: Sequence[Token]) -> Iterator[Limit]:
@@ -26,8 +27,10 @@ def find_limits(tokens: Sequence[Token]) -> Iterator[Limit]:
         skips = any(words[index] == "offset" and _word(words, index + 1).isdecimal() and int(words[index + 1]) for index in own)
         for index in own:
             if (at := _count_after(words, index)) is not None:
-                is_page = is_table and ":cursor" in words[start:own[-1] + 1] and "desc" not in key and not skips
-                yield Limit(tokens[at], start == 0, is_page, key[0].strip('"`[]') if is_column else "")
+                reads_cursor = is_table and ":cursor" in words[start:own[-1] + 1]
+                is_page = reads_cursor and "desc" not in key and not skips
+                cuts_rows = reads_cursor or (is_table and words[start - 2] == "from")
+                yield Limit(tokens[at], start == 0, is_page, key[0].strip('"`[]') if is_column else "", cuts_rows)
 
 
 def _word(words: Sequence[str], index: int) -> str:

@@ -20,6 +20,8 @@ from tutti._data.table_names import tables_of
 
 _NO_LIMIT = 2**31 - 1
 _NEW_ROWS_PER_PAGE_MAX = 10_000
+# How far beyond a limit to look for skipped rows. Lifting the limit could read the whole table.
+_PROBED_ROWS = 1000
 # A time without a zone may be ahead of UTC by this much.
 _ZONE_OFFSET_MAX = dt.timedelta(hours=14)
 
@@ -53,7 +55,8 @@ class Query:
         self.tables = [".".join(name) for name in tables_of(statements, str, database.dialect).reads]
         limits = list(find_limits(self._statement.tokens)) if self.column else []
         self.has_inner_limit = not all(limit.is_outermost for limit in limits)
-        self._pages = sorted((limit for limit in limits if limit.is_page), key=lambda limit: -limit.size.start)
+        self._pages = [limit for limit in limits if limit.is_page]
+        self._selections = [limit for limit in limits if limit.cuts_rows and not limit.is_page]
         self.page_size = next((int(page.size.text) for page in self._pages if page.is_outermost and page.order == str(self.column).lower()), None)
 
     def rows(self, value: Any, size: int = _NO_LIMIT, *, looks_back: bool = True) -> Iterator[Row]:
@@ -61,6 +64,11 @@ class Query:
         if all(page.is_outermost for page in self._pages):
             return self._run(value, size, 1, looks_back=looks_back)
         return iter(self._completed_page(value, size, looks_back=looks_back))
+
+    def rows_beyond_limits(self, value: Any) -> Iterator[Row]:
+        """The result with higher values for the limits that `rows` leaves alone. Empty if there are none."""
+        counts = [(limit.size, int(limit.size.text) + _PROBED_ROWS) for limit in self._selections]
+        return self._run_with_limits(value, counts) if counts else iter(())
 
     def _completed_page(self, value: Any, size: int, *, looks_back: bool) -> list[Row]:
         """The limit of a subquery may cut rows with one value apart, or be used up by rows that were sent. Larger limits find the rest.
@@ -83,11 +91,14 @@ class Query:
             count, scale = len(page), scale * 2 if is_ordered and len(page) > count else _NO_LIMIT
 
     def _run(self, value: Any, size: int, inner_scale: int, *, looks_back: bool) -> Iterator[Row]:
+        counts = [(page.size, size if page.is_outermost else int(page.size.text) * inner_scale) for page in self._pages]
+        return self._run_with_limits(self._look_back(value) if looks_back else value, counts)
+
+    def _run_with_limits(self, bound: Any, counts: list[tuple[scanner.Token, int]]) -> Iterator[Row]:
         text = self._statement.text
-        for count, is_outermost, *_ in self._pages:
-            text = f"{text[:count.start]}{size if is_outermost else min(int(count.text) * inner_scale, _NO_LIMIT)}{text[count.end:]}"
-        (statement,) = scanner.split(text, self._database.dialect) if self._pages else (self._statement,)
-        bound = self._look_back(value) if looks_back else value
+        for token, count in sorted(counts, key=lambda each: -each[0].start):
+            text = f"{text[:token.start]}{min(count, _NO_LIMIT)}{text[token.end:]}"
+        (statement,) = scanner.split(text, self._database.dialect) if counts else (self._statement,)
         result = self._database.run(statement, binding.Bindings({"cursor": bound} if self.column else {}))
         names = self.columns = [each.name for each in result.columns]
         if len(set(names)) < len(names):

@@ -58,7 +58,11 @@ def run(check: Check) -> Findings:
         text = digest([check.settings["query"]])
         cursor.is_caught_up &= cursor.query == text
         findings.is_recurrence = cursor.is_caught_up and check.settings.get("returning_rows") == "send"
+        previous = cursor.value
         known = _report_new_rows(check, query, cursor, before, findings)
+        if cursor.value != previous and check.settings.get("limited_rows") != "skip" and _has_skipped_rows(query, previous, cursor.value, known):
+            findings.warning = (f"has skipped rows that the limit of its query cut off. To send them, use ORDER BY {query.column} ASC and run "
+                                f"'{check.seek_command(previous)}'. To keep skipping them, set limited_rows to skip")
     if check.pages is not None:
         store_seen(findings, [name for name in before if name in known] + [name for name in known if name not in before])
     findings.cursor = dataclasses.asdict(dataclasses.replace(
@@ -211,6 +215,17 @@ def _report_new_rows(check: Check, query: Query, cursor: Cursor, before: dict[st
     has_advanced = query.column and _advance(cursor, max(complete, key=lambda row: row.position, default=None))
     findings.more = first_left is not None or bool(has_advanced and query.has_inner_limit)
     return known
+
+
+def _has_skipped_rows(query: Query, previous: Any, value: Any, known: dict[str, None]) -> bool:
+    """Whether the cursor has just passed rows that the query returns with higher limits."""
+    try:
+        were_sent = {row.digest in known for row in query.rows_beyond_limits(previous)
+                     if is_after(row.position, previous) and not is_after(row.position, value)}
+    except Exception:  # It is not the user's query that has failed. For example, a subquery may have to return one row.
+        return False
+    # If no row is the same, the query aggregates the limited rows.
+    return were_sent == {True, False}
 
 
 def _remember(check: Check, known: dict[str, None], row: Row) -> None:
