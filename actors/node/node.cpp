@@ -354,8 +354,7 @@ void node::start_pool(executor_deps& work) {
                .credentials = credentials_,
                .post = std::bind_front(&pool_handle::post, pool_)};
   work.pool.allows_relay = [this] {
-    return options_.step_server.empty()
-           && (!cluster_ || cluster_->protocol() >= engine::protocol_5);
+    return !cluster_ || cluster_->protocol() >= engine::protocol_5;
   };
   if (!cluster_)
     return;

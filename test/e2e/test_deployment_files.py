@@ -28,8 +28,17 @@ def test_the_chart_configures_members_and_executors():
     assert 'role = "executor"' in configuration(pod_environment(rendered, "Deployment"))
 
 
-def test_the_relay_replaces_the_service_for_steps():
-    assert "TUTTI_STEP_SERVER" not in pod_environment(manifests("executors.options.step-relay=true"), "Deployment")
+@pytest.mark.parametrize(("bootstrap", "options", "server"), [
+    (True, {}, None),
+    (True, {"step-relay": False}, "http://tutti.default.svc:8080"),
+    (True, {"step-server": "https://tutti.example.com"}, "https://tutti.example.com"),
+    (False, {}, "http://tutti.default.svc:8080"),
+    (False, {"step-relay": True}, None)])
+def test_steps_get_either_the_relay_or_a_server(bootstrap, options, server):
+    rendered = manifests({"bootstrap": {"enabled": bootstrap}, "blobStore": "database", "executors": {"options": options}})
+    environment = pod_environment(rendered, "Deployment")
+    assert environment.get("TUTTI_STEP_SERVER") == server
+    assert ("step-relay = true" in configuration(environment).splitlines()) == (server is None)
 
 
 def test_without_executors_the_members_run_steps():

@@ -29,11 +29,14 @@ def secured_member(tmp_path: pathlib.Path) -> Iterator[Node]:
     node.stop()
 
 
-def test_the_server_of_a_step_is_its_member_unless_the_executor_has_step_relay(member: Node, tmp_path: pathlib.Path) -> None:
+@pytest.mark.parametrize("step_server", ["", "http://tutti.example.com"])
+def test_the_member_names_the_server_of_a_step_unless_the_executor_has_step_relay(start_node: Callable[..., Node], tmp_path: pathlib.Path,
+                                                                                  step_server: str) -> None:
+    member = start_node("--shards", 1, *executor_port(), *(("--step-server", step_server) if step_server else ()))
     step = job(f'echo $TUTTI_SERVER $TUTTI_RELAY_URL; {BIN}/tutti --server "$TUTTI_RELAY_URL" executor list > /dev/null')
     with running_executor(tmp_path / "executor", [member]):
         server, relay = Run(member, step).succeeded().log().split()
-    assert server == member.url != relay
+    assert server == (step_server or member.url) != relay
     eventually(lambda: not connected(member))
     with running_executor(tmp_path / "executor", [member], "--step-relay"):
         server, relay = Run(member, step).succeeded().log().split()

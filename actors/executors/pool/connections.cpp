@@ -136,7 +136,7 @@ void executor_pool::deliver_with_credentials(pool::frame frame) {
                                      .order = run.order.job.credentials,
                                      .is_local = true};
   auto& source = *deps_.credentials;
-  // A pod may have no route to `step-server`.
+  // A pod may have no other route to the API.
   run.credentials.allows_relay = slots_.find(frame.executor)->is_pod
                                  || (deps_.allows_relay && deps_.allows_relay());
   if (const auto defaults = source.is_needed(request.order) ? std::nullopt

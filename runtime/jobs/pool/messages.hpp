@@ -136,8 +136,7 @@ struct job_credentials {
   ordered_map<std::string> defaults{};
   std::string failure{};
   std::string failure_reason{};
-  /// All members serve `api_call`, and none names a `step-server`, so the step may reach the API
-  /// through its executor.
+  /// All members serve `api_call`, so the step may reach the API through its executor.
   bool allows_relay = false;
 
   template <class Self = job_credentials>

@@ -14,6 +14,10 @@
   "drain-timeout" (printf "%ds" (int $pool.drainSeconds))
   "drain-stops-steps" true
   "sandbox" "off") $pool.options }}
+{{- /* Values from before bootstrap keep the Service, because their steps may pass its URL to other pods. */}}
+{{- if and ($root.Values.bootstrap).enabled (not (hasKey $pool.options "step-relay")) (not (hasKey $pool.options "step-server")) }}
+{{- $_ := set $options "step-relay" true }}
+{{- end }}
 {{- if and (eq (toString (get $options "step-relay")) "true") (not (hasKey $pool.options "step-server")) }}
 {{- $_ := unset $options "step-server" }}
 {{- end }}
