@@ -31,9 +31,10 @@ class Driver(Database):
         try:
             url = sqlalchemy.make_url(connection.url).set(**{name: str(options.pop(name)) for name in ("username", "password") if name in options})
             if url.get_backend_name() in ("sqlite", "duckdb") and url.database:
-                database_file.check_persistent(url.database, f"connection {connection.name}")
+                path = url.database.removeprefix("file:") if "uri" in url.query else url.database
+                database_file.check_persistent(path, f"connection {connection.name}")
                 if not read_only:
-                    database_file.check_outlives_pod(url.database, f"connection {connection.name}")
+                    database_file.check_outlives_pod(path, f"connection {connection.name}")
             engine = sqlalchemy.create_engine(url, connect_args=options, poolclass=sqlalchemy.NullPool)
             self.native = engine.connect()
         except (ImportError, sqlalchemy.exc.NoSuchModuleError) as error:
