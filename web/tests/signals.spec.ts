@@ -55,3 +55,19 @@ test('a stale partition is shown, and refreshed by a rerun', async ({ page, node
   await page.getByRole('button', { name: 'Close' }).click();
   await expect(partitions).toContainText('Present');
 });
+
+test('a rollup that ran early shows how many partitions it lacks', async ({ page, node }) => {
+  await node.call('POST', '/signal-declarations', {
+    signal: { name: 'sig/hours', partitions: { hour: 'hourly' } },
+  });
+  await node.push(
+    'workflow: {id: sig_days, owner: sig, day: "20260105", start_on: {sig/hours: {hour: {within: $day}}}, jobs: [{job: {id: a, type: noop, announce: {sig/days: {day: $day}}}}]}',
+  );
+  await node.start('sig_days');
+  await node.ended('sig_days', 1);
+  await node.call('POST', '/signals', { name: 'sig/hours', params: { hour: '2026-01-05T07' } });
+  await page.goto('/s/sig/days');
+  await expect(page.getByRole('region', { name: 'Partitions' })).toContainText(
+    'sig/hours has 1 of 24',
+  );
+});

@@ -29,7 +29,7 @@ function declarationText({ partitions, timezone, freshness }: SignalDeclaration)
     .join(', ');
 }
 
-function detailsText({ parts, causes = [] }: Partition) {
+function detailsText({ parts, causes = [], partial_input }: Partition) {
   const items = parts?.items ?? [];
   const named = items
     .slice(0, PARTS_NAMED_MAX)
@@ -40,6 +40,7 @@ function detailsText({ parts, causes = [] }: Partition) {
     ...causes.map(
       (cause) => `${cause.signal} ${paramsText(cause)} is ${cause.upstream ? 'stale' : 'newer'}`,
     ),
+    partial_input,
   ]
     .filter(Boolean)
     .join('; ');
