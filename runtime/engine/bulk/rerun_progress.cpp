@@ -131,7 +131,19 @@ result<rerun_progress::step> rerun_progress::next(const shard_reader& shards,
 void rerun_progress::await(const work_key& key) {
   tally_.is_settled = false;
   if (auto id = key.id(); std::ranges::count(awaited_, id, &awaited_key::id) == 0)
-    awaited_.push_back({.id = std::move(id), .label = key.text()});
+    awaited_.push_back({.id = std::move(id), .label = key.text(), .series = key.series});
+}
+
+/// With `depends_on_past`, the run of an earlier key will make this one stale. The later keys have
+/// to wait for its rerun, because each gets only one.
+void rerun_progress::hold_later_keys(const key_record& record) {
+  if (record.past_position == 0 || !record.success || record.is_at_work())
+    return;
+  const auto id = record.key.id();
+  if (std::ranges::any_of(awaited_, [&](const awaited_key& other) {
+        return other.series == record.key.series && other.id < id;
+      }))
+    tally_.held_series.insert(record.key.series);
 }
 
 bool rerun_progress::visit(const swept_key& key, const bulk_action& action) {
@@ -151,7 +163,8 @@ bool rerun_progress::visit(const swept_key& key, const bulk_action& action) {
   }
   if (key.need == key_need::none && !(is_own && state.has_failed()) && !record.is_busy())
     return false;
-  if (state.expects_trigger || state.awaits_producers) {
+  if (state.expects_trigger || state.awaits_producers
+      || tally_.held_series.contains(record.key.series)) {
     tally_.has_waited = true;
     return false;
   }
@@ -183,8 +196,10 @@ rerun_keys rerun_progress::sweep_on(views::survey::reader& read, const bulk_acti
         sweep_.rewind_to(keys[i - 1]);
         return command;
       }
-      if (!visit(key, action))
+      if (!visit(key, action)) {
+        hold_later_keys(key.state->record);
         continue;
+      }
       const auto& started = key.state->record.key;
       if (key.time)
         command.times.push_back(*key.time);

@@ -41,6 +41,7 @@ private:
   struct tally {
     bool is_settled = true; ///< no key was started or is still at work
     bool has_waited = false;
+    std::set<std::string> held_series{};
     std::int64_t started_count = 0;
     std::vector<std::int64_t> instances{};
     std::int64_t remaining_count = 0;
@@ -50,12 +51,14 @@ private:
   struct awaited_key {
     std::string id{};
     std::string label{};
+    std::string series;
   };
 
   result<std::optional<bulk_item_status>> wait_for_turn(const shard_reader& shards,
                                                         const bulk_action& action,
                                                         const bulk_item& item, time_ms now) const;
   void await(const work_key& key);
+  void hold_later_keys(const key_record& record);
   /// Returns whether the key is to be started now.
   bool visit(const swept_key& key, const bulk_action& action);
   rerun_keys sweep_on(views::survey::reader& read, const bulk_action& action, std::size_t limit,

@@ -63,14 +63,15 @@ std::string rows::key_link(std::string_view workflow_id, key_row kind, std::stri
   return key_row_builder(workflow_id, kind).text(key).text(other.workflow_id).text(other.key).key;
 }
 
-std::string rows::key_chain_prefix(std::string_view workflow_id, const work_key& key) {
-  return key_row_builder(workflow_id, key_row::chain)
+std::string rows::key_chain_prefix(std::string_view workflow_id, const work_key& key,
+                                   key_row kind) {
+  return key_row_builder(workflow_id, kind)
     .text(key.kind == key_kind::sequence ? "#" : key.series)
     .key;
 }
 
-std::string rows::key_chain(std::string_view workflow_id, const key_record& record) {
-  return key_chain_prefix(workflow_id, record.key) + first_key_id(record.past_position)
+std::string rows::key_chain(std::string_view workflow_id, const key_record& record, key_row kind) {
+  return key_chain_prefix(workflow_id, record.key, kind) + first_key_id(record.past_position)
          + record.key.id();
 }
 

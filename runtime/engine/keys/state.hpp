@@ -6,6 +6,7 @@
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/model/signals/run_interval.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -82,10 +83,23 @@ struct key_run {
   }
 };
 
+/// Whether a step with `depends_on_past` has built on the latest result of the key before.
+enum class past_basis : std::uint8_t {
+  none = 0, ///< it has not been executed
+  current = 1,
+  outdated = 2,
+  renewing = 3, ///< it was outdated, and has started again
+};
+
 struct key_step {
   past_state state = past_state::open;
   std::int64_t instance_id = 0; ///< that has set the state; 0 = the step has never started
   std::int64_t run_id = 0;
+  past_basis basis = past_basis::none;
+
+  bool is_outdated() const {
+    return basis == past_basis::outdated || basis == past_basis::renewing;
+  }
 
   bool operator==(const key_step&) const = default;
 
@@ -93,7 +107,7 @@ struct key_step {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "state", &Self::state), field(2, "instance_id", &Self::instance_id),
-                      field(3, "run_id", &Self::run_id));
+                      field(3, "run_id", &Self::run_id), field(4, "basis", &Self::basis));
   }
 };
 
@@ -134,6 +148,12 @@ struct run_inputs {
 
   std::vector<run_input> all{};
   bool is_incomplete = false; ///< further ones were beyond the limits
+
+  /// The instance has inputs, and has never left the queue with them.
+  bool is_unread() const {
+    return !all.empty()
+           && std::ranges::all_of(all, [](const auto& input) { return input.read_time == 0; });
+  }
 
   bool operator==(const run_inputs&) const = default;
 
@@ -202,6 +222,8 @@ struct key_record {
 
   ordered_map<std::int64_t> offered{}; ///< by signal, the newest event of any offer
   std::optional<pending_start> pending{};
+  /// It has the events of `key_request`, and has not succeeded with them; 0 = none.
+  std::int64_t open_events_instance = 0;
   key_links links{};
 
   time_ms past_position = 0; ///< in `rows::key_chain`; 0 = it is in no chain
@@ -210,9 +232,18 @@ struct key_record {
   bool may_follow_gap = false;
   ordered_map<key_step> steps{};
   std::vector<check_past_step> waiters{}; ///< steps of later keys
+  /// The text of an earlier key that has completed a step after this one had started it, and when.
+  std::string changed_past{};
+  time_ms changed_past_time = 0;
 
   std::int64_t rerun_action = 0; ///< the latest bulk action that has started it
   std::int64_t rerun_instance = 0;
+
+  bool has_offers() const { return pending || !offered.empty(); }
+
+  bool has_outdated_step() const {
+    return std::ranges::any_of(steps, [](const auto& step) { return step.second.is_outdated(); });
+  }
 
   bool has_live_start() const { return pending && pending->kind == pending_kind::live; }
 
@@ -247,11 +278,14 @@ struct key_record {
       field(23, "rerun_action", &Self::rerun_action),
       field(24, "rerun_instance", &Self::rerun_instance),
       field(30, "may_follow_gap", &Self::may_follow_gap),
-      field(40, "is_dated_by_inputs", &Self::is_dated_by_inputs));
+      field(40, "is_dated_by_inputs", &Self::is_dated_by_inputs),
+      field(41, "open_events_instance", &Self::open_events_instance),
+      field(42, "changed_past", &Self::changed_past),
+      field(43, "changed_past_time", &Self::changed_past_time));
   }
 };
 
-/// The params and events of the latest start of a key, if it had any besides RUN_TS.
+/// The params of the latest start of a key besides RUN_TS, and the latest events that a run got.
 struct key_request {
   model::param_map run_params{};
   std::optional<run_signals> signals{};
@@ -274,6 +308,7 @@ enum class key_row : char {
   hold = 'h',     ///< by key and producer: `producer_changed`
   consumer = 'c', ///< by key and consumer: `key_ref`
   chain = 's',    ///< by series, position and key: the key; the order of `depends_on_past`
+  outdated = 'u', ///< like `chain`, for the keys that have an outdated step
   due = 'd',      ///< by time and key: the key
   inputs = 'n',   ///< by instance: `run_inputs`, for as long as the instance exists
   instance = 'i', ///< by instance: its key, once retention has removed it
@@ -286,8 +321,10 @@ std::string key_prefix(std::string_view workflow_id, key_row kind);
 std::string of_key(std::string_view workflow_id, key_row kind, std::string_view key);
 std::string key_link(std::string_view workflow_id, key_row kind, std::string_view key,
                      const key_ref& other);
-std::string key_chain_prefix(std::string_view workflow_id, const work_key& key);
-std::string key_chain(std::string_view workflow_id, const key_record& record);
+std::string key_chain_prefix(std::string_view workflow_id, const work_key& key,
+                             key_row kind = key_row::chain);
+std::string key_chain(std::string_view workflow_id, const key_record& record,
+                      key_row kind = key_row::chain);
 std::string key_due(std::string_view workflow_id, time_ms time, std::string_view key);
 /// For `inputs` and `instance`.
 std::string of_instance(std::string_view workflow_id, key_row kind, std::int64_t instance);

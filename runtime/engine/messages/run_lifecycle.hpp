@@ -60,15 +60,17 @@ struct launch_run {
   static constexpr message_traits traits{.name = "launch_run", .protocol = 1};
 
   std::int64_t dequeued_at = 0;
-  /// Of `start_on`, if newer events were merged into the run while it was queued.
+  /// Of `start_on`, if the key has events that the run was not created with.
   std::optional<run_signals> signals{};
   std::optional<ordered_map<std::int64_t>> signal_ids{};
+  bool keeps_events = false; ///< `signals` adds to the events that the run has
 
   template <class self = launch_run>
   static constexpr auto fields() {
     return field_list(model::field(1, "dequeued_at", &self::dequeued_at),
                       model::field(650, "signals", &self::signals),
-                      model::field(651, "signal_ids", &self::signal_ids));
+                      model::field(651, "signal_ids", &self::signal_ids),
+                      model::field(652, "keeps_events", &self::keeps_events));
   }
 };
 

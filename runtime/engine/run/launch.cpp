@@ -1,3 +1,4 @@
+#include "runtime/engine/keys/merged_events.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
@@ -76,7 +77,8 @@ status run_processor::on(const create_run& x) {
 status run_processor::on(const launch_run& request) {
   if (!mem_.run)
     return not_here_yet();
-  if (mem_.state.launched || over())
+  // A run that was stopped meanwhile still takes the events, for its restart.
+  if (mem_.state.launched || (over() && !request.signals))
     return unit{};
   if (mem_.run->spec.single_step) {
     const auto stored = load_run_spec(mem_.id, *ctx_.rows);
@@ -86,13 +88,14 @@ status run_processor::on(const launch_run& request) {
   // No step has read the spec yet, and the params of a workflow cannot read events.
   if (request.signals) {
     auto spec = mem_.run->spec;
-    spec.signals = request.signals;
-    if (spec.initiator.signal_id_map)
-      spec.initiator.signal_id_map = request.signal_ids;
+    apply_launch_events(spec, request);
     write_row(rows::run_spec(spec.workflow_id, spec.instance_id, spec.run_id), spec);
     mem_.run = std::make_shared<const run_context>(std::move(spec), mem_.run->workflow, nullptr);
   }
-  begin();
+  if (over())
+    out_.at_rest = true;
+  else
+    begin();
   return unit{};
 }
 

@@ -6,7 +6,6 @@
 #include "runtime/engine/keys/intervals.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/workflow/processor.hpp"
-#include "runtime/model/json.hpp"
 
 #include <algorithm>
 
@@ -25,17 +24,16 @@ bool has_past_step(const model::workflow& definition) {
                              [](const model::step& step) { return step.depends_on_past == true; });
 }
 
-/// The server does not see the code in a bundle. That code is assumed to read events, except when
-/// the latest instance is restarted, which is how `tutti partitions --rerun` repairs a key.
-bool may_read_run_events(const model::workflow& definition, const key_record& record,
-                         const key_run& run) {
-  const auto text = model::json_text(definition);
-  const auto has = [&](std::string_view part) { return text.find(part) != std::string::npos; };
-  const auto restarts = [&](const std::optional<key_run>& latest) {
-    return latest && latest->instance_id == run.instance_id;
-  };
-  return has("TUTTI_EVENTS") || has("tutti.events(")
-         || (has(R"("bundle":)") && !restarts(record.last) && !restarts(record.success));
+/// Whether a restart has changed the built-in dates. With `start_on`, the previous run may have
+/// its day from a date key instead.
+bool has_moved_dates(const run_spec& spec, const run_summary& summary, const run_summary& previous,
+                     const model::workflow& definition) {
+  if (summary.run_ts != previous.run_ts)
+    return summary.day != previous.day || spec.run_params.contains("RUN_TS");
+  return summary.day != previous.day
+         && (!uses_start_on(definition) || has_requested_date(spec.run_params)
+             || (spec.restart && spec.restart->restart_params
+                 && has_requested_date(*spec.restart->restart_params)));
 }
 
 bool has_one_time_trigger(const model::workflow& definition) {
@@ -199,12 +197,18 @@ status workflow_processor::assign_restart_key(const run_spec& spec, run_summary&
   summary.past_key = keys_.find((*previous)->past_key) ? (*previous)->past_key : std::string{};
   summary.has_inputs = (*previous)->has_inputs;
   if (auto* before = keys_.find((*previous)->key)) {
-    const auto has_moved = summary.day != (*previous)->day
-                           || (summary.run_ts != (*previous)->run_ts
-                               && spec.run_params.contains("RUN_TS"));
+    // An instance that has never left the queue has no steps to keep.
+    if (summary.is_partial && !(*previous)->is_partial
+        && inputs_of(spec.instance_id, summary).is_unread())
+      summary.is_partial = false;
+    const auto has_moved = has_moved_dates(spec, summary, **previous, definition);
     const auto key = key_rule{definition}.restarted_key(before->key, spec.run_params,
                                                         has_moved ? summary.day : 0);
     summary.key = key.id();
+    if (key.kind == key_kind::day && key.time != before->key.time)
+      summary.day = key.time / 86'400'000;
+    else if (!has_moved)
+      summary.day = (*previous)->day;
     if (key != before->key)
       move_instance(*before, keys_.find_or_add(key), spec, summary, definition);
   }
@@ -244,6 +248,8 @@ void workflow_processor::keep_request(key_record& record, const run_spec& spec,
                       .signals = spec.signals,
                       .runtime_tags = spec.runtime_tags};
   request.run_params.erase("RUN_TS");
+  if (!record.offered.empty() && starting_key_ != &record && !is_migrating_)
+    request.signals = kept_request(record).signals;
   const auto has_request = !request.run_params.empty() || request.signals || request.runtime_tags;
   if (has_request || record.has_request)
     keys_.put(key_row_of(key_row::request, record),
@@ -295,8 +301,7 @@ status workflow_processor::on(const report_step& report) {
   auto& summary = **found;
   auto* past = keys_.find(summary.past_key.empty() ? summary.key : summary.past_key);
   if (past && !report.step_id.empty())
-    past->steps.set(report.step_id,
-                    {.state = report.state, .instance_id = run.first, .run_id = run.second});
+    record_past_step(*past, report);
   if (summary.key.empty() || report.inputs.empty())
     return unit{};
   const auto before = inputs_of(run.first, summary);
@@ -341,22 +346,19 @@ void workflow_processor::follow_key_runs() {
       if (!is_unfinished(state))
         record_key_end(*record, entry,
                        key == &summary.key ? inputs_of(run.first, summary) : run_inputs{});
+      if (state == time_state::succeeded)
+        settle_past(*record, summary.version_id);
     }
   }
 }
 
-/// The run reads its inputs from now on, so it covers the events that have been offered. A run
-/// that reads the events themselves covers only those that it was started for.
+/// The run reads its inputs from now on. It covers the offered events only if it has got them.
 void workflow_processor::record_key_launch(key_record& record, const key_run& run,
                                            run_summary& summary) {
-  const auto may_lack_events = record.pending ? record.pending->instance_id != run.instance_id
-                                              : run.run_id > 1 && !record.offered.empty();
-  auto lacks_events = false;
-  if (may_lack_events) {
-    const auto definition = definition_of(summary.version_id);
-    lacks_events = !definition || may_read_run_events((*definition)->workflow, record, run);
-  }
-  const auto reads_again = !run.is_partial && !lacks_events;
+  const auto is_own = record.pending && record.pending->instance_id == run.instance_id;
+  const auto reads_again = !run.is_partial
+                           && (is_own || !record.has_offers()
+                               || covering_runs_.contains({run.instance_id, run.run_id}));
   auto inputs = inputs_of(run.instance_id, summary);
   if (!run.is_partial)
     std::erase_if(inputs.all, [](const run_input& input) { return !input.is_trigger; });
@@ -370,8 +372,7 @@ void workflow_processor::record_key_launch(key_record& record, const key_run& ru
   if (!reads_again)
     return;
   record.launch_time = ctx_.now;
-  if (record.pending
-      && (!record.has_live_start() || record.pending->instance_id == run.instance_id))
+  if (is_own)
     record.pending.reset();
 }
 
@@ -393,6 +394,8 @@ void workflow_processor::record_key_end(key_record& record, const key_run& run, 
   if (run.state != time_state::succeeded || !replaces(record.success))
     return;
   record.success = run;
+  if (record.open_events_instance == run.instance_id)
+    record.open_events_instance = 0;
   record.inputs = std::move(inputs);
   if (record.interval && !mem_.state.keys.gaps.empty()) {
     fill_gaps(mem_.state.keys, record.key.series, *record.interval);

@@ -1,6 +1,7 @@
 /// Starts the runs of `start_on` and of reruns. A key has at most one start that has not left the
 /// queue, and later events are merged into it.
 
+#include "runtime/engine/keys/merged_events.hpp"
 #include "runtime/engine/keys/missing_times.hpp"
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/trigger/key_params.hpp"
@@ -11,7 +12,6 @@
 
 #include <algorithm>
 #include <map>
-#include <tuple>
 
 namespace tutti::engine {
 
@@ -24,36 +24,6 @@ constexpr time_ms producer_stream_wait_ms = 600'000;
 /// workflow, or only a part.
 constexpr time_ms complete_producer_wait_ms = 60'000;
 constexpr time_ms partial_producer_wait_ms = 3'600'000;
-
-void merge_events(run_signals& signals, const run_signals& earlier) {
-  auto& events = signals.events;
-  const auto name = [](const signal_event_ref& event) {
-    return std::tie(event.name, event.seq_id);
-  };
-  events.insert(events.end(), earlier.events.begin(), earlier.events.end());
-  std::ranges::sort(events, {}, name);
-  events.erase(std::ranges::unique(events, {}, name).begin(), events.end());
-  if (earlier.has_omitted_events || events.size() > merged_events_max)
-    signals.has_omitted_events = true;
-  while (events.size() > merged_events_max) {
-    // The signal with the most events gives up its oldest, so that each keeps its newest.
-    std::map<std::string, std::size_t> counts;
-    for (const auto& event : events)
-      ++counts[event.name];
-    const auto most = std::ranges::max_element(counts, {}, [](const auto& x) { return x.second; });
-    const auto first = std::ranges::find(events, most->first, &signal_event_ref::name);
-    const auto surplus = std::min(events.size() - merged_events_max, most->second / 2 + 1);
-    events.erase(first, first + static_cast<std::ptrdiff_t>(surplus));
-  }
-}
-
-/// Adds the events of a run that did not succeed, except those of signals that are no longer read.
-void inherit_events(run_signals& signals, run_signals unprocessed) {
-  std::erase_if(unprocessed.events, [&](const signal_event_ref& event) {
-    return std::ranges::count(signals.events, event.name, &signal_event_ref::name) == 0;
-  });
-  merge_events(signals, unprocessed);
-}
 
 bool is_new_event(const key_record& record, const signal_event_ref& event) {
   const auto* offered = record.offered.find(event.name);
@@ -124,8 +94,8 @@ status workflow_processor::on(const offer_key& offer) {
     follow_producers(record, events, kind == pending_kind::live);
   for (const auto& event : events)
     record.offered[event.name] = std::max(record.offered[event.name], event.seq_id);
-  // A run that another start has caused may have read these events already.
-  if (is_missed && !record.pending && offer.event_time < record.launch_time)
+  if (is_missed && !record.pending && offer.event_time < record.launch_time
+      && !has_run_without(record, offer))
     return unit{};
   store_offer(record, offer.start, kind);
   return start_key(record);
@@ -141,7 +111,9 @@ void workflow_processor::add_replaced_events(const work_key& key, offer_key offe
   auto& record = keys_.find_or_add(key);
   auto& events = offer.start.signals->events;
   std::erase_if(events, [&](const auto& event) { return !is_new_event(record, event); });
-  if (events.empty() || (offer.event_time != 0 && offer.event_time < record.launch_time))
+  if (events.empty()
+      || (offer.event_time != 0 && offer.event_time < record.launch_time
+          && !has_run_without(record, offer)))
     return;
   const auto row = key_row_of(key_row::offer, record);
   auto stored = record.pending ? keys_.read<start_run>(row) : std::nullopt;
@@ -163,7 +135,8 @@ void workflow_processor::merge_earlier_offer(key_record& record, const offer_key
   if (offer.start.request.initiator.signal_id_map && record.pending->instance_id == 0
       && stored->request.initiator.signal_id_map == offer.start.request.initiator.signal_id_map)
     other = *std::exchange(*stored, offer.start).signals;
-  else if (offer.event_time <= record.launch_time || stored->signals->has_omitted_events)
+  else if ((offer.event_time <= record.launch_time && !has_run_without(record, offer))
+           || stored->signals->has_omitted_events)
     return;
   merge_events(*stored->signals, other);
   keys_.put(row, model::encode(*stored));
@@ -250,12 +223,9 @@ status workflow_processor::start_key(key_record& record) {
   if (!request)
     return keys_.failure().value_or(
       error{ec::corrupt, "a pending key of workflow [" + state.workflow_id + "] has no request"});
-  if (request->signals && record.last && record.last->state != time_state::succeeded) {
-    auto last = keys_.read<key_request>(key_row_of(key_row::request, record));
-    if (last && last->signals) {
-      inherit_events(*request->signals, std::move(*last->signals));
-      keys_.put(row, model::encode(*request));
-    }
+  if (request->signals && record.open_events_instance != 0) {
+    inherit_events(record, *request->signals);
+    keys_.put(row, model::encode(*request));
   }
   const auto before = state.latest_instance_id;
   starting_key_ = &record;
@@ -270,29 +240,12 @@ status workflow_processor::start_key(key_record& record) {
     record.pending.reset();
   } else {
     record.pending->instance_id = state.latest_instance_id;
+    if (request->signals && !record.offered.empty())
+      record.open_events_instance = state.latest_instance_id;
     if (record.pending->is_rerun)
       record.rerun_instance = state.latest_instance_id;
   }
   return started;
-}
-
-/// A queued run gets the events that were merged into it, and so does its rerun.
-launch_run workflow_processor::launch_request(run_ref run, const run_summary& summary) {
-  launch_run request{.dequeued_at = ctx_.now};
-  const auto* record = keys_.find(summary.key);
-  if (!record || !record->pending || record->pending->instance_id != run.first
-      || !record->pending->has_newer_events)
-    return request;
-  if (auto offer = keys_.read<start_run>(key_row_of(key_row::offer, *record))) {
-    request.signals = std::move(offer->signals);
-    request.signal_ids = std::move(offer->request.initiator.signal_id_map);
-    const auto row = key_row_of(key_row::request, *record);
-    if (auto kept = keys_.read<key_request>(row)) {
-      kept->signals = request.signals;
-      keys_.put(row, model::encode(*kept));
-    }
-  }
-  return request;
 }
 
 /// The start of the events that the key has missed, or else its latest start, as a manual one.
@@ -306,8 +259,8 @@ result<std::optional<start_run>> workflow_processor::rerun_request(const key_rec
     if (!spec || !*spec)
       return spec ? result<std::optional<start_run>>{std::nullopt} : spec.error();
     last = {.run_params = std::move((*spec)->run_params), .signals = std::move((*spec)->signals)};
-  } else if (record.has_request) {
-    last = keys_.read<key_request>(key_row_of(key_row::request, record)).value_or(key_request{});
+  } else {
+    last = kept_request(record);
   }
   auto& params = last.run_params;
   if (record.run_ts != 0 && !params.contains("RUN_TS"))

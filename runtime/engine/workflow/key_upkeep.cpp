@@ -126,6 +126,10 @@ void workflow_processor::index_key(const std::string& key, const key_ledger::ent
     index.missed_time = is_missed_key(now) ? ctx_.now : index.missed_time;
     changed_ = true;
   }
+  if (const auto is_outdated = now && now->has_outdated_step();
+      is_outdated != (before && before->has_outdated_step()))
+    keys_.put(rows::key_chain(id, now ? *now : *before, key_row::outdated),
+              is_outdated ? std::optional{key} : std::nullopt);
   auto outdated = due_times_of(before);
   for (const auto time : due_times_of(now))
     if (outdated.erase(time) == 0)

@@ -42,9 +42,11 @@ bool add_past_waiter(key_record& record, const check_past_step& request) {
 
 /// Until it reports, a step that runs again has not completed its key.
 void reopen_past_step(key_record& own, const entity_id& step) {
-  if (const auto* known = own.steps.find(step.step_id);
-      !known || known->instance_id != step.instance_id || known->run_id != step.run_id)
-    own.steps.set(step.step_id, {.instance_id = step.instance_id, .run_id = step.run_id});
+  auto& known = own.steps[step.step_id];
+  if (known.instance_id != step.instance_id || known.run_id != step.run_id)
+    known = {.instance_id = step.instance_id, .run_id = step.run_id, .basis = known.basis};
+  if (known.state == past_state::open && known.basis == past_basis::outdated)
+    known.basis = past_basis::renewing;
 }
 
 } // namespace
@@ -124,6 +126,8 @@ status workflow_processor::check_past_keys(const check_past_step& request, key_r
       break;
     return await_previous_key(request, *previous, false);
   }
+  auto& basis = own.steps[step.step_id].basis;
+  basis = std::max(basis, past_basis::current);
   send(step, past_step_checked{.step_uuid = request.step_uuid, .complete = true});
   return unit{};
 }

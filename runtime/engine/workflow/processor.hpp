@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -183,10 +184,23 @@ private:
                         bool is_live);
   void store_offer(key_record& record, start_run request, pending_kind kind);
   status start_key(key_record& record);
-  launch_run launch_request(run_ref run, const run_summary& summary);
   result<std::optional<start_run>> rerun_request(const key_record& record);
   result<std::size_t> rerun_key(key_record& record, start_run start, const rerun_keys& request);
   result<std::size_t> rerun_time(const missing_time& time, const rerun_keys& request);
+
+  // key_events.cpp
+  launch_run launch_request(run_ref run, const run_summary& summary);
+  void take_key_events(key_record& record, run_ref run, const run_inputs& inputs,
+                       launch_run& request);
+  time_state open_events_state(const key_record& record) const;
+  key_request kept_request(const key_record& record);
+  void inherit_events(const key_record& record, run_signals& signals);
+  bool has_run_without(const key_record& record, const offer_key& offer);
+
+  // past_repairs.cpp
+  void record_past_step(key_record& record, const report_step& report);
+  void outdate_next_key(const key_record& changed, const std::string& step_id);
+  void settle_past(key_record& record, std::int64_t version);
 
   // key_links.cpp
   void recheck_producers(key_record& record);
@@ -370,6 +384,7 @@ private:
   key_ledger keys_{*ctx_.rows, mem_.state.workflow_id};
   std::optional<keyed_start> new_key_;       ///< of the instance that `start` is creating
   const key_record* starting_key_ = nullptr; ///< the record for which `start` is being called
+  std::set<run_ref> covering_runs_; ///< launched with all events that their keys have missed
   time_ms fired_key_timer_ = 0;
   bool is_migrating_ = false; ///< the runs of this decision may be older than their records
   bool launch_due_ = false;   ///< `finish` requests a `launch_by_priority`

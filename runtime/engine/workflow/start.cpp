@@ -2,6 +2,7 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/approval/older_version.hpp"
 #include "runtime/engine/index/update.hpp"
+#include "runtime/engine/keys/merged_events.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/build.hpp"
@@ -264,7 +265,9 @@ status workflow_processor::admit(run_spec spec, const model::initiator& by, arri
   if (auto ok = displace_other_runs(spec); !ok)
     return ok;
   request.launch = summary.backfill_key == 0 && mem_.state.queued_count == 0 && free_slots() > 0;
-  if (!request.launch) {
+  if (request.launch) {
+    apply_launch_events(spec, launch_request(run, summary));
+  } else {
     summary.queued = true;
     summary.after_stop = mem_.state.stops ? mem_.state.last_stop_number : 0;
     summary.spec_bytes = std::ssize(model::encode(spec));

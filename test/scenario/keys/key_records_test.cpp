@@ -390,6 +390,19 @@ TEST_CASE("a restart that changes the date key counts for the new date, also bef
   }
 }
 
+TEST_CASE("the calendar follows a restart to another date key, also through the next restart") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"}, "day: '20230109'");
+  w.send_day("raw", 1);
+  w.user_error("a", 1);
+  restart_setting(w, "day", "20230102");
+  CHECK(w.calendar(1, 2) == "none running");
+  w.user_error("a", 1);
+  w.finish_jobs();
+  w.restart(run_policy::restart_from_beginning, 1);
+  CHECK(w.calendar(1, 2) == "none done");
+}
+
 TEST_CASE("the default of a date key does not stand for its day if the workflow uses RUN_DATE") {
   keyed_world w;
   w.push_consumer("wf", {"raw"}, "day: '20230101'\nsince: $RUN_DATE");

@@ -10,13 +10,34 @@ using namespace engine;
 namespace {
 
 /// The numbers of the events that a run lists.
-std::string listed_events(const world& w, std::int64_t instance) {
-  const auto id = instance_entity("wf", instance, 1);
+std::string listed_events(const world& w, std::int64_t instance, std::int64_t run_id = 1) {
+  const auto id = instance_entity("wf", instance, run_id);
   const auto run = load_run(id, w.reader().of(id)).value();
   std::string out;
-  for (const auto& event : run->spec.signals->events)
+  for (const auto& event : run->spec.signals.value_or(run_signals{}).events)
     out += (out.empty() ? "" : " ") + std::to_string(event.seq_id);
   return out;
+}
+
+/// Of the signal `wf`, the oldest first.
+std::string announced_states(const world& w) {
+  std::string out;
+  for (const auto& row : list_partitions(w, {.signal = "wf"}))
+    out.insert(0, out.empty() ? "" : " ").insert(0, string_at(row, "state"));
+  return out;
+}
+
+void miss_first_day(keyed_world& w) {
+  w.activate("wf", "");
+  w.pass(1);
+  w.send_day("raw", 1);
+  w.activate("wf", "latest");
+}
+
+void push_running_total(keyed_world& w, const std::string& more = {}) {
+  w.push(
+    "run_strategy: parallel\nstart_on: {raw: {day: $day}}\n"
+    + one_job("retry: {errors: 0}, depends_on_past: true, announce: {wf: {day: $day}}" + more));
 }
 
 /// `j0` is a signal. It feeds `a1` and `b1`, which `j1` joins, and so on.
@@ -93,6 +114,119 @@ TEST_CASE("the events of a failed run pass to the next run of its key") {
   w.done("a", 3);
   w.send_day("raw", 2);
   CHECK(listed_events(w, 4) == "5");
+}
+
+TEST_CASE(
+  "a full restart gets the events that its key has missed, also after a wait in the queue") {
+  for (const std::string strategy : {"parallel", "sequential"}) {
+    keyed_world w;
+    w.push_consumer("wf", {"raw"}, "run_strategy: " + strategy);
+    w.send_day("raw", 1);
+    w.done("a", 1);
+    miss_first_day(w);
+    w.send_day("raw", 2);
+    w.restart(run_policy::restart_from_beginning, 1);
+    w.done("a", 2);
+    CHECK(listed_events(w, 1, 2) == "1 2");
+    w.done("a", 1);
+    CHECK(announced_states(w) == "present present");
+  }
+}
+
+TEST_CASE("backfills and manual runs get the missed events until one of them succeeds") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  miss_first_day(w);
+  w.backfill(1, 1);
+  CHECK(listed_events(w, 1) == "1");
+  w.user_error("a", 1);
+  w.finish_jobs();
+  CHECK(listed_events(w, w.start_day(1)) == "1");
+  CHECK(listed_events(w, w.start_day(1)).empty());
+  CHECK(announced_states(w) == "present");
+}
+
+TEST_CASE("an older instance repeats its own events, and its next restart repairs the key") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  w.finish_jobs();
+  w.send_day("raw", 1);
+  w.pass(1);
+  w.send_day("raw", 1);
+  w.restart(run_policy::restart_from_beginning, 1);
+  CHECK(listed_events(w, 1, 2) == "1");
+  CHECK(announced_states(w) == "stale");
+  w.restart(run_policy::restart_from_beginning, 1);
+  CHECK(listed_events(w, 1, 3) == "1 2");
+  CHECK(announced_states(w) == "present");
+}
+
+TEST_CASE("the success of a run without the events of a failed run does not discard them") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  w.send_day("raw", 1);
+  CHECK(listed_events(w, w.start_day(1)).empty());
+  w.user_error("a", 1);
+  w.done("a", 2);
+  CHECK(announced_states(w) == "stale");
+  w.send_day("raw", 1);
+  CHECK(listed_events(w, 3) == "1 2");
+}
+
+TEST_CASE("a run while the trigger is off does not cover the events that it could not get") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"});
+  w.finish_jobs();
+  w.send_day("raw", 1);
+  w.activate("wf", "");
+  w.send_day("raw", 1);
+  w.send_day("raw", 1);
+  w.start_day(1);
+  w.activate("wf", "latest");
+  CHECK(announced_states(w) == "stale");
+  CHECK(listed_events(w, w.start_day(1)) == "2 3");
+}
+
+TEST_CASE("the restart of a run that was stopped in the queue gets its merged events") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"}, "run_strategy: sequential");
+  for (const auto day : {1, 2, 2})
+    w.send_day("raw", day);
+  w.stop(2);
+  w.done("a", 1);
+  w.restart(run_policy::restart_from_incomplete, 2);
+  CHECK(listed_events(w, 2, 2) == "2 3");
+}
+
+TEST_CASE("a late date makes the later dates that depend on their past stale") {
+  keyed_world w;
+  push_running_total(w, ", if: \"RUN_DATE != '20230105'\"");
+  w.finish_jobs();
+  for (const auto day : {1, 2, 4, 5, 6, 3})
+    w.send_day("raw", day);
+  CHECK(announced_states(w) == "present present present stale missing stale");
+  w.start_day(6);
+  CHECK(announced_states(w) == "present present present stale missing stale");
+  w.start_day(4);
+  CHECK(announced_states(w) == "present present present present missing stale");
+  w.start_day(6);
+  CHECK(announced_states(w) == "present present present present missing present");
+}
+
+TEST_CASE("a repair outdates a step that is running, but not one that waits for it") {
+  keyed_world w;
+  push_running_total(w);
+  for (const auto day : {1, 2, 3})
+    w.send_day("raw", day);
+  w.done("a", 1);
+  w.done("a", 2);
+  w.done("a", w.start_day(2));
+  w.done("a", 3);
+  CHECK(announced_states(w) == "present present stale");
+  w.start_plan(w.plan(1, 3, "repair"));
+  for (const auto instance : {5, 6, 7})
+    w.done("a", instance);
+  CHECK(announced_states(w) == "present present present");
 }
 
 TEST_CASE("a join lists the events that have arrived before its other signal") {

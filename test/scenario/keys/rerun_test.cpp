@@ -1,4 +1,3 @@
-#include "runtime/engine/blob/state.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "test/scenario/support/partition_world.hpp"
@@ -329,21 +328,6 @@ TEST_CASE("a rerun writes the date key in the format of the active version") {
   CHECK(string_at(w.view(2).at("params").at("day"), "evaluated_result") == "2026-01-01");
 }
 
-TEST_CASE("the code in a bundle is assumed to read its events") {
-  world w;
-  const std::string digest(64, '1');
-  const model::blob_scope scope{"wf"};
-  REQUIRE(w.ask(blob_owner(scope, w.options().shards), put_blob_rows{scope, digest, 4, 0, "code"}));
-  w.push("start_on: {raw: {day: $day}}\n"
-         "jobs: [job: {id: a, type: shell, job_params: {script: x, bundle: 'blob:sha256:"
-         + digest + "'}}]");
-  let_jobs_end(w);
-  send_day(w, 0);
-  send_day(w, 0);
-  w.restart(run_policy::restart_from_beginning, 1);
-  CHECK(rerun(w) == "wf: Started 1 run");
-}
-
 TEST_CASE("a key is missing after a restart has moved its only instance") {
   world w;
   push_triggered(w, "day: '20260109'");
@@ -357,18 +341,20 @@ TEST_CASE("a key is missing after a restart has moved its only instance") {
   CHECK(rerun(w, from_raw + R"(, "states": ["missing"])") == "wf: Started 1 run");
 }
 
-TEST_CASE("a run that reads its events does not cover those that it was not started for") {
+TEST_CASE("a rerun refreshes the dates after a repair once each, in their order") {
   world w;
-  const std::string reads_events = "variable: TUTTI_EVENTS";
-  push_triggered(w, reads_events);
+  const auto definition = "run_strategy: parallel\nstart_on: {raw: {day: $day}}\n"
+                          + one_job("depends_on_past: true");
+  w.push(definition);
   let_jobs_end(w);
-  send_day(w, 0);
-  send_day(w, 0);
-  w.restart(run_policy::restart_from_beginning, 1);
-  CHECK(rerun(w) == "wf: Started 1 run");
-  miss_days(w, 1, 1, reads_events);
-  start_day(w, "wf", 1);
-  CHECK(rerun(w) == "wf: Started 1 run");
+  for (auto day = 0; day < 6; ++day)
+    send_day(w, day);
+  REQUIRE(w.ask(workflow_entity("wf"), change_activation{"", "ana"}));
+  send_day(w, 1);
+  send_day(w, 4);
+  w.push(definition);
+  CHECK(rerun(w) == "wf: Started 5 runs");
+  CHECK(planned(w) == "wf: No key needs a run");
 }
 
 } // namespace tutti::scenario

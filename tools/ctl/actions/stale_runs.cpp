@@ -111,7 +111,10 @@ std::string stale_causes_text(const json_value& item) {
   for (const auto& cause : elements_of(item, "causes")) {
     line += (line.empty() ? "" : "; ") + text_of(cause, "signal");
     for (const auto& param : object_of(cause, "params"))
-      line += " " + std::string{param.key()} + "=" + text_of(member(cause, "params"), param.key());
+      line.append(line.empty() || line.ends_with(' ') ? "" : " ")
+        .append(param.key())
+        .append("=")
+        .append(text_of(member(cause, "params"), param.key()));
     line += member(cause, "upstream").is_null() ? " is newer" : " is stale";
   }
   return one_line(line);

@@ -1,4 +1,7 @@
 #include "runtime/engine/keys/state.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/engine/run/signal_events.hpp"
 #include "runtime/engine/signal/declarations.hpp"
 #include "tools/sim/features/feature.hpp"
 
@@ -38,7 +41,8 @@ struct keyed_workflow {
 ///
 /// A key never has two running or two queued runs. At rest, its value is the sum of its final
 /// inputs, unless its record or one upstream shows a failure or a missed event. One correction
-/// runs each workflow at most once. No rollup runs before all its parts exist.
+/// runs each workflow at most once. No rollup runs before all its parts exist. A run lists the
+/// newest events that the record counts as read by it, also if it is a restart.
 ///
 /// `forgotten-keys` hides the records that have a run. With `hasty-joins`, no key waits for its
 /// producers. `partial-rollups` hides a part of the declaration.
@@ -107,8 +111,11 @@ public:
   }
 
   void check() override {
-    for (const auto& one : workflows_)
+    for (const auto& one : workflows_) {
       check_overlaps(one.id);
+      for (std::int64_t day = 0; day < workload_.day_count; ++day)
+        check_events(one.id, day);
+    }
     if (const auto found = inspect(); !found.problem.empty())
       violation(found.problem);
     if (!runs_before_repair_.empty() && repair_ms_ < measured_repair_max_ms
@@ -209,8 +216,25 @@ private:
   void check_overlaps(const std::string& id) const {
     std::set<std::pair<std::int64_t, bool>> seen;
     for (const auto& [run, summary] : runs(id))
-      if (!is_terminal(summary.status) && !seen.emplace(summary.day, summary.queued).second)
+      if (run.run_id == 1 && !is_terminal(summary.status)
+          && !seen.emplace(summary.day, summary.queued).second)
         violation(fmt::format("{} overlaps with another run of its key", to_string(run)));
+  }
+
+  void check_events(const std::string& id, std::int64_t day) const {
+    const auto record = record_for(id, day);
+    if (!record || !record->success)
+      return;
+    const auto run = engine::instance_entity(id, record->success->instance_id,
+                                             record->success->run_id);
+    const auto spec = engine::load_run_spec(run, reader().of(run)).value().value();
+    const auto events = engine::signal_events_of(spec.signals, spec.initiator);
+    for (const auto& input : record->inputs.all)
+      if (std::ranges::none_of(events, [&](const auto& event) {
+            return event.name == input.signal && event.seq_id >= input.read_seq_id;
+          }))
+        violation(fmt::format("{} counts for event {} of {}, which it does not list",
+                              to_string(run), input.read_seq_id, input.signal));
   }
 
   bool is_complete() const override { return phase_ == phase::over; }
@@ -305,6 +329,18 @@ private:
   }
 
   void rerun(const partition& key) {
+    if (const auto record = record_for(key.first, key.second);
+        record && record->success && workload_.action_count > 0 && dice(2) == 0) {
+      ++rerun_count_;
+      engine::restart_instance request;
+      request.policy = model::run_policy::restart_from_beginning;
+      request.uuid = server().make_uuid();
+      request.caller = "sim";
+      return enqueue(engine::instance_entity(key.first, record->success->instance_id,
+                                             record->success->run_id),
+                     engine::make_message(std::move(request)),
+                     [this](const response& received) { count("restarts", received ? 1 : 0); });
+    }
     enqueue(engine::workflow_entity(key.first),
             engine::make_message(engine::rerun_keys{
               .action_id = ++rerun_count_, .caller = "sim", .keys = {key_id(key.second)}}));

@@ -29,6 +29,12 @@ json::object stale_cause(const run_input& input, const partition_event& event) {
   return {{"signal", text(input.signal)}, {"params", std::move(params)}, {"time", event.time}};
 }
 
+json::object past_cause(const std::string& key, time_ms time) {
+  json::object params;
+  params["depends_on_past"] = text(key);
+  return {{"signal", ""}, {"params", std::move(params)}, {"time", time}};
+}
+
 bool is_unread(const run_input& input, const partition_event& event) {
   return event.time > input.read_time && (event.seq_id > input.read_seq_id || event.is_refreshed);
 }
@@ -43,8 +49,10 @@ bool comes_from_key(const work_key& key, const std::string& name, const std::str
 } // namespace
 
 bool key_state::is_stale() const {
-  const auto& pending = record.pending;
-  return !causes.empty() || (record.success && pending && pending->kind == pending_kind::missed);
+  const auto kind = record.pending ? record.pending->kind : pending_kind::live;
+  const auto lacks_events = kind == pending_kind::missed || record.open_events_instance != 0
+                            || (kind == pending_kind::stopped && !record.offered.empty());
+  return !causes.empty() || (record.success && lacks_events);
 }
 
 bool key_state::has_failed() const {
@@ -132,15 +140,20 @@ key_states::entry* key_states::find_producer(const partition_event& event) {
   const auto& shard = read_.from.of(workflow_entity(id));
   const auto key = read_.take(read_key_of_instance(shard, id, event.producer->instance_id))
                      .value_or(std::string{});
+  return known->second = find_key(id, key);
+}
+
+key_states::entry* key_states::find_key(const std::string& id, const std::string& key) {
   auto found = by_key_.find({id, key});
   if (found == by_key_.end()) {
-    auto record = read_.take(read_key_record(shard, id, key)).value_or(std::nullopt);
+    auto record = read_.take(read_key_record(read_.from.of(workflow_entity(id)), id, key))
+                    .value_or(std::nullopt);
     if (!record)
       return nullptr;
     found = by_key_.try_emplace({id, key}).first;
     found->second.state = {.workflow_id = id, .record = std::move(*record)};
   }
-  return known->second = &found->second;
+  return &found->second;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): the depth is limited
@@ -263,12 +276,43 @@ void key_states::evaluate_input(key_state& state, const run_input& input) {
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): the depth is limited
+void key_states::evaluate_past(key_state& state) {
+  const auto& record = state.record;
+  const auto& id = state.workflow_id;
+  if (!record.changed_past.empty())
+    state.causes.push_back(past_cause(record.changed_past, record.changed_past_time));
+  const auto is_executed = [](const auto& step) { return step.second.basis != past_basis::none; };
+  if (record.past_position == 0
+      || (!record.steps.empty() && std::ranges::none_of(record.steps, is_executed)))
+    return;
+  std::string oldest;
+  read_.take(read_.from.of(workflow_entity(id))
+               .scan(rows::key_chain_prefix(id, record.key, key_row::outdated),
+                     rows::key_chain(id, record, key_row::outdated),
+                     [&](std::string_view, std::string_view key) {
+                       oldest = key;
+                       return false;
+                     }));
+  auto* found = find_key(id, oldest);
+  const auto* run = found ? found->state.record.current_run() : nullptr;
+  if (!run)
+    return;
+  const auto& earlier = evaluate(*found);
+  auto cause = past_cause(earlier.record.key.text(), earlier.record.changed_past_time);
+  cause["upstream"] = reasons::run_json(earlier.name_of(*run));
+  state.causes.push_back(std::move(cause));
+  state.stale_producers.push_back(&earlier);
+  state.awaits_producers = earlier.is_running() || earlier.awaits_producers;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth is limited
 const key_state& key_states::evaluate(entry& key) {
   auto& state = key.state;
   incomplete_ = incomplete_ || depth_ == staleness_depth_max || state.record.inputs.is_incomplete;
   if (depth_ == staleness_depth_max || std::exchange(key.is_evaluated, true))
     return state;
   ++depth_;
+  evaluate_past(state);
   for (const auto& input : state.record.inputs.all)
     if (input.read_time != 0)
       evaluate_input(state, input);

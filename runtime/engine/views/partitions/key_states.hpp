@@ -78,7 +78,9 @@ private:
   };
 
   entry* find_producer(const partition_event& event);
+  entry* find_key(const std::string& id, const std::string& key);
   const key_state& evaluate(entry& key);
+  void evaluate_past(key_state& state);
   void evaluate_input(key_state& state, const run_input& input);
   std::vector<partition_event> events_of(const run_input& input);
   void check_rollup(key_state& state, const run_input& input, std::vector<partition_event>& events);

@@ -38,7 +38,8 @@ void add_with_producers(const key_state* key, std::set<const key_state*>& seen,
 }
 
 bool may_be_stale(const key_record& record, const key_range& range) {
-  if (!record.success || (record.inputs.all.empty() && !record.pending))
+  if (!record.success
+      || (record.inputs.all.empty() && !record.pending && record.past_position == 0))
     return false;
   const auto input = input_partition(record);
   return range.contains(input.empty() ? partition_of(record.key, record.day) : input);
