@@ -1,14 +1,18 @@
 """The Helm chart against a real kube-apiserver: its objects, and how its members create, restore and recover a cluster."""
 
+import base64
 import json
 import re
 import types
 
 import pytest
 import yaml
+from backup_harness import back_up
 from chart_harness import Release
 from executor_harness import Executor
 from kubernetes_harness import running_kubernetes
+from minio_harness import Minio
+from s3_harness import S3Proxy
 from test_kubernetes import TEMPLATE
 
 WORKFLOW = "workflow: {id: hello, owner: ana, jobs: [job: {id: a, type: shell, script: 'seq 5000 | tee numbers', output_files: [numbers]}]}"
@@ -137,6 +141,28 @@ def test_a_release_restores_a_backup_into_empty_volumes(release):
     release.pods[0].start()
     release.wait_until(lambda: "a cluster exists" in release.pods[0].log("bootstrap"))
     assert "restoring" not in release.pods[0].log("bootstrap")
+
+
+def test_a_release_restores_through_the_proxy_of_its_members(release, start_node, tmp_path_factory):
+    minio = Minio(tmp_path_factory.mktemp("minio"))
+    release.callback(minio.stop)
+    minio.make_bucket("tutti")
+    old = start_node("--shards", 3, *minio.options("tutti/live"))
+    old.run(WORKFLOW)
+    back_up(old, "s3://tutti/saved")
+    old.stop()
+
+    member, proxy, login = release.pods[0], release.enter_context(S3Proxy(minio)), release.folder / "login"
+    login.write_text("ops:secret\n")
+    # This name is on loopback too, but does not bypass the proxy.
+    options = {"s3-endpoint": minio.url.replace("127.0.0.1", "s3.localhost"), "s3-credentials-file": str(minio.credentials),
+               "outbound-proxy": proxy.url, "outbound-proxy-auth-file": str(login)}
+    release.install({"members": {"replicas": 1, "options": options}}, "blobStore=s3://tutti/new", "bootstrap.restoreFrom=s3://tutti/saved")
+    member.start()
+    release.wait_until(lambda: "admin-token" in release.secret())
+    assert "SUCCEEDED" in member.tutti("runs", "hello").stdout
+    assert {request.headers["Proxy-Authorization"] for request in proxy.requests if "/tutti/saved/" in request.target} == {
+        "Basic " + base64.b64encode(b"ops:secret").decode()}
 
 
 def test_a_release_recovers_from_the_one_volume_that_is_left(release):
