@@ -219,3 +219,12 @@ test('limits, breakpoints, sources, sinks, templates and backups can be managed'
     await node.stop();
   }
 });
+
+test('backups that have stopped are not shown as off', async ({ page }) => {
+  const stopped = { node: 3, message: 'node 3 took the backups' };
+  await page.route('**/backups/status', (route) =>
+    route.fulfill({ json: { paused: false, stopped } }),
+  );
+  await page.goto('/admin/backups');
+  await expect(region(page, 'Status')).toContainText('has stopped: node 3 took the backups');
+});
