@@ -18,8 +18,10 @@ request_class class_of(const request& asked) {
     return request_class::health;
   const auto* wait_ms = find_value(asked.query, "wait_ms");
   const auto of_run = asked.segments.size() >= 8 && asked.segments[6] == "runs";
-  const auto waits = path == "/api/v3/events"
-                     || ((of_run || path == "/api/v3/changes") && wait_ms && *wait_ms != "0")
+  const auto of_backfill = asked.segments.size() == 6 && asked.segments[4] == "backfills";
+  const auto can_wait = of_run || of_backfill || path == "/api/v3/changes"
+                        || path.starts_with("/api/v3/bulk-actions/");
+  const auto waits = path == "/api/v3/events" || (can_wait && wait_ms && *wait_ms != "0")
                      || path.ends_with("/progress/stream");
   return waits ? request_class::waiting : request_class::ordinary;
 }

@@ -1,5 +1,6 @@
 #include "actors/api/bulk/routes.hpp"
 
+#include "actors/api/events/long_poll.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
@@ -211,10 +212,24 @@ engine::views::json_result list_bulk(const api_deps& deps, param_reader& read) {
     boost::json::object{{"page_info", std::move(page)}, {"elements", std::move(elements)}});
 }
 
-engine::views::json_result show_bulk(const api_deps& deps, param_reader& read) {
-  const auto action = permitted_bulk_action(deps, read.asked(), read.required_int64("bulkActionId"),
-                                            access::role::view);
-  return action ? engine::read_bulk_action_json(bulk_rows(deps), action->id) : action.error();
+void show_bulk(const deps_ptr& deps, const request& asked, const responder& to) {
+  param_reader read{asked};
+  const auto id = read.required_int64("bulkActionId");
+  if (read.refusal())
+    return to(*read.refusal());
+  if (const auto action = permitted_bulk_action(*deps, asked, id, access::role::view); !action)
+    return reply(to, action.error());
+  const auto is_in_progress = [deps, id] {
+    const auto action = engine::read_bulk_action(bulk_rows(*deps), id);
+    return action && action->end_time == 0;
+  };
+  serve_long_poll(deps, read, to,
+                  {.owner = engine::bulk_entity(),
+                   .key = engine::bulk_action_key(id),
+                   .is_in_progress = is_in_progress,
+                   .view = [deps, id] {
+                     return engine::read_bulk_action_json(bulk_rows(*deps), id);
+                   }});
 }
 
 void cancel_bulk(const deps_ptr& deps, const request& asked, const responder& to) {
@@ -246,7 +261,7 @@ void add_bulk_action_routes(route_table& to, const deps_ptr& deps,
           },
           body_kind::json, true});
   add_read(to, view_each, all, [deps](param_reader& read) { return list_bulk(*deps, read); });
-  add_read(to, view_each, one, [deps](param_reader& read) { return show_bulk(*deps, read); });
+  to.add(view_each, {"GET", one, std::bind_front(show_bulk, deps)});
   to.add(run_each, {"POST", one + "/actions/cancel",
                     [deps](const request& asked, const responder& answer) {
                       cancel_bulk(deps, asked, answer);

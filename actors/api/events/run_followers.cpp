@@ -21,6 +21,18 @@ std::string_view instance_in_key(std::string_view key) {
   return key.substr(1, key.find('\0') + sizeof(std::int64_t));
 }
 
+/// Makes the keys of all attempts of a step equal.
+std::string_view key_without_attempt(std::string_view key) {
+  return key.starts_with('s') ? key.substr(0, key.size() - sizeof(std::int64_t)) : key;
+}
+
+enum class follower_phase : std::uint8_t {
+  due,
+  looking,
+  pausing,
+  asleep
+};
+
 std::vector<engine::shard_no> shards_unseen_by(const api_deps& deps) {
   const auto& unseen = deps.changes->unseen_shards;
   return unseen ? unseen() : std::vector<engine::shard_no>{};
@@ -28,54 +40,77 @@ std::vector<engine::shard_no> shards_unseen_by(const api_deps& deps) {
 
 } // namespace
 
+follow_target follow_target::of_run(const api_deps& deps, const engine::views::run_name& name) {
+  const auto& id = name.workflow_id;
+  const auto run = engine::instance_entity(id, name.instance_id, name.run_id);
+  const auto state = engine::rows::run_state(id, name.instance_id, name.run_id);
+  // The summary is written one commit after the state. Lists then show the result too.
+  return {.instance = std::string{instance_in_key(state)},
+          .final_row = engine::is_inline(id)
+                         ? state
+                         : engine::rows::summary(id, name.instance_id, name.run_id),
+          .shards = {shard_of(run, deps.rows.shards),
+                     shard_of(engine::workflow_entity(id), deps.rows.shards)},
+          .run = run};
+}
+
+follow_target follow_target::of_step(const api_deps& deps, const engine::views::run_name& name,
+                                     const std::string& step_id) {
+  const auto step = engine::step_entity(name.workflow_id, name.instance_id, name.run_id, step_id);
+  auto target = of_run(deps, name);
+  target.final_row = key_without_attempt(engine::rows::step(step, 1));
+  target.run.reset();
+  return target;
+}
+
 struct run_followers::entry {
   std::shared_ptr<const api_deps> deps;
   std::shared_ptr<run_follower> who;
   milliseconds pause{0};
-  std::string instance;
-  std::vector<engine::shard_no> shards;
+  follow_target target;
   // The lock guards the rest.
-  std::optional<by_instance::iterator> unchanged{};
-  bool asleep = false;
+  by_key::iterator final_row{};
+  std::optional<by_key::iterator> unchanged{};
+  follower_phase phase = follower_phase::due;
+  std::uint64_t look_count = 0;
+  bool skips_pause = false;
+  bool end_requested = false;
   bool unseen = false;
   int ticks_since_look = 0;
 
   bool is_in(const std::vector<engine::shard_no>& some) const {
-    return std::ranges::find_first_of(shards, some) != shards.end();
+    return std::ranges::find_first_of(target.shards, some) != target.shards.end();
   }
 };
 
-void run_followers::add(std::shared_ptr<const api_deps> deps, const engine::views::run_name& run,
+void run_followers::add(std::shared_ptr<const api_deps> deps, follow_target target,
                         milliseconds pause, std::shared_ptr<run_follower> who) {
-  const auto& id = run.workflow_id;
-  const auto key = engine::rows::run_state(id, run.instance_id, run.run_id);
-  std::vector shards{shard_of(engine::instance_entity(id, run.instance_id, run.run_id),
-                              deps->rows.shards),
-                     shard_of(engine::workflow_entity(id), deps->rows.shards)};
-  const auto x = std::make_shared<entry>(entry{.deps = std::move(deps),
-                                               .who = std::move(who),
-                                               .pause = pause,
-                                               .instance = std::string{instance_in_key(key)},
-                                               .shards = std::move(shards)});
+  const auto x = std::make_shared<entry>(entry{
+    .deps = std::move(deps), .who = std::move(who), .pause = pause, .target = std::move(target)});
   x->unseen = x->is_in(shards_unseen_by(*x->deps));
   const std::lock_guard guard{lock_};
   if (closed_)
     return;
   all_.insert(x);
-  plan_look(x, pause);
+  x->final_row = by_final_row_.emplace(x->target.final_row, x);
+  plan_look(x);
   if (!std::exchange(ticking_, true))
     plan_tick(x->deps);
 }
 
 void run_followers::observe(const std::vector<storage::shard_write>& parts) {
   const std::lock_guard guard{lock_};
-  if (unchanged_.empty())
+  if (all_.empty())
     return;
   for (const auto& part : parts)
-    for (const auto& row : part.apply)
+    for (const auto& row : part.apply) {
+      for (auto [at, end] = by_final_row_.equal_range(key_without_attempt(row.key)); at != end;
+           ++at)
+        skip_pause(at->second);
       if (const auto instance = instance_in_key(row.key); !instance.empty())
         for (auto [at, end] = unchanged_.equal_range(instance); at != end;)
           wake(entry_ptr{(at++)->second});
+    }
 }
 
 void run_followers::close() {
@@ -83,6 +118,7 @@ void run_followers::close() {
   const std::lock_guard guard{lock_};
   closed_ = true;
   dropped.swap(all_);
+  by_final_row_.clear();
   for (const auto& x : dropped)
     mark_changed(*x);
 }
@@ -92,27 +128,63 @@ void run_followers::look(const entry_ptr& x) {
   if (closed_)
     return;
   // Before the read, so that a write beside it leads to another look.
-  x->unchanged = unchanged_.emplace(x->instance, x);
+  x->unchanged = unchanged_.emplace(x->target.instance, x);
+  x->phase = follower_phase::looking;
+  x->skips_pause = false;
   x->ticks_since_look = 0;
+  const auto count = ++x->look_count;
+  const auto requests_end = x->unseen && x->target.run && !std::exchange(x->end_requested, true);
   guard.unlock();
   const auto session = x->deps->read_session();
   const auto next = x->who->look();
+  if (requests_end && next != next_look::none)
+    request_end(x);
   guard.lock();
+  if (closed_)
+    return;
   if (next != next_look::after_write || x->unseen)
     mark_changed(*x);
-  if (next == next_look::none || closed_)
+  if (next == next_look::none) {
+    by_final_row_.erase(x->final_row);
     all_.erase(x);
-  else
-    x->deps->later(x->pause, [this, x] { end_pause(x); });
+  } else if (x->skips_pause) {
+    plan_look(x);
+  } else {
+    x->phase = follower_phase::pausing;
+    x->deps->later(x->pause, [this, weak = std::weak_ptr{x}, count] {
+      if (const auto paused = weak.lock())
+        end_pause(paused, count);
+    });
+  }
 }
 
-void run_followers::end_pause(const entry_ptr& x) {
+void run_followers::end_pause(const entry_ptr& x, std::uint64_t look_count) {
   std::unique_lock guard{lock_};
-  x->asleep = x->unchanged.has_value();
-  if (x->asleep)
+  // This pause was cut short.
+  if (x->phase != follower_phase::pausing || x->look_count != look_count)
+    return;
+  x->phase = x->unchanged ? follower_phase::asleep : follower_phase::due;
+  if (x->unchanged)
     return;
   guard.unlock();
   look(x);
+}
+
+void run_followers::request_end(const entry_ptr& x) {
+  auto on_response = [this, weak = std::weak_ptr{x}](const result<engine::answer>& response) {
+    const auto waiting = weak.lock();
+    if (!waiting)
+      return;
+    const std::lock_guard guard{lock_};
+    const auto expired = !response && response.error().code == ec::timeout;
+    // The next look repeats the request. After a rejection, looks by time find the end.
+    if (expired || (!response && response.error().code == ec::unavailable))
+      waiting->end_requested = false;
+    if (!closed_ && (response || expired))
+      skip_pause(waiting);
+  };
+  if (const auto& run = x->target.run)
+    x->deps->ask(*run, engine::make_message(engine::await_end{}), std::move(on_response));
 }
 
 void run_followers::plan_tick(const std::shared_ptr<const api_deps>& deps) {
@@ -148,14 +220,22 @@ void run_followers::tick(const std::shared_ptr<const api_deps>& deps) {
     plan_tick(deps);
 }
 
-void run_followers::plan_look(const entry_ptr& x, milliseconds pause) {
-  x->deps->later(pause, [this, x] { look(x); });
+void run_followers::plan_look(const entry_ptr& x) {
+  x->phase = follower_phase::due;
+  x->deps->later(milliseconds{0}, [this, x] { look(x); });
 }
 
 void run_followers::wake(const entry_ptr& x) {
   mark_changed(*x);
-  if (std::exchange(x->asleep, false))
-    plan_look(x, milliseconds{0});
+  if (x->phase == follower_phase::asleep)
+    plan_look(x);
+}
+
+void run_followers::skip_pause(const entry_ptr& x) {
+  mark_changed(*x);
+  x->skips_pause = true;
+  if (x->phase == follower_phase::pausing || x->phase == follower_phase::asleep)
+    plan_look(x);
 }
 
 void run_followers::mark_changed(entry& x) {

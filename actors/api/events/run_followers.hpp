@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -21,7 +22,7 @@ enum class next_look : std::uint8_t {
   after_pause, ///< for what no row shows
 };
 
-/// A stream or a request that waits for news of one run.
+/// A stream or a request that waits for news of one run, backfill or bulk action.
 class run_follower {
 public:
   virtual ~run_follower() = default;
@@ -33,6 +34,21 @@ public:
   virtual bool tick() = 0;
 };
 
+/// The rows that a follower reads.
+struct follow_target {
+  /// A write to a run or step of this instance leads to a look after the pause. May be empty.
+  std::string instance{};
+  /// A write of this row, which records the end, leads to a look immediately.
+  std::string final_row{};
+  std::vector<engine::shard_no> shards{};
+  /// Is asked to report its end if this node has no replica of one of the shards.
+  std::optional<engine::entity_id> run{};
+
+  static follow_target of_run(const api_deps& deps, const engine::views::run_name& name);
+  static follow_target of_step(const api_deps& deps, const engine::views::run_name& name,
+                               const std::string& step_id);
+};
+
 /// Has followers look when this node applies a row of their run or of its steps. Those who sleep
 /// share one timer. Any thread may use it.
 ///
@@ -40,10 +56,10 @@ public:
 /// of their shards, each second while it is not ready, and otherwise after 15 s of sleep.
 class run_followers {
 public:
-  /// The first look comes after `pause`, and no two are closer. Takes the follower until it is
-  /// done.
+  /// The first look comes immediately, and finds what was written since the caller's own read.
+  /// Later looks are `pause` apart, except for the final row. Takes the follower until it is done.
   /// @pre `deps->changes` owns this object
-  void add(std::shared_ptr<const api_deps> deps, const engine::views::run_name& run,
+  void add(std::shared_ptr<const api_deps> deps, follow_target target,
            std::chrono::milliseconds pause, std::shared_ptr<run_follower> who);
 
   void observe(const std::vector<storage::shard_write>& parts);
@@ -54,21 +70,24 @@ public:
 private:
   struct entry;
   using entry_ptr = std::shared_ptr<entry>;
-  using by_instance = std::multimap<std::string, entry_ptr, std::less<>>;
+  using by_key = std::multimap<std::string, entry_ptr, std::less<>>;
 
   void look(const entry_ptr& x);
-  void end_pause(const entry_ptr& x);
+  void end_pause(const entry_ptr& x, std::uint64_t look_count);
+  void request_end(const entry_ptr& x);
   void plan_tick(const std::shared_ptr<const api_deps>& deps);
   void tick(const std::shared_ptr<const api_deps>& deps);
 
   // These need the lock.
-  void plan_look(const entry_ptr& x, std::chrono::milliseconds pause);
+  void plan_look(const entry_ptr& x);
   void wake(const entry_ptr& x);
+  void skip_pause(const entry_ptr& x);
   void mark_changed(entry& x);
 
   std::mutex lock_;
   std::set<entry_ptr> all_;
-  by_instance unchanged_; ///< those for whom nothing was written since their last look began
+  by_key by_final_row_;
+  by_key unchanged_; ///< those for whom nothing was written since their last look began
   bool ticking_ = false;
   bool was_unready_ = false;
   bool closed_ = false;

@@ -37,8 +37,10 @@ public:
       to_(std::move(to)),
       allowed_(std::move(allowed)) {}
 
-  next_look look() override {
-    if (is_wanted() && send_progress())
+  next_look look() override { return show(views::progress(deps_->rows, name_, deps_->now())); }
+
+  next_look show(const json_result& now) {
+    if (is_wanted() && send_progress(now))
       return next_look::after_write;
     to_.close();
     return next_look::none;
@@ -50,8 +52,7 @@ private:
   bool is_wanted() const { return !to_.client_gone() && allowed_(); }
 
   /// Sends what changed; false when the stream is over.
-  bool send_progress() {
-    auto now = views::progress(deps_->rows, name_, deps_->now());
+  bool send_progress(const json_result& now) {
     if (!now) {
       to_.send_event("end", to_response(now.error()).body);
       return false;
@@ -96,8 +97,8 @@ void open_progress(const deps_ptr& deps, const request& asked, const responder& 
     return reply(to, now);
   name->run_id = now->as_object().at("workflow_run_id").as_int64();
   auto x = std::make_shared<progress_stream>(deps, *name, to.open_stream(), still_allowed(asked));
-  if (x->look() != next_look::none)
-    deps->changes->followers.add(deps, *name, stream_pause, std::move(x));
+  if (x->show(now) != next_look::none)
+    deps->changes->followers.add(deps, follow_target::of_run(*deps, *name), stream_pause, std::move(x));
 }
 
 // -- reasons --------------------------------------------------------------------------------------

@@ -65,7 +65,8 @@ next_look run_wait::look() {
 }
 
 void follow_writes(const std::shared_ptr<run_wait>& x) {
-  x->deps->changes->followers.add(x->deps, x->name, milliseconds{longest_pause_ms}, x);
+  x->deps->changes->followers.add(x->deps, follow_target::of_run(*x->deps, x->name),
+                                  milliseconds{longest_pause_ms}, x);
   x->deps->later(milliseconds{x->left_ms.load()}, [weak = std::weak_ptr{x}] {
     if (const auto wait = weak.lock()) {
       wait->left_ms = 0;

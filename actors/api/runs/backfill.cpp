@@ -1,5 +1,6 @@
 #include "actors/api/runs/backfill.hpp"
 
+#include "actors/api/events/long_poll.hpp"
 #include "actors/api/named_values.hpp"
 #include "actors/api/runs/command_sequence.hpp"
 #include "actors/api/security/workflow_checks.hpp"
@@ -8,6 +9,7 @@
 #include "runtime/access/run_params.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/views/approvals/subworkflow_checks.hpp"
 #include "runtime/engine/views/backfill.hpp"
 #include "runtime/engine/views/backfill_children.hpp"
@@ -327,6 +329,23 @@ views::json_result show_backfill(const api_deps& deps, const std::string& workfl
   return views::backfill_json(deps.rows, *view);
 }
 
+void serve_stored_backfill(const deps_ptr& deps, const request& asked, const responder& to) {
+  param_reader read{asked};
+  const auto workflow_id = read.required_text("workflowId");
+  const auto id = read.required_int64("backfillId");
+  const auto owner = engine::workflow_entity(workflow_id);
+  const auto key = engine::rows::backfill(workflow_id, id);
+  const auto is_in_progress = [deps, owner, key] {
+    const auto record = engine::read_row<engine::backfill_record>(deps->rows.of(owner), key);
+    return record && *record && (*record)->unfinished() > 0;
+  };
+  serve_long_poll(
+    deps, read, to,
+    {.owner = owner, .key = key, .is_in_progress = is_in_progress, .view = [deps, workflow_id, id] {
+       return show_backfill(*deps, workflow_id, id);
+     }});
+}
+
 views::json_result list_backfills(const api_deps& deps, param_reader& read) {
   const auto count = read.int64("first").value_or(50);
   const auto before = read.int64("cursor").value_or(engine::backfill_key_max);
@@ -409,10 +428,8 @@ void add_backfill_routes(route_table& to, const deps_ptr& deps) {
   const auto backfill_path = workflow_path + "/backfills/{backfillId}";
   add_read(to, needs::view_workflow, workflow_path + "/backfills",
            [deps](param_reader& read) { return list_backfills(*deps, read); });
-  add_read(to, needs::view_workflow, backfill_path, [deps](param_reader& read) {
-    return show_backfill(*deps, read.required_text("workflowId"),
-                         read.required_int64("backfillId"));
-  });
+  to.add(needs::view_workflow,
+         {"GET", backfill_path, std::bind_front(serve_stored_backfill, deps)});
   const auto add_action = [&](const std::string& name, auto commands_for) {
     const auto serve = [deps, commands_for](const request& asked, const responder& answer) {
       if (auto ok = serve_backfill_action(deps, asked, answer, commands_for); !ok)

@@ -155,7 +155,8 @@ void answer_log(const log_request& x, const responder& to) {
   const auto wait = std::make_shared<log_wait>(x, to);
   if (wait->look() == next_look::none || !to.begin_wait())
     return;
-  x.deps->changes->followers.add(x.deps, x.name, log_pause, wait);
+  x.deps->changes->followers.add(x.deps, follow_target::of_step(*x.deps, x.name, x.step_id),
+                                 log_pause, wait);
   x.deps->later(std::chrono::milliseconds{x.wait_ms}, [weak = std::weak_ptr{wait}] {
     if (const auto late = weak.lock())
       late->expire();

@@ -141,7 +141,7 @@ TEST_CASE("a stream sends what changes, and says when the run has ended") {
   CHECK(count(client->events, "event: progress\n") == 1);
   api.world.job(engine::step_entity("w", 1, 1, "a"), phase::started);
   api.note_step();
-  api.pass(*client, 250);
+  api.pass(*client, 0);
   CHECK(count(client->events, "event: progress\n") == 2);
   api.end_job();
   api.note_step();
@@ -153,6 +153,64 @@ TEST_CASE("a stream sends what changes, and says when the run has ended") {
   CHECK(client->finished);
   api.pass(*client, 1000);
   CHECK(api.waiting.empty());
+}
+
+TEST_CASE("the end of a run does not wait for the pause between two reads") {
+  for (const auto* rest : {"/progress/stream", "/status?wait_ms=60000"}) {
+    running_api api;
+    auto client = api.follow(rest);
+    api.note_step();
+    api.pass(*client, 1);
+    api.end_job();
+    api.note_write(engine::rows::summary("w", 1, 1));
+    api.pass(*client, 0);
+    CHECK((client->finished || client->response));
+    api.pass(*client, 60'000);
+    CHECK(api.read_sessions == 2);
+    CHECK(api.waiting.empty());
+  }
+}
+
+TEST_CASE("a stream finds an end that was written while it was opened") {
+  running_api api;
+  auto client = api.open("GET", run + "/progress/stream");
+  api.end_job();
+  api.pass(*client, 0);
+  CHECK(client->finished);
+}
+
+TEST_CASE("a stream reads four times a second, however many steps are written") {
+  running_api api;
+  auto client = api.follow("/progress/stream");
+  api.note_step();
+  api.pass(*client, 100);
+  // The timer of the pause that this cuts short must not start a second series of reads.
+  api.note_write(engine::rows::summary("w", 1, 1));
+  for (int ms = 0; ms < 10'000; ++ms) {
+    for (int write = 0; write < 10; ++write)
+      api.note_step();
+    api.pass(*client, 1);
+  }
+  CHECK(api.read_sessions == 42);
+}
+
+TEST_CASE("a node without a replica asks the run to report its end") {
+  running_api api;
+  api.changes->unseen_shards = [&] {
+    return std::vector{shard_of(engine::instance_entity("w", 1, 1), api.world.reader().shards)};
+  };
+  auto client = api.follow("/progress/stream");
+  REQUIRE(api.unanswered);
+  std::exchange(api.unanswered, nullptr)(error{ec::timeout, "no response"});
+  api.pass(*client, 0);
+  const auto respond = std::exchange(api.unanswered, nullptr);
+  REQUIRE(respond);
+  api.pass(*client, 1100);
+  CHECK_FALSE(api.unanswered);
+  api.end_job();
+  respond(engine::answer{engine::instance_acted{}});
+  api.pass(*client, 0);
+  CHECK(client->finished);
 }
 
 TEST_CASE("streams sleep on one timer until a row of their run is written") {
@@ -267,6 +325,15 @@ TEST_CASE("a log can be waited for") {
   api.pass(*client, 100);
   REQUIRE(client->response);
   CHECK(client->response->body.starts_with(R"({"text":"news")"));
+}
+
+TEST_CASE("a wait for a log ends with its step") {
+  running_api api;
+  auto client = api.follow("/steps/a/attempts/latest/logs?wait_ms=60000");
+  api.end_job();
+  api.note_step();
+  api.pass(*client, 0);
+  CHECK(client->response);
 }
 
 TEST_CASE("a wait for a log that no process writes reads only after a write, and ends in time") {
