@@ -2,11 +2,11 @@
 
 #include "tools/ctl/actions/lists.hpp"
 #include "tools/ctl/api/address.hpp"
+#include "tools/ctl/api/request_pacer.hpp"
 #include "tools/ctl/api/start_run.hpp"
 
 #include <chrono>
 #include <set>
-#include <thread>
 
 namespace tutti::ctl {
 
@@ -33,7 +33,7 @@ public:
 
   /// Restarts the runs that are ready. Returns whether any run is in progress.
   bool advance(const json_value& plan) {
-    auto is_busy = false;
+    busy_instance_.clear();
     remaining_.clear();
     for (const auto& run : elements_of(plan, "runs")) {
       const auto label = run_label(run);
@@ -43,9 +43,15 @@ public:
       remaining_.push_back(run);
       if (state == "running"
           || (state == "ready" && attempted_.insert(label).second && restart(run)))
-        is_busy = true;
+        busy_instance_ = instance_path(text_of(run, "workflow_id"),
+                                       number_of(run, "workflow_instance_id"));
     }
-    return is_busy;
+    return !busy_instance_.empty();
+  }
+
+  /// Waits for one of the runs in progress. The next plan reports a lasting error.
+  void wait_for_run(std::int64_t wait_ms) const {
+    (void)link_.get(with_wait(busy_instance_ + "/runs/latest/status", wait_ms));
   }
 
   exit_code finish() const {
@@ -86,6 +92,7 @@ private:
 
   const invocation& call_;
   server_link link_;
+  std::string busy_instance_; ///< its path
   std::set<std::string> planned_;
   std::set<std::string> attempted_;
   boost::json::array restarted_;
@@ -152,13 +159,16 @@ exit_code rerun_stale_runs(const invocation& call, const std::string& target) {
   stale_rerun rerun{call, *plan};
   // A plan is no snapshot: it can miss a run whose producer finishes while it is computed.
   constexpr auto idle_plans_min = 2;
+  const auto interval_ms = 500 + 5 * std::ssize(elements_of(*plan, "runs"));
+  request_pacer pacer{std::chrono::milliseconds{interval_ms}};
   for (auto idle_plans = 0;;) {
     idle_plans = rerun.advance(*plan) ? 0 : idle_plans + 1;
     if (idle_plans == idle_plans_min)
       return rerun.finish();
-    if (idle_plans == 0)
-      std::this_thread::sleep_for(
-        std::chrono::milliseconds{500 + 5 * std::ssize(elements_of(*plan, "runs"))});
+    if (idle_plans == 0) {
+      pacer.wait_for_turn();
+      rerun.wait_for_run(interval_ms);
+    }
     plan = call.link().get(target);
     if (!plan)
       return report(call, plan.error());

@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/step_log.hpp"
 
+#include "tools/ctl/api/follow.hpp"
 #include "tools/ctl/exit_code.hpp"
 #include "tools/ctl/output/progress.hpp"
 #include "tools/ctl/output/statuses.hpp"
@@ -173,8 +174,9 @@ status follow_logs(const server_link& link, const run_name& run,
   for (std::size_t turn = 0;
        !std::ranges::all_of(printers, complete) && std::ranges::none_of(printers, broken); ++turn) {
     auto& awaited = printers[turn % printers.size()];
+    const auto start = steady::now();
     auto done = awaited.read_piece(link, run, turn > 0);
-    const auto is_quiet = awaited.lines.empty();
+    const auto is_quiet = turn > 0 && awaited.lines.empty();
     for (auto& x : printers)
       x.has_more = !x.complete;
     if (done)
@@ -183,7 +185,7 @@ status follow_logs(const server_link& link, const run_name& run,
       return done;
     // A server that does not wait must not be asked in a tight loop.
     if (!done || (is_quiet && !std::ranges::all_of(printers, complete)))
-      std::this_thread::sleep_for(done ? std::chrono::milliseconds{50} : retry_pause);
+      std::this_thread::sleep_until(start + (done ? std::chrono::milliseconds{50} : retry_pause));
   }
   return unit{};
 }
@@ -192,14 +194,14 @@ status follow_logs(const server_link& link, const run_name& run,
 
 void wait_for_step(const server_link& link, const run_name& run, const std::string& step_id,
                    const std::function<void()>& say) {
-  for (bool first = true;; first = false) {
-    auto answer = link.get(run.path() + "/progress");
-    if (!answer || !is_to_come(read_progress(*answer), step_id))
-      return;
-    if (first)
-      say();
-    std::this_thread::sleep_for(retry_pause);
-  }
+  const auto is_created = [&](const run_progress& now) { return !is_to_come(now, step_id); };
+  const auto answer = link.get(run.path() + "/progress");
+  if (!answer || is_created(read_progress(*answer)))
+    return;
+  say();
+  // Reading the log reports a lasting error.
+  (void)follow(link, run,
+               {.see = [](const run_progress&, const json_value&) {}, .is_enough = is_created});
 }
 
 status print_step_log(const invocation& call, const server_link& link, const run_name& run,

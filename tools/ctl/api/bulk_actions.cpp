@@ -1,10 +1,10 @@
 #include "tools/ctl/api/bulk_actions.hpp"
 
 #include "runtime/base/error_reasons.hpp"
+#include "tools/ctl/api/request_pacer.hpp"
 #include "tools/ctl/api/start_run.hpp"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 namespace tutti::ctl {
@@ -34,14 +34,18 @@ result<json_value> post_bulk_action(const server_link& link, boost::json::object
 result<json_value> await_bulk_action(const server_link& link, json_value action,
                                      std::optional<std::chrono::milliseconds> timeout) {
   using namespace std::chrono_literals;
+  constexpr std::int64_t long_poll_ms = 20'000;
   const auto route = bulk_action_route(text_of(action, "bulk_action_id"));
   const auto start = std::chrono::steady_clock::now();
-  for (auto pause = 20ms; text_of(action, "status") == "IN_PROGRESS";
-       pause = std::min(2 * pause, 1000ms)) {
-    if (timeout && std::chrono::steady_clock::now() - start >= *timeout)
+  request_pacer pacer{1s};
+  while (text_of(action, "status") == "IN_PROGRESS") {
+    pacer.wait_for_turn();
+    const auto elapsed = std::chrono::steady_clock::now() - start;
+    const auto wait_ms = std::min<std::int64_t>(timeout ? (*timeout - elapsed) / 1ms : long_poll_ms,
+                                                long_poll_ms);
+    if (wait_ms <= 0)
       break;
-    std::this_thread::sleep_for(pause);
-    auto current = link.send_again("GET", route, {}, {});
+    auto current = link.send_again("GET", with_wait(route, wait_ms), {}, {});
     if (!current)
       return current;
     action = std::move(*current);

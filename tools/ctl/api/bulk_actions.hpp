@@ -23,7 +23,7 @@ boost::json::object bulk_run_entry(const json_value& run);
 result<json_value> post_bulk_action(const server_link& link, boost::json::object body,
                                     const std::string& query = {});
 
-/// Reads the action again until it has finished, or until `timeout` has passed.
+/// Waits on the server until the action has finished, or until `timeout` has passed.
 result<json_value> await_bulk_action(const server_link& link, json_value action,
                                      std::optional<std::chrono::milliseconds> timeout);
 

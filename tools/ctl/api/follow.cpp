@@ -1,12 +1,12 @@
 #include "tools/ctl/api/follow.hpp"
 
+#include "tools/ctl/api/request_pacer.hpp"
 #include "tools/ctl/exit_code.hpp"
 #include "tools/ctl/output/statuses.hpp"
 #include "tools/ctl/output/text.hpp"
 
 #include <algorithm>
 #include <optional>
-#include <thread>
 #include <utility>
 
 namespace tutti::ctl {
@@ -15,8 +15,8 @@ namespace {
 
 using steady = std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds ask_pause_min{250};
-constexpr std::chrono::milliseconds ask_pause_max{2000};
+constexpr std::chrono::milliseconds reconnect_interval_max{500};
+constexpr std::chrono::milliseconds why_timeout{2000};
 
 bool is_passing(const error& why) {
   return exit_code_of_error(why.code) != exit_code::refused;
@@ -51,19 +51,21 @@ public:
         [this](std::string_view name, std::string_view data) {
           if (auto event = read_json(data); name != "end" && event && event->is_object())
             take(*event);
-          return name != "end";
+          return name != "end" && !ended();
         },
         [this] { tick(); });
     return unit{};
   }
 
-  /// Waits, and keeps the clocks going.
-  void pause(std::chrono::milliseconds time) {
-    std::this_thread::sleep_for(time);
+  /// Waits before another attempt, and keeps the clocks going.
+  void pause() {
+    pacer_.wait_for_turn();
     tick();
   }
 
-  bool ended() const { return last_ && run_ended(last_->status); }
+  bool ended() const {
+    return last_ && (run_ended(last_->status) || (tell_.is_enough && tell_.is_enough(*last_)));
+  }
 
   /// @pre `ended()`
   const run_progress& last() const { return *last_; }
@@ -92,6 +94,7 @@ private:
   const audience& tell_;
   std::optional<run_progress> last_;
   steady::time_point last_at_;
+  request_pacer pacer_{reconnect_interval_max};
 };
 
 } // namespace
@@ -100,7 +103,7 @@ std::string first_reason(const server_link& link, const run_name& run) {
   constexpr std::string_view ordinary
     = " process timer predecessors iterations pod http subworkflow ";
   // A connection of its own, since that of `link` may be reading the stream.
-  const auto answer = link.separate().get(run.path() + "/why", ask_pause_max);
+  const auto answer = link.separate().get(run.path() + "/why", why_timeout);
   if (answer)
     for (const auto& x : elements_of(*answer, "reasons"))
       if (ordinary.find(" " + text_of(x, "waits_for") + " ") == std::string_view::npos)
@@ -112,7 +115,6 @@ result<run_progress> follow(const server_link& link, const run_name& run, const 
                             std::chrono::milliseconds patience) {
   follower reader{link, run, tell};
   auto deadline = steady::now() + patience;
-  auto pause = ask_pause_min;
   while (true) {
     auto ok = reader.ask_and_read();
     if (reader.ended())
@@ -121,12 +123,9 @@ result<run_progress> follow(const server_link& link, const run_name& run, const 
       return ok.error();
     if (!ok && tell.miss)
       tell.miss(ok.error());
-    if (ok) {
+    if (ok)
       deadline = steady::now() + patience;
-      pause = ask_pause_min;
-    }
-    reader.pause(pause);
-    pause = std::min(pause * 2, ask_pause_max);
+    reader.pause();
   }
 }
 

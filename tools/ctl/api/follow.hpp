@@ -19,6 +19,8 @@ struct audience {
   std::function<void(const error&)> miss{};
   /// Told why a run stands still in a queue, at a breakpoint, a signal or a limit.
   std::function<void(const std::string&)> explain{};
+  /// True stops following before the run has ended.
+  std::function<bool(const run_progress&)> is_enough{};
 };
 
 /// Tells every answer about a run until it has ended, and gives the last one. A server that goes

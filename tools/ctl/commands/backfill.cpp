@@ -3,6 +3,7 @@
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/api/follow.hpp"
 #include "tools/ctl/api/paging.hpp"
+#include "tools/ctl/api/request_pacer.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/backfill_pages.hpp"
@@ -41,19 +42,26 @@ using backfill_reader = std::function<result<json_value>()>;
 
 // -- waiting --------------------------------------------------------------------------------------
 
-/// Polls a backfill until nothing more will happen without a person.
+/// Follows a backfill until nothing more will happen without a person.
 class backfill_wait {
 public:
   backfill_wait(const invocation& call, backfill_reader read)
     : call_(call),
+      link_(call.link()),
       read_(std::move(read)) {}
 
   result<json_value> until_finished(json_value now) {
     call_.around.interrupts.set(
       [&err = call_.err()] { err << "\ntutti: the backfill continues on the server\n"; });
+    // A response has a line for each time, so the progress of a large backfill is read less often.
+    const auto interval_ms = 1000 + number_of(now, "total");
+    request_pacer pacer{std::chrono::milliseconds{interval_ms / 2}};
     for (observe(now); is_moving(now); observe(now)) {
       report_progress(now);
-      std::this_thread::sleep_for(std::chrono::milliseconds{250 + number_of(now, "total")});
+      pacer.wait_for_turn();
+      // The next read reports a lasting error.
+      if (const auto path = awaited_path(now); !path.empty())
+        (void)link_.get(with_wait(path, interval_ms));
       auto next = read_patiently();
       if (!next)
         return next;
@@ -73,6 +81,22 @@ private:
   static bool is_moving(const json_value& now) {
     return backfill_count(now, "running") + backfill_count(now, "queued") > 0
            && text_of(now, "blocked") != "true";
+  }
+
+  /// The stored backfill of the last unfinished time, or else its run. Empty if it has neither.
+  static std::string awaited_path(const json_value& now) {
+    const auto& times = elements_of(now, "runs");
+    const auto last = std::find_if(times.rbegin(), times.rend(), [](const json_value& time) {
+      const auto state = text_of(time, "state");
+      return state == "running" || state == "queued";
+    });
+    const auto is_stored = !text_of(now, "status").empty();
+    const auto& awaited = is_stored || last == times.rend() ? now : *last;
+    const auto workflow_id = text_of(now, "workflow_id");
+    if (const auto id = number_of(awaited, "backfill_id"); id != 0)
+      return workflow_path(workflow_id) + "/backfills/" + std::to_string(id);
+    const auto instance = number_of(awaited, "workflow_instance_id");
+    return instance == 0 ? "" : instance_path(workflow_id, instance) + "/runs/latest/status";
   }
 
   /// Outlasts a restart of the server.
@@ -128,6 +152,7 @@ private:
   }
 
   const invocation& call_;
+  server_link link_;
   backfill_reader read_;
   std::set<std::int64_t> unconfirmed_;
   std::int64_t lost_ = 0;

@@ -1,10 +1,10 @@
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/api/paging.hpp"
+#include "tools/ctl/api/request_pacer.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
 #include <chrono>
-#include <thread>
 
 namespace tutti::ctl {
 
@@ -147,8 +147,9 @@ exit_code review_kept_messages(const invocation& call, bool discards) {
   if (!response)
     return report(call, response.error());
   auto source = link.get(route);
+  request_pacer pacer{std::chrono::milliseconds{200}};
   for (; source && text_of(*source, "reviewing") == "true"; source = link.get(route))
-    std::this_thread::sleep_for(std::chrono::milliseconds{200});
+    pacer.wait_for_turn();
   if (!source)
     return report(call, source.error());
   const auto count = counted(number_of(*response, "count"), "message");

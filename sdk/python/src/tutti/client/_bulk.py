@@ -14,6 +14,7 @@ from tutti.errors import WaitTimeout
 
 BulkKind = Literal["restart", "stop", "kill", "acknowledge", "pause", "resume"]
 _RUN_FIELDS = ("workflow_id", "workflow_instance_id", "workflow_run_id")
+_WAIT_SECONDS_MAX = 30.0
 _POLL_SECONDS_MAX = 1.0
 
 
@@ -57,9 +58,14 @@ def cancel(api: Api, bulk_action_id: int) -> Operation[dict[str, Any]]:
 
 def wait(api: Api, bulk_action_id: int, timeout: float | None) -> Operation[dict[str, Any]]:
     start, delay = time.monotonic(), 0.02
-    while (action := (yield from get(api, bulk_action_id)))["status"] == "IN_PROGRESS":
+    while True:
+        sent = time.monotonic()
+        seconds = _WAIT_SECONDS_MAX if timeout is None else max(0, min(_WAIT_SECONDS_MAX, start + timeout - sent))
+        action: dict[str, Any] = yield from api.call("GET", api_path("bulk-actions", bulk_action_id, wait_ms=round(seconds * 1000)))
+        if action["status"] != "IN_PROGRESS":
+            return action
         if timeout is not None and time.monotonic() - start >= timeout:
             raise WaitTimeout(f"bulk action {bulk_action_id} is still IN_PROGRESS after {timeout} seconds")
-        yield delay
+        # A server that has too many waiting requests responds immediately.
+        yield max(0.0, sent + delay - time.monotonic())
         delay = min(2 * delay, _POLL_SECONDS_MAX)
-    return action

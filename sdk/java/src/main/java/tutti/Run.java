@@ -47,12 +47,16 @@ public final class Run {
     return await(Duration.ofSeconds(Long.MAX_VALUE));
   }
 
+  /** The {@code wait_ms} of one long poll. */
+  static long waitMillis(Duration remaining) {
+    return Math.max(0, (remaining.compareTo(LONG_POLL) < 0 ? remaining : LONG_POLL).toMillis());
+  }
+
   /** Like {@link #await()}, but throws {@link WaitTimeoutException} after the timeout. */
   public Run await(Duration timeout) {
     long start = System.nanoTime();
     while (true) {
-      Duration remaining = timeout.minusNanos(System.nanoTime() - start);
-      long waitMillis = Math.max(0, (remaining.compareTo(LONG_POLL) < 0 ? remaining : LONG_POLL).toMillis());
+      long waitMillis = waitMillis(timeout.minusNanos(System.nanoTime() - start));
       String status = Json.string(transport.get(path("status") + "?wait_ms=" + waitMillis), "status");
       if (status.equals("SUCCEEDED")) {
         return this;

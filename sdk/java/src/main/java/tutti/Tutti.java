@@ -142,14 +142,17 @@ public final class Tutti {
   public BulkAction awaitBulkAction(long bulkActionId, Duration timeout) {
     long start = System.nanoTime();
     for (long delay = 20; ; delay = Math.min(delay * 2, 1000)) {
-      BulkAction action = bulkAction(bulkActionId);
+      long sent = System.nanoTime();
+      String path = Transport.path("bulk-actions", bulkActionId) + "?wait_ms=" + Run.waitMillis(timeout.minusNanos(sent - start));
+      BulkAction action = Plans.read(transport.get(path), BulkAction.class);
       if (!action.status().equals("IN_PROGRESS")) {
         return action;
       }
       if (timeout.minusNanos(System.nanoTime() - start).isNegative()) {
         throw new WaitTimeoutException("bulk action " + bulkActionId + " is still IN_PROGRESS after " + timeout);
       }
-      Transport.sleep(delay);
+      // A server that has too many waiting requests responds immediately.
+      Transport.sleep(Math.max(0, delay - (System.nanoTime() - sent) / 1_000_000));
     }
   }
 
