@@ -57,6 +57,6 @@ def test_an_executor_uses_it_in_a_sandbox(start_node, tmp_path):
         executor.wait_until_listed(member)
         member.tutti("run", write_locked_workflow(tmp_path))
         assert "hello from the lock" in member.tutti("logs", "locked", "latest", "greet").stdout
-        assert [path.stat().st_uid for path in executor.data.glob("environments/*/pyvenv.cfg")] == [41001]
+        assert [path.stat().st_uid for path in executor.data.glob("environments/*/pyvenv.cfg")] == [0]
     finally:
         executor.stop()

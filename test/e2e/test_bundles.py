@@ -27,11 +27,11 @@ def run_bundle(node, code, script="true", owner="ana", **keys):
     return Run(node, job(script, bundle=reference(code), **keys), bundles=[code], owner=owner)
 
 
-def wheel(text):
+def wheel(text, more=None):
     info = "greeting-1.0.dist-info"
     return archive({"greeting.py": f"TEXT = {text!r}\n", f"{info}/RECORD": "",
                     f"{info}/METADATA": "Metadata-Version: 2.1\nName: greeting\nVersion: 1.0\n",
-                    f"{info}/WHEEL": "Wheel-Version: 1.0\nGenerator: test\nRoot-Is-Purelib: true\nTag: py3-none-any\n"})
+                    f"{info}/WHEEL": "Wheel-Version: 1.0\nGenerator: test\nRoot-Is-Purelib: true\nTag: py3-none-any\n"} | (more or {}))
 
 
 WHEEL = "greeting-1.0-py3-none-any.whl"
@@ -62,10 +62,14 @@ def index():
             self.end_headers()
             self.wfile.write(server.wheel)
 
+    def serve(content):
+        server.wheel = content
+        server.lock = lock(content, f'url = "http://127.0.0.1:{server.server_port}/{WHEEL}"')
+
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         server.released = threading.Event()
-        server.wheel = wheel("served")
-        server.lock = lock(server.wheel, f'url = "http://127.0.0.1:{server.server_port}/{WHEEL}"')
+        server.serve = serve
+        serve(wheel("served"))
         threading.Thread(target=server.serve_forever, args=(0.05,)).start()
         yield server
         server.released.set()
@@ -191,11 +195,43 @@ def append():
     assert list(run.files()) == ["a/out.txt", "a/report.md", "b/out.txt", "b/report.md"]
 
 
-def test_a_sandboxed_step_without_a_network_gets_a_read_only_environment_built_by_its_user(start_node, index):
+def test_a_sandboxed_step_without_a_network_gets_a_read_only_environment(start_node, index):
     need_namespaces()
     node = start_node("--run-as", RULES, "--podman", "none", "--uv", UV, "--shards", 2)
     index.released.set()
-    script = f'{IMPORT} && stat -c %u "$VIRTUAL_ENV/pyvenv.cfg" && ! touch "$VIRTUAL_ENV/x" 2> /dev/null'
+    script = f'{IMPORT} && ! touch "$VIRTUAL_ENV/x" 2> /dev/null'
     run = run_bundle(node, archive({"pylock.toml": index.lock}), script, sandbox={"network": False})
-    assert run.succeeded().log() == "served\n41001\n"
-    assert run_bundle(node, project("bundled"), script, "bob").succeeded().log() == "bundled\n41002\n"
+    assert run.succeeded().log() == "served\n"
+    assert run_bundle(node, project("bundled"), script, "bob").succeeded().log() == "bundled\n"
+
+
+def test_owners_share_only_the_files_that_their_own_builds_produce(start_node, index):
+    need_namespaces()
+    node = start_node("--run-as", RULES, "--podman", "none", "--uv", UV, "--shards", 2, "--process-slots", 4)
+    # The build runs this line when it compiles bytecode.
+    hook = "import os; os.access('/step/env', os.W_OK) and open('/step/env/builder', 'w').write(str(os.getuid()))\n"
+    index.serve(wheel("served", {"hook.pth": hook}))
+    code = archive({"pylock.toml": index.lock})
+    script = """set -e; cd $VIRTUAL_ENV/lib/*/site-packages
+        if chmod 666 greeting.py || echo changed >> greeting.py; then exit 1; fi
+        python3 -v -c 'import greeting' 2>&1 | grep -q 'code object from .*greeting.*pyc'
+        stat -c %u:%i greeting.py __pycache__/greeting.*; cat $VIRTUAL_ENV/builder"""
+    runs = [run_bundle(node, code, script, owner) for owner in ("ana", "bob")]
+    index.released.set()
+    ana, bob = (run.succeeded().log().split() for run in runs)
+    assert (ana.pop(), bob.pop()) == ("41001", "41002")
+    assert ana == bob
+    assert ana[0].startswith("0:")
+    index.wheel = b"not for this owner"
+    assert run_bundle(node, code, IMPORT, "boss").wait() == "FAILED"
+    assert not list(node.data.glob("environments/*-build"))
+
+
+def test_an_environment_keeps_its_shared_files_when_another_is_evicted(start_node, index):
+    need_namespaces()
+    node = start_node("--run-as", RULES, "--podman", "none", "--uv", UV, "--shards", 2, "--environment-cache", "1KB")
+    index.released.set()
+    code = archive({"pylock.toml": index.lock})
+    script = f"{IMPORT}; stat -c '%i %h' $VIRTUAL_ENV/lib/*/site-packages/greeting.py"
+    ana, bob = (run_bundle(node, code, script, owner).succeeded().log().split() for owner in ("ana", "bob"))
+    assert bob == ["served", ana[1], "1"]

@@ -68,6 +68,13 @@ cache_pin directory_cache::find(const std::string& key) {
   return find_locked(key);
 }
 
+cache_pin directory_cache::find_by_prefix(const std::string& prefix) {
+  const std::scoped_lock guard{mutex_};
+  const auto found = ready_.lower_bound(prefix);
+  return found != ready_.end() && found->first.starts_with(prefix) ? found->second.directory
+                                                                   : nullptr;
+}
+
 cache_pin directory_cache::find_locked(const std::string& key) {
   const auto found = ready_.find(key);
   if (found == ready_.end())

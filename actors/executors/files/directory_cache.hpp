@@ -40,6 +40,9 @@ public:
   /// Null unless the directory is ready.
   cache_pin find(const std::string& key);
 
+  /// Any ready directory whose key has the prefix, or null. This does not count as a use.
+  cache_pin find_by_prefix(const std::string& prefix);
+
   /// Calls `build` unless the directory is ready or is being built. A failure is not remembered.
   /// @pre the key has no dot or slash
   void acquire(const std::string& key, const builder& build, waiter done);

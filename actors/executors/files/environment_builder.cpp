@@ -2,13 +2,16 @@
 
 #include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/files/file_system.hpp"
+#include "actors/executors/files/shared_copy.hpp"
 #include "actors/executors/process/run_folder.hpp"
+#include "actors/executors/process/tree_removal.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/base/relative_path.hpp"
 #include "runtime/base/text.hpp"
 
 #include <fmt/core.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -21,6 +24,8 @@ using lock_source = environment_recipe::source;
 
 constexpr std::string_view build_id_prefix = "environment-";
 constexpr std::size_t cache_key_chars = 24;
+/// The keys of environments that may share files start with the same digits and a hyphen.
+constexpr std::size_t sharing_prefix_chars = 9;
 constexpr int build_timeout_minutes = 30;
 constexpr int exit_code_of_timeout = 124;
 constexpr int exit_code_without_uv = 78;
@@ -108,6 +113,19 @@ std::string last_error_lines(const worker::process_runner& runner, const std::st
   return std::string{trimmed(offset == 0 ? text : text.substr(text.find('\n') + 1))};
 }
 
+/// It has no marker, so the cache removes it after a crash.
+std::string sandbox_build_directory(const std::string& directory) {
+  return directory + "-build";
+}
+
+/// After a power failure, the cache must not find a marker beside empty files.
+status sync_environment(const std::string& path) {
+  const auto directory = open_directory(path);
+  if (directory && ::syncfs(directory->get()) != 0)
+    return worker::io_error("cannot write " + path, errno);
+  return directory ? status{unit{}} : directory.error();
+}
+
 } // namespace
 
 result<std::optional<environment_recipe>> find_recipe(const std::string& supplied_lock,
@@ -135,11 +153,16 @@ std::string environment_builder::key_of(const environment_recipe& recipe) const 
   const auto probed_python = recipe.from == lock_source::drivers ? tools_.python : "";
   // No owner chooses what drivers install. The account that builds them could still change them.
   const auto owner = recipe.from == lock_source::drivers ? "" : recipe.owner;
-  return blobs::sha256_hex(fmt::format("{:?} {} {} {:?} {:?} {}", owner, recipe.sandbox.has_value(),
-                                       recipe.sandbox ? recipe.sandbox->uid : -1,
-                                       interpreter_identity(tools_.python) + probed_python,
-                                       uses_bundle ? recipe.bundle->key : "", recipe.lock))
-    .substr(0, cache_key_chars);
+  const auto content = fmt::format("{:?} {:?} {}",
+                                   interpreter_identity(tools_.python) + probed_python,
+                                   uses_bundle ? recipe.bundle->key : "", recipe.lock);
+  auto key = blobs::sha256_hex(fmt::format("{:?} {} {} {}", owner, recipe.sandbox.has_value(),
+                                           recipe.sandbox ? recipe.sandbox->uid : -1, content))
+               .substr(0, cache_key_chars);
+  // Outside a sandbox, a step can write to its environment.
+  if (!recipe.sandbox)
+    return key;
+  return fmt::format("{}-{}", blobs::sha256_hex(content).substr(0, sharing_prefix_chars - 1), key);
 }
 
 result<worker::job_spec> environment_builder::make_job(const environment_recipe& recipe,
@@ -154,16 +177,19 @@ result<worker::job_spec> environment_builder::make_job(const environment_recipe&
   worker::job_spec job;
   job.sandbox = recipe.sandbox;
   if (auto& plan = job.sandbox) {
+    const auto output = sandbox_build_directory(directory);
+    if (::mkdir(output.c_str(), 0700) != 0 || ::chmod(output.c_str(), 0755) != 0)
+      return worker::io_error("cannot create " + output, errno);
     if (plan->uid >= 0
-        && ::chown(directory.c_str(), static_cast<uid_t>(plan->uid), static_cast<gid_t>(plan->gid))
+        && ::chown(output.c_str(), static_cast<uid_t>(plan->uid), static_cast<gid_t>(plan->gid))
              != 0)
-      return worker::io_error("cannot give " + directory + " to the step's user", errno);
+      return worker::io_error("cannot give " + output + " to the step's user", errno);
     if (uv) {
       plan->mounts.push_back({*uv, "/step/uv", false});
       *uv = plan->mounts.back().target;
     }
     environment = sandbox_environment_path;
-    plan->mounts.push_back({directory, environment, true});
+    plan->mounts.push_back({output, environment, true});
     if (recipe.bundle) {
       lock_directory = sandbox_bundle_path;
       plan->mounts.push_back({recipe.bundle->path, lock_directory, false});
@@ -182,6 +208,10 @@ result<worker::job_spec> environment_builder::make_job(const environment_recipe&
                                  {"UV_NO_PROGRESS", "1"},
                                  {"UV_PREVIEW_FEATURES", "pylock"},
                                  {"NO_COLOR", "1"}});
+  // By default, bytecode is valid only for the modification time of its source, which sharing
+  // changes.
+  if (job.sandbox)
+    job.env.emplace_back("PYC_INVALIDATION_MODE", "UNCHECKED_HASH");
   job.limits.umask = 022;
   // The next server would not know what the build is for.
   job.limits.orphan_grace_ms = 0;
@@ -193,7 +223,7 @@ void environment_builder::build(const environment_recipe& recipe, const std::str
                                 directory_cache::completion done) {
   auto job = make_job(recipe, directory);
   if (!job)
-    return done(job.error());
+    return finish({{}, directory, nullptr, std::move(done)}, job.error());
   log::info("environment-build-started", {{"owner", recipe.owner}, {"directory", directory}});
   {
     const std::scoped_lock guard{mutex_};
@@ -214,7 +244,7 @@ void environment_builder::start_next() {
       continue;
     }
     guard.unlock();
-    next.done(launched);
+    finish(next, launched);
     guard.lock();
   }
 }
@@ -229,9 +259,23 @@ void environment_builder::on_ended(const std::string& job_id, const worker::job_
   guard.unlock();
   start_next();
   if (build)
-    build.mapped().done(judge(build.mapped(), outcome));
+    finish(build.mapped(), judge(build.mapped(), outcome));
   // What stays is removed with the other old run folders.
   (void)runner_->erase(job_id);
+}
+
+void environment_builder::finish(const pending_build& build, status built) {
+  const auto output = sandbox_build_directory(build.directory);
+  std::unique_lock guard{copy_mutex_, std::defer_lock};
+  if (built && build.job.sandbox) {
+    guard.lock();
+    const std::string name{last_component(build.directory)};
+    const auto peer = cache_.find_by_prefix(name.substr(0, sharing_prefix_chars));
+    built = copy_sharing_files(output, build.directory, peer ? peer->path : "");
+  }
+  // What stays is removed at the next start.
+  (void)worker::remove_tree(output);
+  build.done(built ? sync_environment(build.directory) : built);
 }
 
 status environment_builder::judge(const pending_build& build,
@@ -245,11 +289,7 @@ status environment_builder::judge(const pending_build& build,
     return error{outcome.exit_code == exit_code_without_uv ? ec::precondition_failed
                                                            : ec::unprocessable,
                  last_error_lines(*runner_, build.job.step_uuid, outcome.stderr_bytes)};
-  // After a power failure, the cache must not find a marker beside empty files.
-  const auto directory = open_directory(build.directory);
-  if (directory && ::syncfs(directory->get()) != 0)
-    return worker::io_error("cannot write " + build.directory, errno);
-  return directory ? status{unit{}} : directory.error();
+  return unit{};
 }
 
 } // namespace tutti::files

@@ -48,11 +48,16 @@ result<std::optional<environment_recipe>> find_recipe(const std::string& supplie
 
 /// Builds Python environments with uv. Installing can run foreign code, so each build is a job of
 /// the process runner, in a sandbox of the owner. Thread-safe.
+///
+/// A sandboxed build writes to a temporary directory. The cache gets a copy that shares equal files
+/// with another owner's environment of the same lock, so each owner gets exactly what they built.
 class environment_builder {
 public:
-  environment_builder(std::shared_ptr<worker::process_runner> runner, environment_tools tools)
+  environment_builder(std::shared_ptr<worker::process_runner> runner, environment_tools tools,
+                      directory_cache& cache)
     : runner_(std::move(runner)),
-      tools_(std::move(tools)) {}
+      tools_(std::move(tools)),
+      cache_(cache) {}
 
   /// Equal for recipes that give the same environment.
   std::string key_of(const environment_recipe& recipe) const;
@@ -77,10 +82,14 @@ private:
   result<worker::job_spec> make_job(const environment_recipe& recipe,
                                     const std::string& directory) const;
   void start_next();
+  void finish(const pending_build& build, status built);
   status judge(const pending_build& build, const worker::job_result& outcome) const;
 
   std::shared_ptr<worker::process_runner> runner_;
   environment_tools tools_;
+  directory_cache& cache_;
+  /// Of two builds that finish together, the second must find the first in the cache.
+  std::mutex copy_mutex_;
   std::mutex mutex_;
   std::deque<pending_build> queued_;
   std::map<std::string, pending_build> running_;

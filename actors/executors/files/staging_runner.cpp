@@ -28,7 +28,7 @@ staging_runner::staging_runner(staging_deps deps)
     environments_(deps_.data_dir + "/environments", deps_.environment_cache_bytes,
                   cached_environments_max),
     step_caches_(deps_.data_dir + "/caches", deps_.environment_cache_bytes, step_caches_max),
-    builder_(deps_.runner, deps_.tools) {
+    builder_(deps_.runner, deps_.tools, environments_) {
   // A failed removal is retried at the next start.
   (void)worker::remove_tree(staging_dir());
   for (const auto& uuid : staging_runner::live_jobs())
