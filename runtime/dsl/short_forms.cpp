@@ -183,6 +183,27 @@ json::value schedule_item(const node& x, const path& where, const form_context& 
   return trigger;
 }
 
+/// An interval has no time zone: it only uses one to read `start`.
+void warn_about_unused_zones(const node& triggers, const path& where, const form_context& ctx) {
+  constexpr auto text
+    = "timezone has no effect on an interval, which is counted from the push and has "
+      "its dates in UTC; for a local time of day, use a cron schedule";
+  const auto* unused = ctx.map.find("due") || ctx.in.mentioned.contains("timezone")
+                         ? nullptr
+                         : ctx.map.find("timezone");
+  auto has_interval = false;
+  for (const auto& item : one_or_many(triggers)) {
+    if ((!item.find("every") && !item.find("interval")) || item.find("start"))
+      unused = nullptr;
+    else if (const auto* own = item.find("timezone"); own && own->value.text != "UTC")
+      ctx.in.out.hint(own->at(), where, text);
+    else
+      has_interval = true;
+  }
+  if (has_interval && unused && unused->value.text != "UTC")
+    ctx.in.out.hint(unused->at(), where, text);
+}
+
 // -- retry ----------------------------------------------------------------------------------------
 
 constexpr word backoff_words[] = {"first", "factor", "most"};
@@ -338,6 +359,7 @@ json::value read_schedule(const node& x, const path& where, const form_context& 
   else
     for (const auto& item : one_or_many(x))
       all.push_back(schedule_item(item, x.items.empty() ? where : path{where, all.size()}, ctx));
+  warn_about_unused_zones(x, where, ctx);
   return all;
 }
 
@@ -346,6 +368,7 @@ json::value read_time_triggers(const node& x, const path& where, const form_cont
   for (std::size_t i = 0; i < x.items.size(); ++i)
     if (auto* trigger = all.get_array()[i].if_object())
       finish_trigger(*trigger, x.items[i], path{where, i}, ctx);
+  warn_about_unused_zones(x, where, ctx);
   return all;
 }
 
