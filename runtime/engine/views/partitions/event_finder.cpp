@@ -24,6 +24,9 @@ constexpr std::size_t few_events = 4;
 constexpr std::size_t skipped_entries_max = 4;
 /// A group is read whole once it has had a lookup for every so many of its events.
 constexpr std::size_t group_events_per_lookup = 16;
+/// So many events with close numbers are read faster by one scan than one by one.
+constexpr std::size_t scanned_events_min = 8;
+constexpr std::int64_t scanned_event_distance_max = 4;
 
 std::optional<entity_id> producer_of_event(const stored_signal& event) {
   // Older releases have only written the payload.
@@ -34,6 +37,14 @@ std::optional<entity_id> producer_of_event(const stored_signal& event) {
   if (!step || step->workflow_id.empty() || is_inline(step->workflow_id))
     return std::nullopt;
   return instance_entity(step->workflow_id, step->workflow_instance_id, step->workflow_run_id);
+}
+
+partition_event partition_event_of(std::int64_t seq_id, stored_signal& event) {
+  return {.seq_id = seq_id,
+          .params = std::move(event.what.params).value_or(model::signal_values{}),
+          .time = announce_time(event),
+          .is_refreshed = event.refresh_time != 0,
+          .producer = producer_of_event(event)};
 }
 
 bool has_key_values(const model::signal_values& params, const model::signal_values& required) {
@@ -164,11 +175,29 @@ std::optional<partition_event> event_finder::read_event(const std::string& signa
                                         rows::signal_instance(signal, seq_id));
   if (!event)
     return std::nullopt;
-  return partition_event{.seq_id = seq_id,
-                         .params = std::move(event->what.params).value_or(model::signal_values{}),
-                         .time = announce_time(*event),
-                         .is_refreshed = event->refresh_time != 0,
-                         .producer = producer_of_event(*event)};
+  return partition_event_of(seq_id, *event);
+}
+
+/// Scans the dense parts of a sorted list. `read_event` reads the rest, and reports corrupt rows.
+void event_finder::read_ahead(const std::string& signal, std::span<const std::int64_t> ids) {
+  while (ids.size() >= scanned_events_min && !is_exhausted()) {
+    std::size_t count = 1;
+    while (count < ids.size() && ids[count] - ids[count - 1] <= scanned_event_distance_max)
+      ++count;
+    const auto dense = ids.first(count);
+    ids = ids.subspan(count);
+    if (count < scanned_events_min || read_ahead_.contains({signal, dense.front()}))
+      continue;
+    const auto visit = [&](std::string_view key, std::string_view value) {
+      if (const auto id = rows::last_number(key); std::ranges::binary_search(dense, id))
+        if (auto event = model::decode<stored_signal>(value))
+          read_ahead_.try_emplace({signal, id}, partition_event_of(id, *event));
+      return true;
+    };
+    read_.take(read_.from.of(signal_entity(signal))
+                 .scan(rows::signal_instance(signal, dense.front()),
+                       rows::signal_instance(signal, dense.back() + 1), visit));
+  }
 }
 
 std::optional<partition_event> event_finder::latest(const std::string& signal) {
@@ -256,14 +285,23 @@ event_finder::id_list event_finder::narrowed(id_list ids, const std::string& sig
                                              const model::signal_value& value) {
   auto& [name, group] = *groups_.try_emplace({signal, param, std::move(ids)}).first;
   const auto& among = std::get<id_list>(name);
-  if (group.lookups++ * group_events_per_lookup < among.size())
+  if (group.lookups == 0)
+    if (const auto* previous = std::exchange(latest_groups_[{signal, param}], &group))
+      group.expected_lookups = previous->lookups - 1;
+  const auto lookups = std::max(group.lookups, group.expected_lookups);
+  ++group.lookups;
+  if (lookups * group_events_per_lookup < among.size())
     return ids_among(among, signal, param, value);
-  if (group.ids.empty() && spend(among.size()))
-    for (const auto id : among)
-      if (auto event = read_event(signal, id); event && event->params.contains(param)) {
-        group.ids[model::key_text(*event->params.find(param))].push_back(id);
-        read_ahead_.try_emplace({signal, id}, std::move(*event));
-      }
+  if (group.ids.empty() && spend(among.size())) {
+    read_ahead(signal, among);
+    for (const auto id : among) {
+      auto known = read_ahead_.find({signal, id});
+      if (auto event = known == read_ahead_.end() ? read_event(signal, id) : std::nullopt)
+        known = read_ahead_.try_emplace({signal, id}, std::move(*event)).first;
+      if (const auto* own = known != read_ahead_.end() ? known->second.params.find(param) : nullptr)
+        group.ids[model::key_text(*own)].push_back(id);
+    }
+  }
   return group.ids[model::key_text(value)];
 }
 
@@ -391,6 +429,8 @@ std::vector<partition_event> event_finder::find(run_input partition, std::size_t
   normalize_hour(declared, partition.params);
   const auto ids = candidate_ids(partition, count);
   incomplete_ = incomplete_ || (count == events_max && ids.size() > count);
+  read_ahead(partition.signal, std::span{ids}.last(std::min(ids.size(), count)));
+  events.reserve(std::min(ids.size(), count));
   for (std::size_t i = 1; i <= std::min(ids.size(), count) && spend(); ++i) {
     auto event = read_event(partition.signal, ids[ids.size() - i]);
     if (!event || !all_hold(partition.conditions, event->params, date_match::any_spelling))

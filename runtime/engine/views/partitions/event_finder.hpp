@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -74,10 +75,12 @@ private:
   /// The events of a period, and the values of one further param among them.
   struct event_group {
     std::size_t lookups = 0;
-    ids_by_value ids{}; ///< empty until its events have been read
+    std::size_t expected_lookups = 0; ///< those of the group before it
+    ids_by_value ids{};               ///< empty until its events have been read
   };
 
   std::optional<partition_event> read_event(const std::string& signal, std::int64_t seq_id);
+  void read_ahead(const std::string& signal, std::span<const std::int64_t> ids);
   void scan_index(const std::string& signal, const rows::key_range& range,
                   const std::function<bool(std::string_view key)>& visit);
   void add_ids(const std::string& signal, const rows::key_range& range, std::size_t count,
@@ -100,6 +103,7 @@ private:
   /// By signal, param and day. All regions and hours of a day share one scan of the index.
   std::map<std::tuple<std::string, std::string, std::int64_t>, ids_by_value> days_;
   std::map<std::tuple<std::string, std::string, id_list>, event_group> groups_;
+  std::map<std::pair<std::string, std::string>, const event_group*> latest_groups_;
   std::map<std::pair<std::string, std::int64_t>, partition_event> read_ahead_;
   std::map<rows::key_range, bool> has_entries_;
   std::size_t reads_max_;
