@@ -204,6 +204,24 @@ def test_a_rerun_starts_only_the_day_that_an_inactive_workflow_has_missed(node):
     assert values(node, "absent", 3, "day") == [(DAYS[0],), (DAYS[2],), (DAYS[1],)]
 
 
+def test_restarts_continue_with_the_dates_that_depend_on_a_repaired_one(node, tmp_path):
+    script = f"cd {tmp_path}; expr $$(cat total$RUN_DATE_MINUS_1 || echo 0) + $$(cat $RUN_DATE) > total$RUN_DATE"
+    date = {"day": "$RUN_DATE"}
+    push(node, "total", {"type": "shell", "script": script, "depends_on_past": True, "wait_for": {"t/in": date}, "announce": {"t/total": date}})
+    push(node, "chart", {"wait_for": {"t/total": date}})
+    for day in DAYS:
+        (tmp_path / day).write_text("1")
+        send(node, "t/in", day=day)
+    for name in ("total", "chart"):
+        node.tutti("backfill", name, "--from", DAYS[0], "--to", DAYS[2], "--wait")
+    for day in (DAYS[0], DAYS[2]):
+        (tmp_path / day).write_text("10")
+        send(node, "t/in", f"corrected-{day}", day=day)
+    node.tutti("partitions", "t/in", "--rerun", "--yes")
+    assert (tmp_path / f"total{DAYS[2]}").read_text() == "21\n"
+    assert stale(node, "signal:t/in") == []
+
+
 def test_users_see_only_the_runs_and_datasets_that_they_may_view(tmp_path):
     node = LoginNode(tmp_path, "--shards", 2)
     try:

@@ -5,7 +5,9 @@
 #include "tools/ctl/api/request_pacer.hpp"
 #include "tools/ctl/api/start_run.hpp"
 
+#include <algorithm>
 #include <chrono>
+#include <map>
 #include <set>
 
 namespace tutti::ctl {
@@ -23,12 +25,20 @@ std::string stale_runs_table(const invocation& call, const boost::json::array& r
     call.how);
 }
 
-/// One call of `rerun_stale_runs`. It touches only the runs of the first plan.
+std::string stale_instance_name(const json_value& run) {
+  return text_of(run, "workflow_id") + "/" + text_of(run, "workflow_instance_id");
+}
+
+/// One call of `rerun_stale_runs`. It touches only the runs of the first plan, and those that their
+/// repair makes stale through `depends_on_past`.
 class stale_rerun {
 public:
   stale_rerun(const invocation& call, const json_value& plan) : call_(call), link_(call.link()) {
-    for (const auto& run : elements_of(plan, "runs"))
+    for (const auto& run : elements_of(plan, "runs")) {
       planned_.insert(run_label(run));
+      workflows_.insert(text_of(run, "workflow_id"));
+    }
+    repeats_max_ = planned_.size();
   }
 
   /// Restarts the runs that are ready. Returns whether any run is in progress.
@@ -38,6 +48,7 @@ public:
     for (const auto& run : elements_of(plan, "runs")) {
       const auto label = run_label(run);
       const auto state = text_of(run, "state");
+      follow_repair(run);
       if (!planned_.contains(label))
         continue;
       remaining_.push_back(run);
@@ -70,6 +81,23 @@ public:
   }
 
 private:
+  /// Adds a later date, or a run downstream of one. The plan lists producers first.
+  void follow_repair(const json_value& run) {
+    const auto workflow = text_of(run, "workflow_id");
+    const auto is_consequence = [&](const json_value& cause) {
+      return text_of(cause, "signal").empty()
+               ? workflows_.contains(workflow)
+               : repeats_.contains(stale_instance_name(member(cause, "upstream")));
+    };
+    if (std::ranges::none_of(elements_of(run, "causes"), is_consequence))
+      return;
+    workflows_.insert(workflow);
+    // Each run of the first plan can outdate a date once. More would mean a cycle.
+    auto& repeats = repeats_[stale_instance_name(run)];
+    if (planned_.insert(run_label(run)).second && ++repeats > repeats_max_)
+      attempted_.insert(run_label(run));
+  }
+
   bool restart(const json_value& run) {
     const boost::json::object body{{"restart_policy", "RESTART_FROM_BEGINNING"},
                                    {"request_id", new_uuid()}};
@@ -95,6 +123,9 @@ private:
   std::string busy_instance_; ///< its path
   std::set<std::string> planned_;
   std::set<std::string> attempted_;
+  std::set<std::string> workflows_;
+  std::map<std::string, std::size_t> repeats_; ///< by instance, the runs that were added
+  std::size_t repeats_max_ = 0;
   boost::json::array restarted_;
   boost::json::array remaining_;
 };
