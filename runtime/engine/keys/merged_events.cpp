@@ -31,6 +31,20 @@ void merge_events(run_signals& signals, const run_signals& earlier) {
   }
 }
 
+void drop_events_of_changed_inputs(run_signals& signals, const std::vector<run_input>& before,
+                                   const std::vector<run_input>& after) {
+  for (const auto& input : before) {
+    const auto is_same = [&](const run_input& other) { return other.names_same_events(input); };
+    if (!input.is_trigger || std::ranges::any_of(after, is_same))
+      continue;
+    std::erase_if(signals.events, [&](const auto& event) { return event.name == input.signal; });
+    // The name stays, because it selects the inputs among alternative triggers.
+    if (auto* params = signals.by_name.find(input.signal))
+      *params = model::signal_values{};
+  }
+  signals.has_omitted_events = signals.has_omitted_events && !signals.events.empty();
+}
+
 void apply_launch_events(run_spec& spec, const launch_run& launch) {
   if (!launch.signals)
     return;

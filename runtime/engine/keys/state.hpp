@@ -198,6 +198,23 @@ struct key_links {
   }
 };
 
+/// The events of a signal between two numbers, which the trigger had yet to read from the history
+/// when it offered a newer one.
+struct event_gap {
+  std::string signal{};
+  std::int64_t after = 0;
+  std::int64_t before = 0;
+
+  bool operator==(const event_gap&) const = default;
+
+  template <class Self = event_gap>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "signal", &Self::signal), field(2, "after", &Self::after),
+                      field(3, "before", &Self::before));
+  }
+};
+
 struct key_record {
   work_key key{};
   std::int64_t day = 0;      ///< in the calendar; 0 = none
@@ -221,8 +238,10 @@ struct key_record {
   std::vector<std::int64_t> removed_instances{}; ///< that have a row of `key_row::instance`
 
   ordered_map<std::int64_t> offered{}; ///< by signal, the newest event of any offer
+  std::vector<event_gap> event_gaps{}; ///< below `offered`, the oldest first
   std::optional<pending_start> pending{};
   /// It has the events of `key_request`, and has not succeeded with them; 0 = none.
+  /// Negative after a restart has moved that instance to another key.
   std::int64_t open_events_instance = 0;
   key_links links{};
 
@@ -281,7 +300,8 @@ struct key_record {
       field(40, "is_dated_by_inputs", &Self::is_dated_by_inputs),
       field(41, "open_events_instance", &Self::open_events_instance),
       field(42, "changed_past", &Self::changed_past),
-      field(43, "changed_past_time", &Self::changed_past_time));
+      field(43, "changed_past_time", &Self::changed_past_time),
+      field(44, "event_gaps", &Self::event_gaps));
   }
 };
 

@@ -82,6 +82,7 @@ status replay_events(const std::string& name, const replay_signal& request, cons
   const auto& to = request.listener.by;
   const auto [from, end] = rows::signal_instances(name, request.last);
   slice_budget budget{replayed_events_per_page};
+  signal_replayed rest{.token = to.token, .name = name};
   const auto visit = [&](std::string_view, stored_signal&& event) {
     auto params = std::move(event.what.params).value_or(model::signal_values{});
     const auto has_room = budget.spend(model::encode(params).size());
@@ -95,11 +96,13 @@ status replay_events(const std::string& name, const replay_signal& request, cons
                        .producer = event.producer,
                        .replayed_time = std::max<time_ms>(announce_time(event), 1)});
     if (!has_room)
-      send(out, to.who,
-           signal_replayed{.token = to.token, .name = name, .last = event.what.seq_id - 1});
+      rest.last = event.what.seq_id - 1;
     return has_room;
   };
-  return scan_rows_back<stored_signal>(*ctx.rows, from, end, visit);
+  auto scanned = scan_rows_back<stored_signal>(*ctx.rows, from, end, visit);
+  if (scanned)
+    send(out, to.who, std::move(rest));
+  return scanned;
 }
 
 time_ms announce_time(const stored_signal& event) {

@@ -72,6 +72,7 @@ public:
     auto& trigger = mem_.triggers.at(x.token);
     if (offers_keys(trigger)) {
       signal->partitions = x.partitions;
+      signal->unread_before = x.newest > signal->used ? x.newest + 1 : 0;
       replay(trigger, x.name, x.newest);
     } else {
       signal->used = std::max(signal->used, x.newest);
@@ -95,6 +96,8 @@ public:
       write(trigger);
       if (!was_rollup && !is_rollup(trigger, notice.name))
         return;
+    } else if (notice.last <= signal->used && std::exchange(signal->unread_before, 0) != 0) {
+      write(trigger);
     }
     replay(trigger, notice.name, notice.last);
   }
@@ -112,6 +115,11 @@ public:
       if (x.replayed_time == 0)
         drop_event(trigger, x, usable.error().message);
       return unit{};
+    }
+    if (x.seq_id < signal->unread_before) {
+      signal->unread_before = x.seq_id;
+      if (is_keyed_join(trigger))
+        write(trigger);
     }
     if (is_keyed_join(trigger))
       return on_keyed_event(trigger, *signal, x);
@@ -366,7 +374,8 @@ private:
     if (!request)
       return;
     offer_key offer{.start = std::move(*request),
-                    .event_time = event.replayed_time != 0 ? match.time : 0};
+                    .event_time = event.replayed_time != 0 ? match.time : 0,
+                    .unread_before = unread_history(trigger)};
     if (!match.replaced.empty())
       offer_events(offer, std::move(match.replaced));
     offer.is_missed = is_missed;
@@ -387,9 +396,19 @@ private:
     auto request = start_of(workflow_id(), trigger, {{event.name, {event.seq_id, event.params}}},
                             ctx_);
     if (request && event.replayed_time != 0)
-      offer_events(
-        {.start = std::move(*request), .is_missed = true, .event_time = event.replayed_time},
-        {{.name = event.name, .seq_id = event.seq_id}});
+      offer_events({.start = std::move(*request),
+                    .is_missed = true,
+                    .event_time = event.replayed_time,
+                    .unread_before = unread_history(trigger)},
+                   {{.name = event.name, .seq_id = event.seq_id}});
+  }
+
+  static ordered_map<std::int64_t> unread_history(const trigger_state& trigger) {
+    ordered_map<std::int64_t> unread;
+    for (const auto& signal : trigger.signals)
+      if (signal.unread_before != 0)
+        unread.append(signal.name, signal.unread_before);
+    return unread;
   }
 
   /// An error says why the event cannot start a run.

@@ -20,6 +20,8 @@ struct trigger_signal {
   std::int64_t used = 0;
   std::int64_t since = 0; ///< the newest instance when the trigger began to listen
   model::partition_scheme partitions{}; ///< as the signal declares them; only for `start_on`
+  /// The trigger has yet to read the events before this one from the history; 0 = none.
+  std::int64_t unread_before = 0;
 
   bool operator==(const trigger_signal&) const = default;
 
@@ -28,7 +30,8 @@ struct trigger_signal {
     using model::field;
     return field_list(field(1, "name", &self::name), field(2, "watched", &self::watched),
                       field(3, "used", &self::used), field(4, "since", &self::since),
-                      field(650, "partitions", &self::partitions));
+                      field(650, "partitions", &self::partitions),
+                      field(651, "unread_before", &self::unread_before));
   }
 };
 

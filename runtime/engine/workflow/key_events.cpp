@@ -2,6 +2,7 @@
 /// an event counts as processed only after a run that lists it has succeeded.
 
 #include "runtime/engine/backfill/state.hpp"
+#include "runtime/engine/keys/event_gaps.hpp"
 #include "runtime/engine/keys/merged_events.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
@@ -111,6 +112,34 @@ void workflow_processor::inherit_events(const key_record& record, run_signals& s
       return !has_trigger_on((*definition)->workflow, event.name);
     });
   merge_events(signals, *earlier);
+}
+
+/// Keeps the missed events that the trigger has read after newer ones, which a run may have taken.
+void workflow_processor::add_late_events(const work_key& key, const offer_key& offer) {
+  auto* record = keys_.find(key.id());
+  if (!record || record->event_gaps.empty())
+    return;
+  run_signals late;
+  late.events = fill_event_gaps(*record, offer);
+  if (late.events.empty()
+      || (offer.event_time != 0 && offer.event_time < mem_.state.keys.listening_since))
+    return;
+  record->update_time = ctx_.now;
+  const auto row = key_row_of(key_row::offer, *record);
+  if (auto stored = record->pending ? keys_.read<start_run>(row) : std::nullopt;
+      stored && stored->signals) {
+    merge_events(*stored->signals, late);
+    keys_.put(row, model::encode(*stored));
+    record->pending->has_newer_events = record->pending->instance_id != 0;
+    return;
+  }
+  // Without the newer events, the next run would overwrite their result with older data.
+  auto request = offer.start;
+  request.request.initiator.signal_id_map.reset();
+  if (auto newer = kept_request(*record).signals)
+    request.signals = std::move(newer);
+  merge_events(*request.signals, late);
+  store_offer(*record, std::move(request), pending_kind::missed);
 }
 
 /// Whether the key's run lacks an event of its inputs, because the trigger was off when it started.

@@ -4,6 +4,7 @@
 #include "runtime/engine/backfill/state.hpp"
 #include "runtime/engine/keys/inputs.hpp"
 #include "runtime/engine/keys/intervals.hpp"
+#include "runtime/engine/keys/merged_events.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
@@ -146,7 +147,7 @@ void workflow_processor::prepare_key(run_spec& spec, const model::workflow& defi
 }
 
 /// Marks a run that is being admitted. `follow_key_runs` then enters it into the records.
-status workflow_processor::assign_key(const run_spec& spec, run_summary& summary,
+status workflow_processor::assign_key(run_spec& spec, run_summary& summary,
                                       const model::workflow& definition) {
   if (!keeps_records())
     return unit{};
@@ -187,7 +188,7 @@ void workflow_processor::open_records(const std::optional<keyed_start>& start, c
   join_chain(summary, definition);
 }
 
-status workflow_processor::assign_restart_key(const run_spec& spec, run_summary& summary,
+status workflow_processor::assign_restart_key(run_spec& spec, run_summary& summary,
                                               const model::workflow& definition) {
   const auto previous = summary_of({spec.instance_id, spec.run_id - 1});
   if (!previous)
@@ -217,7 +218,7 @@ status workflow_processor::assign_restart_key(const run_spec& spec, run_summary&
 }
 
 /// A restart has changed the date or a value of the key. A failure does not stay behind.
-void workflow_processor::move_instance(key_record& from, key_record& to, const run_spec& spec,
+void workflow_processor::move_instance(key_record& from, key_record& to, run_spec& spec,
                                        run_summary& summary, const model::workflow& definition) {
   if (from.last && from.last->instance_id == spec.instance_id)
     from.last = from.success;
@@ -225,13 +226,19 @@ void workflow_processor::move_instance(key_record& from, key_record& to, const r
     to.day = to.key.kind == key_kind::day ? to.key.time / 86'400'000 : summary.day;
     to.is_scheduled = from.is_scheduled && from.key.series == to.key.series;
   }
+  if (from.open_events_instance == spec.instance_id)
+    from.open_events_instance = -1;
+  const run_inputs inputs{.all = trigger_inputs(definition, spec, summary.day)};
+  if (spec.signals)
+    drop_events_of_changed_inputs(*spec.signals, inputs_of(spec.instance_id, summary).all,
+                                  inputs.all);
   auto merged = spec;
   const auto first = keys_.read<key_request>(key_row_of(key_row::request, from));
   for (const auto& [name, param] : first ? first->run_params : model::param_map{})
     if (!merged.run_params.contains(name))
       merged.run_params.set(name, param);
   keep_request(to, merged, summary, definition);
-  store_inputs(spec.instance_id, summary, {.all = trigger_inputs(definition, spec, summary.day)});
+  store_inputs(spec.instance_id, summary, inputs);
 }
 
 void workflow_processor::keep_request(key_record& record, const run_spec& spec,

@@ -1,6 +1,7 @@
 /// Starts the runs of `start_on` and of reruns. A key has at most one start that has not left the
 /// queue, and later events are merged into it.
 
+#include "runtime/engine/keys/event_gaps.hpp"
 #include "runtime/engine/keys/merged_events.hpp"
 #include "runtime/engine/keys/missing_times.hpp"
 #include "runtime/engine/run/build.hpp"
@@ -67,6 +68,8 @@ status workflow_processor::on(const offer_key& offer) {
   if (!spec || !*spec)
     return spec ? status{unit{}} : spec.error();
   const auto found = key_rule{definition->workflow}.key_of(**spec, false, ctx_.now);
+  if (found)
+    add_late_events(found->key, offer);
   if (!offer.start.request.initiator.signal_id_map) {
     if (found)
       add_replaced_events(found->key, offer);
@@ -90,8 +93,10 @@ status workflow_processor::on(const offer_key& offer) {
   const auto kind = !is_missed    ? pending_kind::live
                     : is_historic ? pending_kind::historic
                                   : pending_kind::missed;
-  if (kind != pending_kind::historic)
+  if (kind != pending_kind::historic) {
     follow_producers(record, events, kind == pending_kind::live);
+    open_event_gaps(record, offer);
+  }
   for (const auto& event : events)
     record.offered[event.name] = std::max(record.offered[event.name], event.seq_id);
   if (is_missed && !record.pending && offer.event_time < record.launch_time

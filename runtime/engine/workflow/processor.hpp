@@ -156,12 +156,12 @@ private:
   // key_runs.cpp
   bool keeps_records() const;
   void prepare_key(run_spec& spec, const model::workflow& definition);
-  status assign_key(const run_spec& spec, run_summary& summary, const model::workflow& definition);
+  status assign_key(run_spec& spec, run_summary& summary, const model::workflow& definition);
   void open_records(const std::optional<keyed_start>& start, const run_spec& spec,
                     run_summary& summary, const model::workflow& definition);
-  status assign_restart_key(const run_spec& spec, run_summary& summary,
+  status assign_restart_key(run_spec& spec, run_summary& summary,
                             const model::workflow& definition);
-  void move_instance(key_record& from, key_record& to, const run_spec& spec, run_summary& summary,
+  void move_instance(key_record& from, key_record& to, run_spec& spec, run_summary& summary,
                      const model::workflow& definition);
   void keep_request(key_record& record, const run_spec& spec, const run_summary& summary,
                     const model::workflow& definition);
@@ -195,6 +195,7 @@ private:
   time_state open_events_state(const key_record& record) const;
   key_request kept_request(const key_record& record);
   void inherit_events(const key_record& record, run_signals& signals);
+  void add_late_events(const work_key& key, const offer_key& offer);
   bool has_run_without(const key_record& record, const offer_key& offer);
 
   // past_repairs.cpp

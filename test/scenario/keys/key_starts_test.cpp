@@ -74,6 +74,46 @@ private:
   std::vector<message_ptr> held_;
 };
 
+/// Lets a trigger read the history only as far as the test says.
+class slow_history {
+public:
+  explicit slow_history(world& w) : w_(w) {
+    w.hold_back = [this](const entity_id&, const message& what) {
+      const auto* event = std::get_if<signal_came>(&what);
+      if (!(event ? event->replayed_time != 0 : std::holds_alternative<signal_replayed>(what))
+          || is_passing_)
+        return false;
+      held_.push_back(std::make_shared<const message>(what));
+      return true;
+    };
+  }
+
+  void read(std::size_t count = 100) {
+    for (; count > 0 && next_ < held_.size(); --count) {
+      is_passing_ = true;
+      w_.post(triggers_entity("wf"), held_[next_++]);
+      is_passing_ = false;
+      w_.settle();
+    }
+  }
+
+  void discard() { next_ = held_.size(); }
+
+private:
+  world& w_;
+  std::vector<message_ptr> held_;
+  std::size_t next_ = 0;
+  bool is_passing_ = false;
+};
+
+void move_first_instance(world& w, const std::string& name, const std::string& value,
+                         run_policy policy = run_policy::restart_from_beginning) {
+  restart_instance restart;
+  restart.policy = policy;
+  restart.run_params = model::param_map{{name, model::make_param(model::value{value})}};
+  REQUIRE(w.restart_with(std::move(restart), 1));
+}
+
 } // namespace
 
 TEST_CASE("events for a key with a run are merged into one more run, which follows it") {
@@ -182,9 +222,103 @@ TEST_CASE("a run while the trigger is off does not cover the events that it coul
   w.send_day("raw", 1);
   w.send_day("raw", 1);
   w.start_day(1);
+  CHECK(string_at(list_partitions(w, {.signal = "wf"}).at(0), "partial_input")
+        == "the run lacks events of raw, because the trigger is off");
   w.activate("wf", "latest");
   CHECK(announced_states(w) == "stale");
   CHECK(listed_events(w, w.start_day(1)) == "2 3");
+}
+
+TEST_CASE("a run that starts while the trigger reads the history leaves the rest to the next run") {
+  for (std::size_t variant = 0; variant < 16; ++variant) {
+    CAPTURE(variant);
+    const auto is_join = (variant & 1U) != 0;
+    const auto is_manual = (variant & 2U) != 0;
+    const auto is_interrupted = (variant & 4U) != 0;
+    keyed_world w;
+    w.push_consumer("wf", is_join ? std::vector<std::string>{"a", "raw"}
+                                  : std::vector<std::string>{"raw"});
+    w.finish_jobs();
+    w.send_day("a", 1);
+    w.send_day("raw", 1);
+    w.activate("wf", "");
+    w.pass(1);
+    w.send_day("raw", 1);
+    w.send_day("raw", 1);
+    slow_history history{w};
+    w.activate("wf", "latest");
+    history.read((is_join ? 2 : 0) + variant / 8);
+    w.pass(1);
+    if (is_manual)
+      w.start_day(1);
+    else
+      w.send_day("raw", 1);
+    REQUIRE(w.run(2) == "SUCCEEDED");
+    CHECK(announced_states(w) == "stale");
+    if (is_interrupted) {
+      w.activate("wf", "");
+      history.discard();
+      w.activate("wf", "latest");
+    }
+    history.read();
+    CHECK(announced_states(w) == "stale");
+    CHECK(listed_events(w, w.start_day(1))
+          == fmt::format("{}2 3{}", is_join ? "1 " : "", is_manual ? "" : " 4"));
+    w.activate("wf", "");
+    w.activate("wf", "latest");
+    history.read();
+    CHECK(announced_states(w) == "present");
+  }
+}
+
+TEST_CASE("an event from before the first start_on is not missed, although it is read late") {
+  keyed_world w;
+  w.send_day("raw", 1);
+  w.pass(1);
+  slow_history history{w};
+  w.push_consumer("wf", {"raw"});
+  w.finish_jobs();
+  w.send_day("raw", 1);
+  CHECK(announced_states(w) == "present");
+  history.read();
+  CHECK(announced_states(w) == "present");
+}
+
+TEST_CASE("a restart for another date leaves the events with their own date") {
+  for (const auto policy :
+       {run_policy::restart_from_beginning, run_policy::restart_from_incomplete}) {
+    keyed_world w;
+    w.push_consumer("wf", {"raw"}, "day: '20230109'");
+    w.send_day("raw", 1);
+    w.user_error("a", 1);
+    w.finish_jobs();
+    move_first_instance(w, "day", "20230102", policy);
+    CHECK(listed_events(w, 1, 2).empty());
+    w.send_day("raw", 1);
+    CHECK(listed_events(w, 2) == "1 2");
+  }
+}
+
+TEST_CASE("a restart for another region keeps the events that both keys share") {
+  keyed_world w;
+  w.push("region: none\nstart_on: {orders: {day: $day, region: $region}, rates: {day: $day}}\n"
+         + one_noop());
+  w.send_day("rates", 2);
+  w.send_day("rates", 1);
+  send_event(w, "orders", R"({"day": 20230101, "region": "eu"})");
+  CHECK(listed_events(w, 1) == "1 2");
+  move_first_instance(w, "region", "us");
+  CHECK(listed_events(w, 1, 2) == "2");
+}
+
+TEST_CASE("a partition becomes stale although its instance has moved to another date") {
+  keyed_world w;
+  w.push_consumer("wf", {"raw"}, "day: '20230109'");
+  w.finish_jobs();
+  w.send_day("raw", 1);
+  move_first_instance(w, "day", "20230102");
+  miss_first_day(w);
+  CHECK(announced_states(w) == "stale present");
 }
 
 TEST_CASE("the restart of a run that was stopped in the queue gets its merged events") {

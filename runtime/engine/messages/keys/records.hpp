@@ -14,12 +14,14 @@ struct offer_key {
   start_run start{};
   bool is_missed = false; ///< all its events are older than the trigger, so it starts nothing
   time_ms event_time = 0; ///< of the newest event, if the trigger reads the history
+  ordered_map<std::int64_t> unread_before{}; ///< of each `trigger_signal` that has it
 
   template <class Self = offer_key>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "start", &Self::start), field(2, "is_missed", &Self::is_missed),
-                      field(3, "event_time", &Self::event_time));
+                      field(3, "event_time", &Self::event_time),
+                      field(4, "unread_before", &Self::unread_before));
   }
 };
 

@@ -1,6 +1,7 @@
 #include "runtime/engine/views/partitions/key_states.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/keys/event_gaps.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/members.hpp"
 #include "runtime/model/json.hpp"
@@ -133,14 +134,23 @@ const key_state& key_states::of(const std::string& workflow_id, key_record recor
 key_states::entry* key_states::find_producer(const partition_event& event) {
   if (!event.producer || !read_.from.shows_workflow(event.producer->workflow_id))
     return nullptr;
-  const auto& id = event.producer->workflow_id;
-  const auto [known, is_new] = by_instance_.try_emplace({id, event.producer->instance_id}, nullptr);
-  if (!is_new || !events_.spend(2))
-    return known->second;
-  const auto& shard = read_.from.of(workflow_entity(id));
-  const auto key = read_.take(read_key_of_instance(shard, id, event.producer->instance_id))
-                     .value_or(std::string{});
-  return known->second = find_key(id, key);
+  const auto& run = *event.producer;
+  const auto [known, is_new] = by_run_.try_emplace({run.workflow_id, run.instance_id, run.run_id},
+                                                   nullptr);
+  if (is_new && events_.spend(2))
+    known->second = find_key(run.workflow_id, key_of_run(run));
+  return known->second;
+}
+
+/// A later run of the instance may have another key, and takes a scan to find.
+std::string key_states::key_of_run(const entity_id& run) {
+  const auto& id = run.workflow_id;
+  const auto owner = workflow_entity(id);
+  if (auto summary = read_.row<run_summary>(owner, rows::summary(id, run.instance_id, run.run_id));
+      summary && !summary->key.empty())
+    return std::move(summary->key);
+  return read_.take(read_key_of_instance(read_.from.of(owner), id, run.instance_id))
+    .value_or(std::string{});
 }
 
 key_states::entry* key_states::find_key(const std::string& id, const std::string& key) {
@@ -228,6 +238,48 @@ void key_states::check_rollup(key_state& state, const run_input& input,
                           + std::to_string(*total);
 }
 
+const key_states::consumer& key_states::consumer_of(const std::string& workflow_id) {
+  const auto [found, is_new] = consumers_.try_emplace(workflow_id);
+  if (is_new) {
+    const auto id = triggers_entity(workflow_id);
+    found->second
+      = {.memory = read_.take(load_triggers(id, read_.from.of(id))).value_or(triggers_memory{}),
+         .listening_since
+         = read_.workflow(workflow_id).value_or(workflow_state{}).keys.listening_since};
+  }
+  return found->second;
+}
+
+/// Notes an event from before the run that the trigger has not offered. While the trigger is off,
+/// no run could get the event, so a stale key would have no remedy.
+void key_states::check_listed(key_state& state, const run_input& input,
+                              const partition_event& event) {
+  const auto* offered = state.record.offered.find(input.signal);
+  const auto is_known = event.seq_id <= std::max(input.read_seq_id, offered ? *offered : 0)
+                        && !is_in_event_gap(state.record, input.signal, event.seq_id);
+  if (!input.is_trigger || is_known
+      || !all_hold(input.conditions, event.params, date_match::any_spelling))
+    return;
+  const auto& own = consumer_of(state.workflow_id);
+  if (own.listening_since == 0 || event.time < own.listening_since)
+    return;
+  auto is_off = true;
+  auto is_coming = false;
+  for (const auto& [uuid, trigger] : own.memory.triggers)
+    for (const auto& signal : trigger.signals)
+      if (signal.name == input.signal) {
+        is_off = false;
+        is_coming = is_coming || !signal.watched || event.seq_id < signal.unread_before;
+      }
+  state.awaits_producers = state.awaits_producers || is_coming;
+  if (is_unread(input, event))
+    return;
+  if (is_off)
+    state.unlisted_signal = input.signal;
+  else if (is_coming && state.causes.empty())
+    state.causes.push_back(stale_cause(input, event));
+}
+
 bool key_states::will_trigger(const key_state& state, const run_input& input,
                               const partition_event& event) {
   const auto* offered = state.record.offered.find(input.signal);
@@ -235,11 +287,8 @@ bool key_states::will_trigger(const key_state& state, const run_input& input,
       || (offered && *offered >= event.seq_id)
       || !all_hold(input.conditions, event.params, date_match::any_spelling))
     return false;
-  const auto [entry, is_new] = triggers_.try_emplace(state.workflow_id);
-  if (const auto id = triggers_entity(state.workflow_id); is_new)
-    entry->second = read_.take(load_triggers(id, read_.from.of(id))).value_or(triggers_memory{});
   // A join has all its other events only if it has offered the key before.
-  for (const auto& [uuid, trigger] : entry->second.triggers)
+  for (const auto& [uuid, trigger] : consumer_of(state.workflow_id).memory.triggers)
     for (const auto& signal : trigger.signals)
       if (signal.name == input.signal && signal.since < event.seq_id
           && trigger.definition.key_params && (offered || trigger.signals.size() == 1))
@@ -251,6 +300,8 @@ bool key_states::will_trigger(const key_state& state, const run_input& input,
 void key_states::evaluate_input(key_state& state, const run_input& input) {
   auto events = events_of(input);
   check_rollup(state, input, events);
+  for (const auto& event : events)
+    check_listed(state, input, event);
   drop_replaced(input.signal, events);
   for (const auto& event : events) {
     const auto* producer = producer_of(event);

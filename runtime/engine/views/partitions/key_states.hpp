@@ -6,6 +6,7 @@
 
 #include <map>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -18,9 +19,12 @@ struct key_state {
   /// The inputs that were announced again, or whose producers are stale. Only the first few.
   json::array causes{};
   std::vector<const key_state*> stale_producers{};
-  std::string partial_input{};   ///< the first rollup that lacks partitions: `raw has 2 of 24`
-  bool expects_trigger = false;  ///< an event that will start it is on its way
-  bool awaits_producers = false; ///< a stale producer, or one of its own, is running
+  std::string partial_input{}; ///< the first rollup that lacks partitions: `raw has 2 of 24`
+  std::string
+    unlisted_signal{}; ///< its run could not get events of it, and the trigger is still off
+  bool expects_trigger = false; ///< an event that will start it is on its way
+  /// A stale producer, or one of its own, is running; or its trigger has yet to read missed events.
+  bool awaits_producers = false;
 
   /// Whether what it has announced is out of date. A run may have failed after it announced.
   bool is_stale() const;
@@ -77,6 +81,13 @@ private:
     bool is_evaluated = false;
   };
 
+  struct consumer {
+    triggers_memory memory{};
+    time_ms listening_since = 0;
+  };
+
+  const consumer& consumer_of(const std::string& workflow_id);
+  std::string key_of_run(const entity_id& run);
   entry* find_producer(const partition_event& event);
   entry* find_key(const std::string& id, const std::string& key);
   const key_state& evaluate(entry& key);
@@ -84,14 +95,15 @@ private:
   void evaluate_input(key_state& state, const run_input& input);
   std::vector<partition_event> events_of(const run_input& input);
   void check_rollup(key_state& state, const run_input& input, std::vector<partition_event>& events);
+  void check_listed(key_state& state, const run_input& input, const partition_event& event);
   bool will_trigger(const key_state& state, const run_input& input, const partition_event& event);
 
   reader& read_;
   event_finder& events_;
   time_ms now_;
   std::map<std::pair<std::string, std::string>, entry> by_key_;
-  std::map<std::pair<std::string, std::int64_t>, entry*> by_instance_;
-  std::map<std::string, triggers_memory> triggers_;
+  std::map<std::tuple<std::string, std::int64_t, std::int64_t>, entry*> by_run_;
+  std::map<std::string, consumer> consumers_;
   int depth_ = 0;
   bool incomplete_ = false;
 };

@@ -47,6 +47,16 @@ struct partition_part {
     return producer->is_running() ? part_state::running : part_state::stale;
   }
 
+  void put_partial_input(json::object& out) const {
+    if (!event || !producer)
+      return;
+    if (!producer->partial_input.empty())
+      out.emplace("partial_input", text(producer->partial_input));
+    else if (!producer->unlisted_signal.empty())
+      out.emplace("partial_input", text("the run lacks events of " + producer->unlisted_signal
+                                        + ", because the trigger is off"));
+  }
+
   /// Adds `failed_run` or `active_run`, unless another part has.
   void put_runs(json::object& out) const {
     if (!producer)
@@ -304,8 +314,7 @@ private:
         newest = &*part.event;
       if (part.event && part.producer && causes.size() < listed_parts_max)
         causes.insert(causes.end(), part.producer->causes.begin(), part.producer->causes.end());
-      if (part.event && part.producer && !part.producer->partial_input.empty())
-        out.emplace("partial_input", text(part.producer->partial_input));
+      part.put_partial_input(out);
       part.put_runs(out);
     }
     out["state"] = text(part_state_names.at(static_cast<std::size_t>(state)));

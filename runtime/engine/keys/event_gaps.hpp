@@ -1,0 +1,17 @@
+#pragma once
+
+#include "runtime/engine/keys/state.hpp"
+
+/// A trigger reads the history from the newest event to the oldest, while new events arrive. So the
+/// newest event that a key has been offered does not prove that it has had the older ones.
+namespace tutti::engine {
+
+bool is_in_event_gap(const key_record& record, const std::string& signal, std::int64_t seq_id);
+
+/// @pre `record.offered` does not include the offer yet
+void open_event_gaps(key_record& record, const offer_key& offer);
+
+/// Removes what the trigger has read by now. Returns the events of the offer that were in a gap.
+std::vector<signal_event_ref> fill_event_gaps(key_record& record, const offer_key& offer);
+
+} // namespace tutti::engine
