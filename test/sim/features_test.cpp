@@ -19,6 +19,8 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"double-hooks", "has started twice"},
   {"hasty-joins", "one correction has run"},
   {"forgotten-keys", "overlaps with another run"},
+  {"unlisted-events", "which it does not list"},
+  {"forgotten-repairs", "is not stale"},
   {"partial-rollups", "without all parts"},
   {"no-preconditions", "differs from its plan"},
   {"unguarded-pushes", "differs from its plan"},

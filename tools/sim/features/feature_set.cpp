@@ -35,6 +35,8 @@ constexpr std::array feature_entries{
   feature_entry{{"pods", "forgotten-executors"}, make_executor_pods},
   feature_entry{{"reruns", "repeated-reruns"}, make_reruns},
   feature_entry{{"rollups", "partial-rollups"}, make_rollups},
+  feature_entry{{"keys-off", "unlisted-events"}, make_keys_off},
+  feature_entry{{"past", "forgotten-repairs"}, make_past},
 };
 
 constexpr time_ms feature_poll_ms = 250;

@@ -27,6 +27,7 @@ struct keyed_workload {
   std::int64_t day_count = 1;
   std::int64_t part_count = 1; ///< of each day of the input
   int action_count = 0;
+  bool is_mostly_off = false; ///< it has only one workflow, which misses most events
 };
 
 struct keyed_workflow {
@@ -42,10 +43,12 @@ struct keyed_workflow {
 /// A key never has two running or two queued runs. At rest, its value is the sum of its final
 /// inputs, unless its record or one upstream shows a failure or a missed event. One correction
 /// runs each workflow at most once. No rollup runs before all its parts exist. A run lists the
-/// newest events that the record counts as read by it, also if it is a restart.
+/// newest events that the record counts as read by it, also if it is a restart. When a key is
+/// done, a successful run has listed each of its events. `keys-off` concentrates on those two.
 ///
 /// `forgotten-keys` hides the records that have a run. With `hasty-joins`, no key waits for its
-/// producers. `partial-rollups` hides a part of the declaration.
+/// producers. `partial-rollups` hides a part of the declaration. `unlisted-events` removes the
+/// missed events from a waiting start.
 class keys_feature final : public feature {
 public:
   keys_feature(feature_context context, const std::string& name, keyed_workload workload)
@@ -57,6 +60,8 @@ public:
                  {name + "-join", {name + "-short", name + "-second"}}},
       workload_(workload),
       actions_left_(workload.action_count) {
+    if (workload_.is_mostly_off)
+      workflows_.resize(1);
     if (is_rollup())
       declare();
     for (const auto& [id, inputs] : workflows_)
@@ -88,6 +93,8 @@ public:
   }
 
   void sabotage_read(std::string_view key, std::optional<std::string>& row) override {
+    if (workload_.is_mostly_off)
+      return sabotage_offer(key, row);
     if (is_rollup()) {
       if (row && key == engine::rows::signal_declaration(raw_)) {
         auto declaration = model::decode<model::signal_declaration>(*row).value();
@@ -113,8 +120,11 @@ public:
   void check() override {
     for (const auto& one : workflows_) {
       check_overlaps(one.id);
-      for (std::int64_t day = 0; day < workload_.day_count; ++day)
+      for (std::int64_t day = 0; day < workload_.day_count; ++day) {
         check_events(one.id, day);
+        if (one.inputs.front() == raw_ && server().clocks_agree())
+          check_all_listed(one.id, day);
+      }
     }
     if (const auto found = inspect(); !found.problem.empty())
       violation(found.problem);
@@ -237,6 +247,36 @@ private:
                               to_string(run), input.read_seq_id, input.signal));
   }
 
+  void check_all_listed(const std::string& id, std::int64_t day) const {
+    const auto record = record_for(id, day);
+    if (!record || !record->success || record->pending || record->open_events_instance != 0)
+      return;
+    std::set<std::int64_t> listed;
+    for (const auto& [run, summary] : runs(id)) {
+      const auto spec = engine::load_run_spec(run, reader().of(run)).value().value();
+      if (summary.status == model::run_status::succeeded)
+        for (const auto& event : engine::signal_events_of(spec.signals, spec.initiator))
+          listed.insert(event.seq_id);
+    }
+    for (std::int64_t seq_id = 0; const auto& one : writes_)
+      if (one.signal == raw_ && !listed.contains(++seq_id) && one.day == day)
+        violation(
+          fmt::format("{} counts for event {} of {}, which it does not list in any successful run",
+                      id, seq_id, raw_));
+    count("keys with all events listed");
+  }
+
+  void sabotage_offer(std::string_view key, std::optional<std::string>& row) const {
+    if (!row
+        || !key.starts_with(
+          engine::rows::key_prefix(workflows_.front().id, engine::key_row::offer)))
+      return;
+    auto offer = model::decode<engine::start_run>(*row).value();
+    if (offer.signals)
+      offer.signals->events.clear();
+    row = model::encode(offer);
+  }
+
   bool is_complete() const override { return phase_ == phase::over; }
 
   void act() override {
@@ -278,7 +318,7 @@ private:
     if (dice(3) != 0)
       return;
     --actions_left_;
-    const auto choice = dice(6);
+    const auto choice = workload_.is_mostly_off ? 1 : dice(6);
     if (choice == 0)
       return declare();
     if (choice > 1)
@@ -291,6 +331,9 @@ private:
     activate({});
     correct(dice(workload_.day_count));
     activate("latest");
+    // This event races with the reading of the history.
+    if (workload_.is_mostly_off)
+      correct(dice(workload_.day_count));
     await_trigger(id);
     count("deactivations");
   }
@@ -371,6 +414,12 @@ std::unique_ptr<feature> make_joins(feature_context context) {
 std::unique_ptr<feature> make_keys(feature_context context) {
   return std::make_unique<keys_feature>(std::move(context), "keys",
                                         keyed_workload{.day_count = 2, .action_count = 6});
+}
+
+std::unique_ptr<feature> make_keys_off(feature_context context) {
+  return std::make_unique<keys_feature>(
+    std::move(context), "keys-off",
+    keyed_workload{.day_count = 2, .action_count = 3, .is_mostly_off = true});
 }
 
 std::unique_ptr<feature> make_rollups(feature_context context) {
