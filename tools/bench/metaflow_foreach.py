@@ -5,15 +5,15 @@
 """
 
 import argparse
-import ctypes
 import os
 import pathlib
 import subprocess
 import sys
 import tempfile
 
-from python import PR_SET_CHILD_SUBREAPER, ROOT, SLOTS, descendants_cpu_seconds, read_line, running
+from processes import ROOT, adopt_orphans, descendants_cpu_seconds, read_line, running
 
+SLOTS = 4
 FLOW = """
 from metaflow import FlowSpec, Parameter, step
 
@@ -56,7 +56,7 @@ def main() -> None:
     parser.add_argument("--tasks", type=int, default=200)
     args = parser.parse_args()
     programs = args.bin.resolve()
-    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    adopt_orphans()
     with tempfile.TemporaryDirectory(prefix="tutti-metaflow-") as name:
         project = pathlib.Path(name, "project")
         project.mkdir()

@@ -1,232 +1,177 @@
 #!/usr/bin/env python3
-"""Python steps on Tutti, Prefect and Metaflow in turn: a chain of 20 and a fan-out of 200, four at a time.
+"""Runs the same Python work on Tutti, Airflow and Prefect in turn. tools/bench/README.md describes the method.
 
-    tools/bench/python.py [--bin build/release/bin] [--rounds 3] [--systems tutti,prefect,metaflow]
+    tools/bench/python.py --workloads mixed
+    tools/bench/python.py --workloads chain,fan_out --systems tutti,tutti-reuse,prefect
     tools/bench/python.py --large 100000
 
-Each step adds 1 to a number. Tutti's steps import pandas; those of the other systems do not. CPU time is that of all processes,
-including the servers. Round 0 also starts interpreters and fills caches, so it is printed but left out of the medians.
-Metaflow runs one round. The first call installs tools/bench/python.txt into build/bench-python.
-
-With --large, only Tutti runs: one fan-out of that size, whose results are summed. The exit code is 1 if the server's peak memory
-exceeds 300 MB.
+Prints one JSON object for each round and each median, and then a table on standard error. The first call installs the systems into build/.
+The exit code is 1 if a system fails or returns a wrong result.
 """
 
 import argparse
-import contextlib
-import ctypes
 import json
 import os
 import pathlib
-import resource
-import shutil
-import socket
+import signal
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
-import urllib.request
-from collections.abc import Callable, Iterator
-from typing import Any
+from collections.abc import Callable
 
-import python_flows
+from compare import install, workloads
+from compare.measurement import measure
+from compare.on_airflow import Airflow
+from compare.on_metaflow import Metaflow
+from compare.on_prefect import Prefect, ServedPrefect
+from compare.on_tutti import Tutti
+from compare.system import Site, System, new_site
+from compare.workloads import Workflow
+from processes import ROOT, adopt_orphans, descendants_cpu_seconds
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-ENVIRONMENT = ROOT / "build/bench-python"
-PYTHON = ENVIRONMENT / "bin/python"
-SIZES = {"chain": 20, "fan_out": 200}
-SLOTS = 4
+SYSTEMS: dict[str, Callable[[Site, list[Workflow], argparse.Namespace], System]] = {
+    "tutti": lambda site, workflows, args: Tutti(site, workflows, args.bin),
+    "tutti-reuse": lambda site, workflows, args: Tutti(site, workflows, args.bin, reuse=True),
+    "airflow": lambda site, workflows, _: Airflow(site, workflows),
+    "prefect": lambda site, workflows, args: Prefect(site, workflows, args.prefect_database),
+    "prefect-served": lambda site, workflows, args: ServedPrefect(site, workflows, args.prefect_database),
+    "metaflow": lambda site, workflows, _: Metaflow(site, workflows),
+}
+SIZES = {"mixed": 18, "chain": 20, "fan_out": 200}
+MIXED_WARM_UP = 3
 SERVER_MEMORY_MB_MAX = 300
-PR_SET_CHILD_SUBREAPER = 36
 
-# Runs the named workload with that many steps, and returns its result.
-Runner = Callable[[str, int], int]
-
-
-def install_environment() -> None:
-    pins, installed = pathlib.Path(__file__).with_name("python.txt"), ENVIRONMENT / "installed.txt"
-    if installed.exists() and installed.read_text() == pins.read_text():
-        return
-    subprocess.run([sys.executable, "-m", "venv", "--clear", ENVIRONMENT], check=True)
-    subprocess.run([PYTHON, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r", pins], check=True)
-    shutil.copy(pins, installed)
+# The figures for each workload and system.
+Medians = dict[tuple[str, str], dict[str, float]]
 
 
-def descendants_cpu_seconds() -> float:
-    """Of all processes below this one, running or finished."""
-    children: dict[int, list[tuple[int, float]]] = {}
-    for path in pathlib.Path("/proc").glob("[0-9]*/stat"):
-        with contextlib.suppress(OSError):
-            fields = path.read_text().rsplit(")", 1)[1].split()
-            reaped = (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
-            children.setdefault(int(fields[1]), []).append((int(path.parent.name), reaped))
-    total = float(sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]))
-    pending = [os.getpid()]
-    while pending:
-        for pid, reaped in children.get(pending.pop(), []):
-            with contextlib.suppress(OSError):
-                total += reaped + time.clock_gettime(~pid << 3 | 2)  # The clock that clock_getcpuclockid(3) returns.
-            pending.append(pid)
-    return total
+def rounds_of(system: str, workload: str, args: argparse.Namespace) -> dict[int, list[Workflow]]:
+    """The workflows that each round starts. Round 0 is the warm-up."""
+    if workload == "mixed":
+        mixed = [workloads.mixed(number) for number in range(MIXED_WARM_UP + args.mixed)]
+        return {0: mixed[:MIXED_WARM_UP], 1: mixed[MIXED_WARM_UP:]}
+    workflow = workloads.chain(args.chain) if workload == "chain" else workloads.fan_out(args.fan_out)
+    # Metaflow keeps no process between runs, so it needs no warm-up. One of its rounds takes minutes.
+    return {number: [workflow] for number in ([1] if system == "metaflow" else range(args.rounds + 1))}
 
 
-def request(url: str, body: object = None) -> Any:
-    data = None if body is None else json.dumps(body).encode()
-    call = urllib.request.Request(url, data, {"Content-Type": "application/json", "User": "bench"})
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(call, timeout=120) as response:
-        return json.load(response)
+def measure_system(name: str, args: argparse.Namespace) -> Medians:
+    plan = {workload: rounds_of(name, workload, args) for workload in args.workloads}
+    if name == "metaflow" and plan.pop("mixed", None):
+        print("metaflow has no mixed workload; skipped", file=sys.stderr)
+    workflows = list({workflow.name: workflow for rounds in plan.values() for batch in rounds.values() for workflow in batch}.values())
+    expected = workloads.expected_results(workflows, install.python_environment("python"))
+    medians = {}
+    with new_site(dict(args.env)) as site:
+        cpu, start = descendants_cpu_seconds(), time.monotonic()
+        system = SYSTEMS[name](site, workflows, args)
+        report(system=name, round="setup", wall_s=round(time.monotonic() - start, 1), cpu_s=round(descendants_cpu_seconds() - cpu, 1))
+        for workload, rounds in plan.items():
+            results = []
+            for number, batch in rounds.items():
+                figures = measure(system, batch, expected)
+                report(system=name, workload=workload, round=number, runs=len(batch), steps=sum(map(Workflow.step_count, batch)), **figures)
+                if number > 0:
+                    results.append(figures)
+            medians[workload, name] = {key: round(statistics.median(one[key] for one in results), 3) for key in results[0]}
+    return medians
 
 
-@contextlib.contextmanager
-def running(*command: Any, **options: Any) -> Iterator["subprocess.Popen[str]"]:
-    with subprocess.Popen(command, text=True, **options) as process:
+def report(**fields: object) -> None:
+    print(json.dumps(fields), flush=True)
+
+
+def report_medians(medians: Medians) -> None:
+    baselines = [name for name in ("tutti", "tutti-reuse") if any(system == name for _, system in medians)]
+    header = ["Workload", "System", "Wall, s", "CPU, s", "Memory, MB", *(f"CPU relative to {name}" for name in baselines)]
+    rows = [header, ["---"] * len(header)]
+    for (workload, system), figures in sorted(medians.items(), key=lambda item: item[0][0]):
+        ratios = {f"cpu_relative_to_{name.replace('-', '_')}": round(figures["cpu_s"] / medians[workload, name]["cpu_s"], 2) for name in baselines}
+        report(system=system, workload=workload, round="median", **figures, **ratios)
+        rows.append([workload, system, f"{figures['wall_s']:.2f}", f"{figures['cpu_s']:.2f}", f"{figures['memory_mb']:.0f}",
+                     *map(str, ratios.values())])
+    print("".join(f"\n| {' | '.join(row)} |" for row in rows), file=sys.stderr)
+
+
+def run_comparison(args: argparse.Namespace) -> int:
+    medians: Medians = {}
+    failures = []
+    for name in args.systems:
         try:
-            yield process
-        finally:
-            process.terminate()
+            medians |= measure_system(name, args)
+        except (SystemExit, OSError, subprocess.SubprocessError) as error:
+            failures.append(f"{name} failed: {error}")
+    report_medians(medians)
+    for failure in failures:
+        print(failure, file=sys.stderr)
+    return int(bool(failures))
 
 
-def read_line(process: "subprocess.Popen[str]") -> str:
-    assert process.stdout
-    return str(process.stdout.readline()) or sys.exit(f"{process.args!r} has exited")
-
-
-@contextlib.contextmanager
-def tutti_server(directory: pathlib.Path, programs: pathlib.Path, flows: str) -> Iterator[tuple[Runner, int]]:
-    """Also yields the process ID of the server."""
-    with running(programs / "tuttid", "--data", directory / "data", "--http", "127.0.0.1:0", "--log-file", directory / "log",
-                 "--process-slots", str(SLOTS), "--warm-processes", str(2 * SLOTS), "--python", PYTHON, stdout=subprocess.PIPE) as server:
-        url = "http://" + read_line(server).split()[1].removeprefix("http=")
-        (directory / "project").mkdir()
-        (directory / "project/flows.py").write_text(flows)
-        variables = {"TUTTI_SERVER": url, "TUTTI_USER": "bench", "TUTTI_PYTHON": str(PYTHON), "PYTHONPATH": str(ROOT / "sdk/python/src")}
-        subprocess.run([programs / "tutti", "push", "flows.py"], cwd=directory / "project", env=os.environ | variables,
-                       stdout=subprocess.DEVNULL, check=True)
-
-        def run(name: str, size: int) -> int:
-            workflow = f"{url}/api/v3/workflows/{name}"
-            params = {"size": {"type": "LONG", "value": size}} if name == "fan_out" else {}
-            started = request(f"{workflow}/versions/active/actions/start", {"initiator": {"type": "manual"}, "run_params": params})
-            path = f"{workflow}/instances/{started['workflow_instance_id']}/runs/1"
-            while (status := request(f"{path}/status?wait_ms=10000")["status"]) in ("CREATED", "IN_PROGRESS"):
-                pass
-            if status != "SUCCEEDED":
-                sys.exit(f"{name} is {status}: {request(f'{path}/why')}")
-            return int(request(f"{path}/steps/result/attempts/latest")["params"]["value"]["evaluated_result"])
-
-        yield run, server.pid
-
-
-@contextlib.contextmanager
-def tutti(directory: pathlib.Path, programs: pathlib.Path) -> Iterator[Runner]:
-    with tutti_server(directory, programs, python_flows.TUTTI) as (run, _):
-        yield run
-
-
-@contextlib.contextmanager
-def prefect(directory: pathlib.Path, _: pathlib.Path) -> Iterator[Runner]:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
-    url = f"http://127.0.0.1:{port}/api"
-    variables = os.environ | {
-        "PREFECT_HOME": str(directory), "PREFECT_API_URL": url, "PREFECT_LOGGING_LEVEL": "WARNING", "PREFECT_UI_ENABLED": "false",
-        "PREFECT_SERVER_ANALYTICS_ENABLED": "false", "PREFECT_CLOUD_ENABLE_ORCHESTRATION_TELEMETRY": "false", "DO_NOT_TRACK": "1",
-        "PREFECT_TELEMETRY_ENABLE_RESOURCE_METRICS": "false", "NO_PROXY": "127.0.0.1", "no_proxy": "127.0.0.1"}
-    (directory / "flows.py").write_text(python_flows.PREFECT)
-    with running(PYTHON, "-m", "prefect", "server", "start", "--host", "127.0.0.1", "--port", str(port), env=variables,
-                 stdout=subprocess.DEVNULL) as server:
-        def completed_tasks() -> int:
-            while server.poll() is None:
-                with contextlib.suppress(OSError):
-                    return int(request(f"{url}/task_runs/count", {"task_runs": {"state": {"type": {"any_": ["COMPLETED"]}}}}))
-                time.sleep(0.5)
-            sys.exit("Prefect's server has exited")
-
-        expected = completed_tasks()
-        with running(PYTHON, "flows.py", cwd=directory, env=variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as caller:
-            def run(name: str, size: int) -> int:
-                nonlocal expected
-                print(name, size, file=caller.stdin, flush=True)
-                result = int(read_line(caller))
-                # Prefect records tasks after they have run. Like Tutti's, a run counts as finished when it is stored.
-                expected += size + 2 * (name == "fan_out")
-                while completed_tasks() < expected:
-                    time.sleep(0.25)
-                return result
-
-            yield run
-
-
-@contextlib.contextmanager
-def metaflow(directory: pathlib.Path, _: pathlib.Path) -> Iterator[Runner]:
-    variables = os.environ | {"METAFLOW_USER": "bench", "METAFLOW_HOME": str(directory), "METAFLOW_DEFAULT_DATASTORE": "local",
-                              "METAFLOW_DEFAULT_METADATA": "local", "AWS_EC2_METADATA_DISABLED": "true"}
-
-    def run(name: str, size: int) -> int:
-        (directory / "flow.py").write_text(python_flows.metaflow_flow(name, size))
-        subprocess.run([PYTHON, "flow.py", "--quiet", "--no-pylint", "run", "--max-workers", str(SLOTS), "--max-num-splits", str(size)],
-                       cwd=directory, env=variables, stdout=subprocess.DEVNULL, check=True)
-        return int((directory / "result").read_text())
-
-    yield run
-
-
-SYSTEMS = {"tutti": tutti, "prefect": prefect, "metaflow": metaflow}
-
-
-def measure(run: Runner, name: str, size: int) -> dict[str, float]:
-    cpu, start = descendants_cpu_seconds(), time.monotonic()
-    result = run(name, size)
-    figures = {"wall_s": round(time.monotonic() - start, 3), "cpu_s": round(descendants_cpu_seconds() - cpu, 3)}
-    if result != (expected := size if name == "chain" else size * (size + 1) // 2):
-        sys.exit(f"{name} returned {result} instead of {expected}")
-    return figures
-
-
-def compare(systems: list[str], programs: pathlib.Path, rounds: int) -> None:
-    medians: dict[tuple[str, str], dict[str, float]] = {}
-    for system in systems:
-        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory, SYSTEMS[system](pathlib.Path(directory), programs) as run:
-            for name, size in SIZES.items():
-                results = []
-                # Metaflow keeps no process between runs, so it needs no round 0. One of its rounds takes minutes.
-                for number in [1] if system == "metaflow" else range(rounds + 1):
-                    results.append(measure(run, name, size))
-                    print(json.dumps({"system": system, "workload": name, "round": number, **results[-1]}), flush=True)
-                medians[system, name] = {key: statistics.median(one[key] for one in results[-rounds:]) for key in results[0]}
-    for (system, name), figures in medians.items():
-        ratio = {"cpu_relative_to_tutti": round(figures["cpu_s"] / medians["tutti", name]["cpu_s"], 1)} if "tutti" in systems else {}
-        print(json.dumps({"system": system, "workload": name, "round": "median", **figures, **ratio}))
-
-
-def run_large(programs: pathlib.Path, size: int) -> int:
-    flows = python_flows.TUTTI.replace("import pandas\n", "")
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory, tutti_server(pathlib.Path(directory), programs, flows) as (run, pid):
-        figures = measure(run, "fan_out", size)
-        peak_mb = int(pathlib.Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) // 1024
-    print(json.dumps({"steps": size, **figures, "server_peak_mb": peak_mb}))
+def run_large(args: argparse.Namespace) -> int:
+    workflow = workloads.fan_out(args.large)
+    with new_site(dict(args.env)) as site:
+        tutti = Tutti(site, [workflow], args.bin, pandas=False)
+        figures = measure(tutti, [workflow], {workflow.name: args.large * (args.large + 1) // 2})
+        peak_mb = int(pathlib.Path(f"/proc/{tutti.server.pid}/status").read_text().split("VmHWM:")[1].split()[0]) // 1024
+    report(steps=args.large, **figures, server_peak_mb=peak_mb)
     return int(peak_mb > SERVER_MEMORY_MB_MAX)
 
 
-def main() -> int:
+def install_systems(systems: list[str], prefect_database: str) -> None:
+    install.python_environment("python")
+    if "airflow" in systems:
+        install.python_environment("airflow")
+    if "airflow" in systems or (prefect_database == "postgresql" and any(name.startswith("prefect") for name in systems)):
+        install.postgresql()
+
+
+def restart_without_network() -> None:
+    """Returns only if this user cannot create a network namespace."""
+    prefix = ["unshare", "--net", *(["--map-current-user", "--keep-caps"] if os.geteuid() else []),
+              "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+    if subprocess.call([*prefix, "true"]) == 0:
+        os.execvp(prefix[0], [*prefix, sys.executable, *sys.argv, "--isolated"])
+    print("warning: cannot create a network namespace, so the servers listen on this machine's loopback interface", file=sys.stderr)
+
+
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--bin", type=pathlib.Path, default=ROOT / "build/release/bin")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--systems", default=",".join(SYSTEMS))
-    parser.add_argument("--large", type=int, metavar="STEPS")
-    arguments = parser.parse_args()
-    systems = arguments.systems.split(",")
-    if arguments.rounds < 1 or not set(systems) <= set(SYSTEMS):
-        parser.error(f"--rounds must be positive, and --systems accepts {', '.join(SYSTEMS)}")
-    install_environment()
-    # The time of a process whose parent has exited would otherwise be lost.
-    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-    if arguments.large:
-        return run_large(arguments.bin.resolve(), arguments.large)
-    compare(systems, arguments.bin.resolve(), arguments.rounds)
-    return 0
+    parser.add_argument("--bin", type=lambda path: pathlib.Path(path).resolve(), default=ROOT / "build/release/bin")
+    parser.add_argument("--systems", default=",".join(name for name in SYSTEMS if name != "metaflow"), help="default: %(default)s; also metaflow")
+    parser.add_argument("--workloads", default=",".join(SIZES), help="default: %(default)s")
+    for name, size in SIZES.items():
+        parser.add_argument(f"--{name.replace('_', '-')}", type=int, default=size, metavar="WORKFLOWS" if name == "mixed" else "STEPS",
+                            help="default: %(default)s")
+    parser.add_argument("--rounds", type=int, default=3, help="of the chain and the fan-out; default: %(default)s")
+    parser.add_argument("--prefect-database", choices=["sqlite", "postgresql"], default="sqlite", help="default: %(default)s")
+    parser.add_argument("--env", action="append", default=[], type=lambda pair: pair.split("=", 1), metavar="NAME=VALUE",
+                        help="set a variable for the systems, to try another setting")
+    parser.add_argument("--large", type=int, metavar="STEPS",
+                        help=f"run only one fan-out on Tutti, and fail if the server's peak memory exceeds {SERVER_MEMORY_MB_MAX} MB")
+    parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
+    args = parser.parse_args()
+    args.systems, args.workloads = ["tutti"] if args.large else args.systems.split(","), args.workloads.split(",")
+    if not set(args.systems) <= set(SYSTEMS) or not set(args.workloads) <= set(SIZES):
+        parser.error(f"--systems accepts {', '.join(SYSTEMS)}; --workloads accepts {', '.join(SIZES)}")
+    if min(args.rounds, args.mixed, args.fan_out) < 1 or args.chain < 2 or (args.large is not None and args.large < 1):
+        parser.error("--rounds and the sizes must be positive, and --chain at least 2")
+    if any(len(pair) != 2 for pair in args.env):
+        parser.error("--env requires NAME=VALUE")
+    if any(name.startswith("tutti") for name in args.systems) and not all((args.bin / name).exists() for name in ("tuttid", "tutti")):
+        parser.error(f"{args.bin} lacks tuttid or tutti; run `tools/dev/build release`, or pass --bin")
+    return args
+
+
+def main() -> int:
+    args = parse_arguments()
+    if not args.isolated:
+        install_systems(args.systems, args.prefect_database)
+        restart_without_network()
+    adopt_orphans()
+    for stop in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(stop, signal.default_int_handler)
+    return run_large(args) if args.large else run_comparison(args)
 
 
 if __name__ == "__main__":

@@ -11,9 +11,9 @@ install_uv() {
   cp tools/dev/uv.txt "$folder/installed.txt"
 }
 
-# make_environment NAME installs tools/dev/NAME.txt into build/NAME. It compiles the bytecode, which sandboxed steps cannot write.
+# make_environment NAME [LIST] installs LIST, or tools/dev/NAME.txt, into build/NAME. It compiles the bytecode, which sandboxed steps cannot write.
 make_environment() {
-  local folder=build/$1 list=tools/dev/$1.txt
+  local folder=build/$1 list=${2:-tools/dev/$1.txt}
   cmp -s "$list" "$folder/installed.txt" && return
   install_uv build/uv
   echo "== installing $list into $folder"

@@ -1,0 +1,43 @@
+"""One Tutti node, with each workflow in a bundle of its own."""
+
+import concurrent.futures
+import pathlib
+import subprocess
+import sys
+
+from processes import ROOT, read_line, request
+
+from . import install
+from .system import SLOTS, Site
+from .workloads import Syntax, Workflow
+
+
+class Tutti:
+    def __init__(self, site: Site, workflows: list[Workflow], programs: pathlib.Path, *, reuse: bool = False, pandas: bool = True) -> None:
+        """With `pandas`, even workflows that do not use pandas import it, because the cost of a fork grows with the size of the process."""
+        python = install.python_environment("python")
+        self.server = site.start(programs / "tuttid", "--data", site.directory / "data", "--http", "127.0.0.1:0",
+                                 "--process-slots", str(SLOTS), "--python", python, stdout=subprocess.PIPE)
+        self.url = "http://" + read_line(self.server).split()[1].removeprefix("http=")
+        self.runs: dict[str, str] = {}
+        site.variables |= {"TUTTI_SERVER": self.url, "TUTTI_PYTHON": str(python), "PYTHONPATH": str(ROOT / "sdk/python/src")}
+        syntax = Syntax("import pandas\nimport tutti" if pandas else "import tutti", "@tutti.step(reuse=True)" if reuse else "@tutti.step",
+                        "@tutti.workflow", "[{step}(item) for item in tutti.each({arguments})]")
+        files = [site.write(f"{workflow.name}/{workflow.name}.py", workflow.source(syntax)) for workflow in workflows]
+        with concurrent.futures.ThreadPoolExecutor(SLOTS) as pool:
+            list(pool.map(lambda file: site.call(programs / "tutti", "push", file.name, cwd=file.parent), files))
+
+    def run(self, workflows: list[Workflow]) -> None:
+        for workflow in workflows:
+            url = f"{self.url}/api/v3/workflows/{workflow.name}"
+            started = request(f"{url}/versions/active/actions/start", {"initiator": {"type": "manual"}})
+            self.runs[workflow.name] = f"{url}/instances/{started['workflow_instance_id']}/runs/1"
+        for workflow in workflows:
+            url = self.runs[workflow.name]
+            while (status := request(f"{url}/status?wait_ms=10000")["status"]) in ("CREATED", "IN_PROGRESS"):
+                pass
+            if status != "SUCCEEDED":
+                sys.exit(f"{workflow.name} is {status}: {request(f'{url}/why')}")
+
+    def result(self, workflow: Workflow) -> int:
+        return int(request(f"{self.runs[workflow.name]}/steps/result/attempts/latest")["params"]["value"]["evaluated_result"])
