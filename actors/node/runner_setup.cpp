@@ -5,9 +5,31 @@
 #include "actors/executors/process/python/python_files.hpp"
 #include "runtime/base/list_text.hpp"
 
+#include <fmt/core.h>
+#include <unistd.h>
+
 #include <cstdlib>
 
 namespace tutti::actors {
+
+namespace {
+
+/// A recorded parent must not start with an account or a mount that the options no longer allow.
+std::string settings_of_warm_parents(const config::node_options& options,
+                                     const worker::runner_options& runner) {
+  auto text = fmt::format("{} {} {} {} {} {}", ::geteuid(), config::asks_for_login(options),
+                          options.sandbox_network, options.sandbox_memory_bytes,
+                          options.sandbox_cpu_percent, options.sandbox_pids);
+  for (const auto& setting : {options.sandbox, options.run_as, options.sandbox_read,
+                              options.sandbox_write, options.sandbox_hide, options.sandbox_cgroup,
+                              options.python, runner.python.warm_directory, runner.step_binary})
+    text.append("\n").append(setting);
+  for (const auto& [name, value] : runner.base_env)
+    text.append("\n").append(name).append("=").append(value);
+  return text;
+}
+
+} // namespace
 
 worker::runner_options runner_options_of(const config::node_options& options,
                                          const std::filesystem::path& runs_dir) {
@@ -21,11 +43,14 @@ worker::runner_options runner_options_of(const config::node_options& options,
                 .package = python_files(),
                 .directory = (runs_dir.parent_path() / "python").string(),
                 .warm_max = static_cast<std::size_t>(options.warm_processes),
-                .warm_idle_ms = options.warm_idle_timeout_ms};
+                .warm_idle_ms = options.warm_idle_timeout_ms,
+                .warm_memory_bytes = options.warm_memory_bytes,
+                .warm_directory = std::filesystem::absolute(runs_dir.parent_path() / "warm")};
   for (const auto& name : split_list(options.step_variables))
     // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
     if (const auto* value = std::getenv(name.c_str()))
       out.base_env.emplace_back(name, value);
+  out.python.node_settings = settings_of_warm_parents(options, out);
   return out;
 }
 

@@ -255,9 +255,12 @@ lines process_lines() {
          "Interpreter of Python steps that have no environment of their own. A plain name is "
          "looked up in the step's PATH."),
     integer("warm-processes", &self::warm_processes, {0, process_slots_bounds.max},
-            "Maximum number of idle Python processes that are kept for warm starts. The default is "
-            "two per CPU core. 0 disables warm starts."),
-    duration("warm-idle-timeout", &self::warm_idle_timeout_ms, {second, hour},
+            "Maximum number of idle Python processes that are kept for warm starts. 0 disables "
+            "warm starts."),
+    bytes("warm-memory", &self::warm_memory_bytes, {mb, 1024 * gb},
+          "Maximum memory of the idle Python processes that are kept for warm starts and reuse. "
+          "The default is an eighth of the machine's memory, and at least 512MB."),
+    duration("warm-idle-timeout", &self::warm_idle_timeout_ms, {second, 32 * day},
              "Time that an idle Python process is kept for warm starts."),
     text("step-variables", &self::step_variables, 4000,
          "Comma-separated names of this node's environment variables that its steps inherit, such "
@@ -485,6 +488,10 @@ lines storage_lines() {
 std::int64_t process_slots_of_machine() {
   const auto cores = own_machine_share().cores;
   return std::clamp(2 * cores, process_slots_bounds.min, process_slots_bounds.max);
+}
+
+std::int64_t warm_memory_of_machine() {
+  return std::clamp(memory_of_machine() / 8 / mb * mb, 512 * mb, 1024 * gb);
 }
 
 std::int64_t memory_of_machine() {

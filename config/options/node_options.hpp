@@ -20,6 +20,7 @@ namespace tutti::config {
 std::int64_t process_slots_of_machine();
 /// All memory of the machine, or of the container.
 std::int64_t memory_of_machine();
+std::int64_t warm_memory_of_machine();
 
 /// What an operator can set for one node, the program `tuttid`. Components get their own
 /// small struct from it, never the whole.
@@ -85,8 +86,9 @@ struct node_options : workflow_limits,
   std::int64_t job_umask = 077;
   std::int64_t job_open_files = 0;
   std::string python = "python3";
-  std::int64_t warm_processes = process_slots_of_machine();
-  std::int64_t warm_idle_timeout_ms = 300'000;
+  std::int64_t warm_processes = 256;
+  std::int64_t warm_memory_bytes = warm_memory_of_machine();
+  std::int64_t warm_idle_timeout_ms = 93'600'000;
   std::string papermill = "papermill";
   bool notebook_ignore_image = false;
   std::string uv = "uv";

@@ -16,6 +16,7 @@ add_executable(tutti-step
   sandbox_root.cpp
   secret_files.cpp
   supervisor.cpp
+  supervisor_result.cpp
   warm_parent.cpp
   warm_sandbox.cpp
   ${PROJECT_SOURCE_DIR}/actors/executors/process/attachments.cpp

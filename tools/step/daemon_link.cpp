@@ -40,6 +40,8 @@ void take_line(std::string_view line, daemon_words& said) {
     said = {.folder = folder->get_string().c_str()};
   if (op->get_string() == "alive")
     said.alive = true;
+  if (op->get_string() == "end_session")
+    said.ends_session = true;
   if (const auto* seq = value.get_object().if_contains("seq");
       op->get_string() == "confirm_external_id" && seq && seq->is_int64())
     said.confirmed_seq = std::max(said.confirmed_seq, seq->get_int64());

@@ -20,6 +20,8 @@ struct daemon_words {
   std::int64_t confirmed_seq = 0;
   /// `{"op":"run","folder":PATH}`: the next job of an idle supervisor. The rest is about that job.
   std::string folder{};
+  /// `{"op":"end_session"}`: no further job will reuse the interpreter of the last one.
+  bool ends_session = false;
 };
 
 /// The supervisor's end of the talk with the daemon: JSON lines both ways. At most one daemon

@@ -104,15 +104,18 @@ result<step::supervisor::ending> supervise(step::daemon_words& said, step::daemo
 }
 
 /// Names no folder if the daemon is gone or this process is told to stop.
-step::daemon_words await_job(step::daemon_link& link, int signals) {
+step::daemon_words await_job(step::daemon_link& link, step::warm_parent& warm, int signals) {
   while (link.connected()) {
     std::array<pollfd, 2> ready{{{link.peer(), POLLIN, 0}, {signals, POLLIN, 0}}};
     ::poll(ready.data(), ready.size(), -1);
     if (signalfd_siginfo info{}; ready[1].revents != 0 && ::read(signals, &info, sizeof info) > 0
                                  && info.ssi_signo != SIGCHLD)
       break;
-    if (auto said = link.receive(); !said.folder.empty())
+    auto said = link.receive();
+    if (!said.folder.empty())
       return said;
+    if (said.ends_session)
+      warm.end_session();
   }
   return {};
 }
@@ -154,7 +157,7 @@ int main(int argc, char** argv) {
   step::warm_parent warm;
   const auto shown_bytes = std::strlen(argv[1]);
   for (step::daemon_words said{.folder = argv[1]}; !said.folder.empty();
-       said = await_job(link, signals.get())) {
+       said = await_job(link, warm, signals.get())) {
     // `ps` shows the folder of the present job.
     std::snprintf(argv[1], shown_bytes + 1, "%s", said.folder.c_str());
     const auto ended = supervise(said, link, warm, signals.get());

@@ -73,6 +73,7 @@ private:
   void watch_external_id();
 
   // -- at the end -----------------------------------------------------------------------
+  void drain_logs();
   void complete_result();
   void take_late_signals();
   void take_init_report();

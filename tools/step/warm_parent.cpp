@@ -8,12 +8,17 @@
 #include "tools/step/sandbox.hpp"
 #include "tools/step/warm_sandbox.hpp"
 
+#include <boost/json/object.hpp>
+#include <boost/json/serialize.hpp>
+
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <charconv>
@@ -27,18 +32,32 @@ namespace tutti::step {
 
 namespace {
 
-/// Bounds how long jobs keep using a library that has been upgraded on disk.
-constexpr std::chrono::hours parent_age_max{1};
+/// For exit handlers.
+constexpr int session_exit_timeout_ms = 2000;
 constexpr int parent_kill_rounds_max = 1000;
 constexpr std::size_t job_descriptors_max = 3;
 
 /// Only the child reads this: the working directory, the number of `keyctl` if the job needs a
-/// session keyring of its own, and the variables.
+/// session keyring of its own, the variables, and `=MODULE` for each module to import.
 std::string describe_job(const worker::step_order& order) {
   auto text = order.working_dir + '\0' + (order.sandbox ? std::to_string(SYS_keyctl) : "");
   for (const auto& variable : order.env)
     text.append(1, '\0').append(variable);
+  const auto& warm = *order.warm;
+  for (const auto& module : warm.job_modules)
+    if (std::ranges::count(warm.parent_modules, module) == 0)
+      text.append(1, '\0').append("=").append(module);
   return text;
+}
+
+std::string job_packet(const worker::step_order& order) {
+  const auto& warm = *order.warm;
+  if (warm.has_no_job)
+    return "no-job";
+  std::string packet = order.limits.graceful_stop_ms > 0 ? "graceful-job" : "job";
+  if (!warm.session.empty())
+    packet.append(" ").append(std::to_string(warm.session_memory_bytes));
+  return packet;
 }
 
 bool send_with_descriptors(int socket, std::string packet, const std::vector<int>& descriptors) {
@@ -95,8 +114,10 @@ result<running_job> warm_parent::start(const worker::step_order& order,
   report_ = {};
   auto parent = worker::parent_order(order, secrets);
   auto key = worker::parent_key(parent) + mounted_inodes(parent);
-  if (key == key_ && is_running()
-      && std::chrono::steady_clock::now() - created_at_ < parent_age_max)
+  // The fork of another session must be gone before the sandbox gets the files of this job.
+  if (key != key_ || order.warm->session != session_)
+    end_session();
+  if (key == key_ && is_running() && (has_session() || age_ms() < worker::warm_parent_age_max_ms))
     if (auto job = reuse())
       return job;
   stop();
@@ -128,6 +149,7 @@ result<running_job> warm_parent::spawn(worker::step_order parent) {
   auto job = parent.sandbox ? start_sandboxed_job(parent, {}) : start_job(parent);
   ::dup2(own_input.get(), STDIN_FILENO);
   pid_ = job ? job->pid : -1;
+  parent_ = std::move(parent);
   created_at_ = std::chrono::steady_clock::now();
   return job;
 }
@@ -154,8 +176,7 @@ status warm_parent::pass_job(const std::vector<int>& streams) {
     return description.error();
   std::vector<int> descriptors{description->get()};
   descriptors.insert(descriptors.end(), streams.begin(), streams.end());
-  const auto* packet = order_->limits.graceful_stop_ms > 0 ? "graceful-job" : "job";
-  if (!send_with_descriptors(channel_.get(), packet, descriptors))
+  if (!send_with_descriptors(channel_.get(), job_packet(*order_), descriptors))
     return worker::io_error("cannot pass the job to its warm parent", errno);
   report_.started = true;
   return unit{};
@@ -180,7 +201,7 @@ void warm_parent::take_packet(const std::string& packet) {
   words >> kind;
   if (kind == "ready" && !report_.started) {
     // The parent was started with the directories and the streams of this job.
-    auto passed = order_->sandbox ? add_secret_files(pid_, *order_, *secrets_) : unit{};
+    auto passed = order_->sandbox ? add_first_job_files(pid_, *order_, *secrets_) : unit{};
     if (passed)
       passed = pass_job({});
     if (!passed)
@@ -193,6 +214,8 @@ void warm_parent::take_packet(const std::string& packet) {
   if (std::int32_t rss_kb = 0; kind == "idle" && words >> report_.cpu_us >> rss_kb) {
     report_.max_rss_bytes = std::int64_t{rss_kb} * 1024;
     report_.idle = true;
+    auto& state = report_.state;
+    words >> state.parent_bytes >> state.session_bytes >> state.import_us >> report_.is_stale;
   }
 }
 
@@ -207,7 +230,8 @@ void warm_parent::finish(running_job& job, bool was_interrupted) {
   init_channel_ = std::move(job.channel);
   memory_alarm_ = std::move(job.memory_alarm);
   earlier_cpu_us_ += report_.cpu_us;
-  if (was_interrupted || !report_.idle || !is_running() || has_hit_limit()
+  session_ = report_.state.session_bytes > 0 ? order_->warm->session : "";
+  if (was_interrupted || !report_.idle || report_.is_stale || !is_running() || has_hit_limit()
       || (order_->sandbox && !detach_job_files(pid_, *order_)))
     stop();
   order_ = nullptr;
@@ -221,7 +245,45 @@ bool warm_parent::is_running() const {
          && info.si_pid == 0;
 }
 
+void warm_parent::end_session() {
+  constexpr std::string_view request = "end-session";
+  if (std::exchange(session_, {}).empty())
+    return;
+  std::array<char, 128> packet{};
+  pollfd ready{channel_.get(), POLLIN, 0};
+  std::istringstream words;
+  if (::send(ready.fd, request.data(), request.size(), MSG_DONTWAIT | MSG_NOSIGNAL) > 0
+      && ::poll(&ready, 1, session_exit_timeout_ms) > 0
+      && ::recv(ready.fd, packet.data(), packet.size() - 1, MSG_DONTWAIT) > 0)
+    words.str(packet.data());
+  std::string kind;
+  int status = 0;
+  std::int64_t cpu_us = 0;
+  // Since its last job, the fork may have left files in the sandbox, or exceeded a limit.
+  if (words >> kind >> status >> cpu_us && kind == "idle" && !has_hit_limit()
+      && (!parent_.sandbox || detach_job_files(pid_, parent_)))
+    earlier_cpu_us_ += cpu_us;
+  else
+    stop();
+}
+
+std::int64_t warm_parent::age_ms() const {
+  return (std::chrono::steady_clock::now() - created_at_) / std::chrono::milliseconds{1};
+}
+
+std::string warm_parent::idle_event() const {
+  boost::json::object event{{"event", "ended"}, {"idle", true}};
+  if (is_running())
+    event.insert({{"warm", true},
+                  {"age_ms", age_ms()},
+                  {"parent_bytes", report_.state.parent_bytes},
+                  {"session_bytes", report_.state.session_bytes},
+                  {"import_us", report_.state.import_us}});
+  return boost::json::serialize(event);
+}
+
 void warm_parent::stop() {
+  session_.clear();
   channel_.reset();
   init_channel_.reset();
   memory_alarm_.reset();

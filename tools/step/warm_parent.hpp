@@ -18,10 +18,13 @@ struct warm_report {
   std::optional<int> wait_status{};
   /// The parent has received SIGTERM.
   bool signalled = false;
-  /// No process of the job is left, and the two values below are set.
+  /// No process of the job is left, except the fork of a session, and the values below are set.
   bool idle = false;
   std::int64_t cpu_us = 0;
   std::int64_t max_rss_bytes = 0;
+  worker::warm_state state{};
+  /// What the parent has imported is out of date.
+  bool is_stale = false;
 };
 
 /// A Python process that has imported the libraries of a step and forks the jobs of this
@@ -33,7 +36,10 @@ public:
   warm_parent(const warm_parent&) = delete;
   warm_parent& operator=(const warm_parent&) = delete;
 
-  ~warm_parent() { stop(); }
+  ~warm_parent() {
+    end_session();
+    stop();
+  }
 
   /// As `start_job`, but the process that is returned is the parent or its sandbox. A parent that
   /// does not fit the job is replaced. The secret files of a sandbox are written here.
@@ -59,6 +65,15 @@ public:
 
   bool is_running() const;
 
+  /// Whether a fork waits for the next job of its session.
+  bool has_session() const { return !session_.empty(); }
+
+  /// Waits until that fork has exited. If it does not, the parent is killed with it.
+  void end_session();
+
+  /// The event `ended` of a supervisor that can take another job.
+  std::string idle_event() const;
+
   /// Kills the parent, if there is one, with all other descendants of this process.
   void stop();
 
@@ -68,12 +83,15 @@ private:
   status pass_job(const std::vector<int>& streams);
   void take_packet(const std::string& packet);
   bool has_hit_limit() const;
+  std::int64_t age_ms() const;
 
   const worker::step_order* order_ = nullptr;
   const worker::job_secrets* secrets_ = nullptr;
   warm_report report_;
   std::int64_t earlier_cpu_us_ = 0;
+  worker::step_order parent_;
   std::string key_;
+  std::string session_;
   std::chrono::steady_clock::time_point created_at_;
   pid_t pid_ = -1;
   worker::unique_fd channel_;

@@ -88,11 +88,11 @@ status with_writable_root(const std::function<status()>& action) {
 }
 
 /// The copy is private, so what is mounted on it does not appear on the host.
-result<unique_fd> copy_mount_tree(const char* path) {
+result<unique_fd> copy_mount_tree(const char* path, bool is_read_only = false) {
   unique_fd tree{::open_tree(
     AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE | AT_SYMLINK_NOFOLLOW)};
   mount_attr attributes{};
-  attributes.attr_set = MOUNT_ATTR_NOSUID;
+  attributes.attr_set = is_read_only ? MOUNT_ATTR_NOSUID | MOUNT_ATTR_RDONLY : MOUNT_ATTR_NOSUID;
   attributes.propagation = MS_PRIVATE;
   if (!tree
       || ::mount_setattr(tree.get(), "", AT_EMPTY_PATH | AT_RECURSIVE, &attributes,
@@ -170,11 +170,28 @@ status copy_params_into_sandbox(int from) {
   return unit{};
 }
 
-status attach_as_privileged(int init_fd, const worker::step_order& order,
-                            const worker::job_secrets& secrets) {
+/// Also lets this process copy further mounts. Returns no descriptor if there is no bundle.
+result<unique_fd> copy_bundle_mount(const worker::step_order& order) {
   // Without root, a mount can be copied only in a namespace that the sandbox's user owns.
   if (order.sandbox->uid < 0 && ::unshare(CLONE_NEWNS) != 0)
     return io_error("cannot create a mount namespace", errno);
+  if (order.warm->bundle.empty())
+    return unique_fd{};
+  return copy_mount_tree(order.warm->bundle.c_str(), true);
+}
+
+/// @pre the root is writable
+status add_bundle_and_secrets(const unique_fd& bundle, const worker::step_order& order,
+                              const worker::job_secrets& secrets) {
+  const auto mounted = bundle ? mount_tree_at(worker::warm_bundle_path, bundle.get()) : unit{};
+  return mounted ? write_secret_files(order, secrets) : mounted;
+}
+
+status attach_as_privileged(int init_fd, const worker::step_order& order,
+                            const worker::job_secrets& secrets) {
+  const auto bundle = copy_bundle_mount(order);
+  if (!bundle)
+    return bundle.error();
   const unique_fd params{::open(worker::file_name::params, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)};
   std::vector<std::pair<const char*, unique_fd>> trees;
   for (const auto& [source, target] : job_directories) {
@@ -192,7 +209,7 @@ status attach_as_privileged(int init_fd, const worker::step_order& order,
       return replaced;
   return with_writable_root([&] {
     const auto copied = copy_params_into_sandbox(params.get());
-    return copied ? write_secret_files(order, secrets) : copied;
+    return copied ? add_bundle_and_secrets(*bundle, order, secrets) : copied;
   });
 }
 
@@ -226,7 +243,11 @@ status detach_as_privileged(int init_fd, const worker::step_order& order) {
   for (const auto& directory : job_directories)
     if (auto replaced = replace_directory(*order.sandbox, directory.target, {}); !replaced)
       return replaced;
-  return with_writable_root([&] {
+  return with_writable_root([&]() -> status {
+    if (!order.warm->bundle.empty()
+        && (::umount2(worker::warm_bundle_path, MNT_DETACH | UMOUNT_NOFOLLOW) != 0
+            || ::rmdir(worker::warm_bundle_path) != 0))
+      return io_error("cannot unmount the bundle", errno);
     const auto removed = worker::remove_tree(params_in_sandbox);
     return removed ? worker::remove_tree(worker::secret_folder(order)) : removed;
   });
@@ -234,14 +255,16 @@ status detach_as_privileged(int init_fd, const worker::step_order& order) {
 
 } // namespace
 
-status add_secret_files(pid_t init, const worker::step_order& order,
-                        const worker::job_secrets& secrets) {
-  if (secrets.files.empty())
+status add_first_job_files(pid_t init, const worker::step_order& order,
+                           const worker::job_secrets& secrets) {
+  if (secrets.files.empty() && order.warm->bundle.empty())
     return unit{};
   return run_privileged(init, [&](int init_fd) {
-    const auto entered = enter_warm_sandbox(init_fd);
-    return entered ? with_writable_root([&] { return write_secret_files(order, secrets); })
-                   : entered;
+    const auto bundle = copy_bundle_mount(order);
+    const auto entered = bundle ? enter_warm_sandbox(init_fd) : bundle.error();
+    return entered
+             ? with_writable_root([&] { return add_bundle_and_secrets(*bundle, order, secrets); })
+             : entered;
   });
 }
 

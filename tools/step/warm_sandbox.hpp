@@ -11,12 +11,12 @@
 /// @pre for all: `order.sandbox`, no job runs, and the working directory is the run folder
 namespace tutti::step {
 
-/// For the first job, whose other files the sandbox was created with.
-status add_secret_files(pid_t init, const worker::step_order& order,
-                        const worker::job_secrets& secrets);
+/// Adds the bundle and the secret files. The sandbox was created with the other files of that job.
+status add_first_job_files(pid_t init, const worker::step_order& order,
+                           const worker::job_secrets& secrets);
 
-/// Gives the sandbox the directories, parameters and secret files of a job, and gives `pipes` to
-/// the job's user.
+/// Gives the sandbox the directories, bundle, parameters and secret files of a job, and gives
+/// `pipes` to the job's user.
 status attach_job_files(pid_t init, const worker::step_order& order,
                         const worker::job_secrets& secrets, const std::vector<int>& pipes);
 

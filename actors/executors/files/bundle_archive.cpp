@@ -1,5 +1,6 @@
 #include "actors/executors/files/bundle_archive.hpp"
 
+#include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/files/file_system.hpp"
 #include "actors/executors/process/run_folder.hpp"
 #include "runtime/base/relative_path.hpp"
@@ -14,6 +15,7 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace tutti::files {
@@ -88,6 +90,43 @@ public:
     });
   }
 
+  bool is_sdk_entry(zip_uint64_t index) const {
+    const auto* name = ::zip_get_name(archive_, index, ZIP_FL_ENC_RAW);
+    return name != nullptr && std::string_view{name}.starts_with(sdk_prefix_);
+  }
+
+  /// The compressed bytes identify the content too, and are read much faster.
+  status add_to_sdk_digest(zip_uint64_t index) {
+    zip_stat_t info{};
+    if (::zip_stat_index(archive_, index, ZIP_FL_ENC_RAW, &info) != 0)
+      return bad_request(fmt::format("it is damaged: {}", ::zip_strerror(archive_)));
+    // With that directory in place, no link is on the way to the digest.
+    if (auto made = sdk_digest_ ? unit{} : make_directories(root_, bundle_library_directory); !made)
+      return made;
+    auto& digest = sdk_digest_ ? *sdk_digest_ : sdk_digest_.emplace();
+    digest.add(fmt::format("{:?} {} {} {} {} {}:", info.name, mode_of(index), info.comp_method,
+                           info.crc, info.size, info.comp_size));
+    const auto add = [&](std::string_view piece) -> status {
+      digest.add(piece);
+      return unit{};
+    };
+    return read_entry(index, info.name, add, ZIP_FL_COMPRESSED);
+  }
+
+  /// An archive that brought its own digest could replace the SDK of other workflows.
+  /// @pre all entries are unpacked
+  status write_sdk_digest() {
+    if (struct stat info = {};
+        ::fstatat(root_, bundle_sdk_digest_file, &info, AT_SYMLINK_NOFOLLOW) == 0)
+      return bad_request(fmt::format("its path {} is reserved", bundle_sdk_digest_file));
+    if (!sdk_digest_)
+      return unit{};
+    const auto file = create_file(root_, bundle_sdk_digest_file, 0444);
+    if (file && !worker::write_all(file->get(), sdk_digest_->finish()))
+      return worker::io_error("cannot write the digest of the SDK", errno);
+    return file ? status{unit{}} : file.error();
+  }
+
   /// Links come last, so that nothing is written through one.
   status create_links() const {
     for (const auto& [path, target] : links_)
@@ -128,8 +167,8 @@ private:
 
   /// Counts the bytes that come out, because the sizes in the headers may be false.
   status read_entry(zip_uint64_t index, const std::string& path,
-                    const std::function<status(std::string_view)>& consume) {
-    const zip_member member{::zip_fopen_index(archive_, index, 0), ::zip_fclose};
+                    const std::function<status(std::string_view)>& consume, zip_flags_t flags = 0) {
+    const zip_member member{::zip_fopen_index(archive_, index, flags), ::zip_fclose};
     std::array<char, 65'536> piece{};
     for (;;) {
       const auto size = member ? ::zip_fread(member.get(), piece.data(), piece.size()) : -1;
@@ -150,6 +189,8 @@ private:
 
   zip_t* archive_;
   int root_;
+  std::string sdk_prefix_ = fmt::format("{}/tutti/", bundle_library_directory);
+  std::optional<blobs::sha256_hasher> sdk_digest_;
   std::int64_t unpacked_bytes_ = 0;
   std::vector<std::pair<std::string, std::string>> links_;
 };
@@ -179,7 +220,7 @@ result<std::string> write_archive(const std::vector<archive_entry>& entries) {
   return bytes;
 }
 
-status unpack_archive(const std::string& bytes, const std::string& directory) {
+status unpack_archive(const std::string& bytes, const std::string& directory, bundle_part part) {
   const zip_buffer buffer{::zip_source_buffer_create(bytes.data(), bytes.size(), 0, nullptr),
                           ::zip_source_free};
   const auto archive = open_zip(buffer, ZIP_RDONLY);
@@ -193,10 +234,17 @@ status unpack_archive(const std::string& bytes, const std::string& directory) {
   if (!root)
     return root.error();
   unpacker tree{archive->get(), root->get()};
-  for (zip_uint64_t index = 0; index < count; ++index)
-    if (auto unpacked = tree.unpack_entry(index); !unpacked)
-      return unpacked;
-  return tree.create_links();
+  for (zip_uint64_t index = 0; index < count; ++index) {
+    status done = unit{};
+    if (tree.is_sdk_entry(index) == (part == bundle_part::sdk))
+      done = tree.unpack_entry(index);
+    else if (part == bundle_part::project)
+      done = tree.add_to_sdk_digest(index);
+    if (!done)
+      return done;
+  }
+  const auto linked = tree.create_links();
+  return linked ? tree.write_sdk_digest() : linked;
 }
 
 bool link_stays_inside(const std::string& path, const std::string& target) {

@@ -23,10 +23,21 @@ struct archive_entry {
 /// The same entries in the same order give the same bytes.
 result<std::string> write_archive(const std::vector<archive_entry>& entries);
 
+/// The Python SDK adds a copy of itself to each bundle, as `tutti` in this directory.
+inline constexpr char bundle_library_directory[] = ".tutti/lib";
+/// Replaces that copy in an unpacked bundle. Has a digest that identifies its files.
+inline constexpr char bundle_sdk_digest_file[] = ".tutti/sdk-digest";
+
+/// The SDK has hundreds of files, which are the same in many bundles, so it is unpacked separately.
+enum class bundle_part : std::uint8_t {
+  project,
+  sdk,
+};
+
 /// Unpacks into an empty directory, with files that everybody can read and nobody can write. Fails
 /// with bad_request or too_large for an archive that is damaged, is too large, or has a path or a
 /// link that leads outside. The caller removes the directory after a failure.
-status unpack_archive(const std::string& bytes, const std::string& directory);
+status unpack_archive(const std::string& bytes, const std::string& directory, bundle_part part);
 
 /// Whether a link at `path` stays inside its tree, if no other link is on the way.
 bool link_stays_inside(const std::string& path, const std::string& target);

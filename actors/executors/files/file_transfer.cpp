@@ -59,7 +59,7 @@ status file_transfer::download(const engine::views::located_inputs& inputs,
 }
 
 status file_transfer::unpack(const std::string& workflow_id, const std::string& sha256,
-                             const std::string& directory) const {
+                             const std::string& directory, bundle_part part) const {
   std::string bytes;
   auto done = with_retries([&]() -> status {
     auto read = blobs.read({.workflow_id = workflow_id}, sha256, 0, model::bundle_max_bytes);
@@ -71,7 +71,7 @@ status file_transfer::unpack(const std::string& workflow_id, const std::string& 
   if (done && blobs::sha256_hex(bytes) != sha256)
     done = error{ec::corrupt, "its stored bytes do not match its digest"};
   if (done)
-    done = unpack_archive(bytes, directory);
+    done = unpack_archive(bytes, directory, part);
   if (done)
     return done;
   return error{done.error().code, "Cannot unpack the bundle: " + done.error().message};

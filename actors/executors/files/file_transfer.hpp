@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/executors/files/bundle_archive.hpp"
 #include "runtime/base/error.hpp"
 #include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/views/files.hpp"
@@ -24,7 +25,7 @@ struct file_transfer {
 
   /// Unpacks a bundle into an empty directory.
   status unpack(const std::string& workflow_id, const std::string& sha256,
-                const std::string& directory) const;
+                const std::string& directory, bundle_part part) const;
 
   result<model::blob_ref> upload(const model::blob_scope& scope, int fd) const;
 };

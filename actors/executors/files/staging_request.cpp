@@ -11,6 +11,7 @@ std::string encode_file_plan(const file_plan& plan) {
                                       {"outputs", json::value_from(plan.outputs)},
                                       {"required_outputs", json::value_from(plan.required_outputs)},
                                       {"bundle_key", plan.bundle_key},
+                                      {"sdk_key", plan.sdk_key},
                                       {"environment_key", plan.environment_key},
                                       {"step_cache_key", plan.step_cache_key},
                                       {"may_leave_blobs", plan.may_leave_blobs}});
@@ -35,6 +36,7 @@ std::optional<file_plan> decode_file_plan(std::string_view text) {
   read("outputs", plan.outputs);
   read("required_outputs", plan.required_outputs);
   read("bundle_key", plan.bundle_key);
+  read("sdk_key", plan.sdk_key);
   read("environment_key", plan.environment_key);
   read("step_cache_key", plan.step_cache_key);
   read("may_leave_blobs", plan.may_leave_blobs);

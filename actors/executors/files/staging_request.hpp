@@ -29,6 +29,7 @@ struct file_plan {
   std::vector<std::string> required_outputs{};
   /// The cache entries that the job uses; may be empty.
   std::string bundle_key{};
+  std::string sdk_key{};
   std::string environment_key{};
   std::string step_cache_key{};
   bool may_leave_blobs = false; ///< see `has_pending_blobs`

@@ -10,7 +10,7 @@ namespace tutti::files {
 
 namespace {
 
-constexpr std::size_t cached_bundles_max = 256;
+constexpr std::size_t cached_bundles_max = 1024;
 constexpr std::size_t cached_environments_max = 64;
 constexpr std::size_t step_caches_max = 256;
 
@@ -152,6 +152,7 @@ staging_runner::job_ptr staging_runner::recover_job(const std::string& uuid) {
   auto one = std::make_shared<job>();
   one->uuid = uuid;
   one->bundle = bundles_.find(plan->bundle_key);
+  one->sdk = bundles_.find(plan->sdk_key);
   one->environment = environments_.find(plan->environment_key);
   one->step_cache = step_caches_.find(plan->step_cache_key);
   one->plan = std::move(*plan);

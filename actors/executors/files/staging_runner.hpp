@@ -91,6 +91,7 @@ private:
     worker::job_spec spec{};
     file_plan plan{};
     cache_pin bundle{};
+    cache_pin sdk{}; ///< see `bundle_part`
     cache_pin environment{};
     cache_pin step_cache{}; ///< `$XDG_CACHE_HOME`
     std::string work_dir{};
@@ -120,6 +121,7 @@ private:
 
   // staging_steps.cpp
   void stage_bundle(const job_ptr& one);
+  void stage_sdk(const job_ptr& one, const std::string& workflow_id);
   void stage_environment(const job_ptr& one);
   void on_environment(const job_ptr& one, const result<cache_pin>& built);
   void stage_step_cache(const job_ptr& one);

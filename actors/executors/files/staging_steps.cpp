@@ -61,6 +61,14 @@ bool needs_step_cache(const worker::job_spec& spec) {
          && std::ranges::none_of(spec.env, names_directory);
 }
 
+/// Warm parents that are started after a reboot import from the same directory.
+status sync_unpacked_sdk(const std::string& path) {
+  const auto directory = open_directory(path);
+  if (directory && ::syncfs(directory->get()) != 0)
+    return worker::io_error("Cannot write the bundle to the disk", errno);
+  return directory ? status{unit{}} : directory.error();
+}
+
 } // namespace
 
 void staging_runner::stage_bundle(const job_ptr& one) {
@@ -73,16 +81,46 @@ void staging_runner::stage_bundle(const job_ptr& one) {
   const auto& workflow_id = lender.empty() ? request->scope.workflow_id : lender;
   // With the workflow, a digest does not open another workflow's code. With the boot, nothing needs
   // to be synced.
-  const auto key = blobs::sha256_hex(fmt::format("{} {} {}", boot_id_, digest, workflow_id));
+  const auto key
+    = blobs::sha256_hex(fmt::format("project {} {} {}", boot_id_, digest, workflow_id));
   bundles_.acquire(
     key.substr(0, key_chars),
     [&](const std::string& directory, const directory_cache::completion& done) {
-      done(transfer_for(nullptr).unpack(workflow_id, digest, directory));
+      done(transfer_for(nullptr).unpack(workflow_id, digest, directory, bundle_part::project));
+    },
+    [this, one, workflow_id](const result<cache_pin>& unpacked) {
+      if (!unpacked)
+        return fail(one, unpacked.error());
+      one->bundle = *unpacked;
+      deps_.call_aside([this, one, workflow_id] { stage_sdk(one, workflow_id); });
+    });
+}
+
+void staging_runner::stage_sdk(const job_ptr& one, const std::string& workflow_id) {
+  constexpr std::size_t digest_chars = 64;
+  const auto path = fmt::format("{}/{}", one->bundle->path, bundle_sdk_digest_file);
+  if (::access(path.c_str(), F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR))
+    return stage_environment(one);
+  const auto digest = read_small_file(path, digest_chars);
+  if (!digest)
+    return fail(one, digest.error());
+  const auto request = one->spec.staging;
+  const auto key = blobs::sha256_hex(fmt::format("sdk {:?} {}", request->isolation.owner, *digest))
+                     .substr(0, digest_chars / 2);
+  one->sdk = bundles_.find(key);
+  if (one->sdk)
+    return stage_environment(one);
+  bundles_.acquire(
+    key,
+    [&](const std::string& directory, const directory_cache::completion& done) {
+      const auto unpacked = transfer_for(nullptr).unpack(workflow_id, request->files.bundle,
+                                                         directory, bundle_part::sdk);
+      done(unpacked ? sync_unpacked_sdk(directory) : unpacked);
     },
     [this, one](const result<cache_pin>& unpacked) {
       if (!unpacked)
         return fail(one, unpacked.error());
-      one->bundle = *unpacked;
+      one->sdk = *unpacked;
       deps_.call_aside([this, one] { stage_environment(one); });
     });
 }
@@ -183,6 +221,8 @@ status staging_runner::fill_work_dir(const job_ptr& one) {
   done = transfer.download(*inputs, one->work_dir);
   if (done && copies_bundle)
     done = copy_bundle(one->bundle->path, one->work_dir);
+  if (done && copies_bundle && one->sdk)
+    done = copy_bundle(one->sdk->path, one->work_dir);
   return done && one->spec.sandbox ? give_to_user(one->work_dir, *one->spec.sandbox) : done;
 }
 
@@ -192,6 +232,13 @@ void staging_runner::start(const job_ptr& one) {
   if (one->bundle) {
     spec.env.emplace_back("TUTTI_BUNDLE", expose(spec, *one->bundle, sandbox_bundle_path));
     one->plan.bundle_key = one->bundle->key;
+    if (spec.python)
+      spec.python->bundle = one->bundle->path;
+  }
+  if (one->sdk && spec.python) {
+    spec.python->sdk_directory = fmt::format("{}/{}", expose(spec, *one->sdk, "/step/sdk"),
+                                             bundle_library_directory);
+    one->plan.sdk_key = one->sdk->key;
   }
   if (one->environment) {
     activate_environment(spec, expose(spec, *one->environment, sandbox_environment_path));

@@ -225,23 +225,27 @@ status write_job(const job_spec& spec, const runner_options& options, const run_
   if (!spec.script.empty())
     if (auto written = put(file_name::script, script_text(spec)); !written)
       return written;
+  auto order = make_order(spec, options);
+  order.reused_folder = use == folder_use::reused;
+  return put(file_name::spec, encode(order));
+}
+
+step_order make_order(const job_spec& spec, const runner_options& options) {
   const auto path = spec.sandbox ? sandbox_folder : options.runs_dir + "/" + spec.step_uuid;
-  return put(file_name::spec,
-             encode(step_order{.step_uuid = spec.step_uuid,
-                               .argv = command_line(spec, path),
-                               .env = environment(spec, options, path),
-                               .working_dir = working_dir_of(spec, path),
-                               .grace_ms = spec.grace_ms,
-                               .limits = spec.limits,
-                               .time = now_ms(),
-                               .boot_id = options.boot_id,
-                               .reused_folder = use == folder_use::reused,
-                               .sandbox = plan_with_defaults(spec, options, path),
-                               .has_secrets = !spec.secrets.empty(),
-                               .reserved_memory_mb = spec.reserved_memory_mb,
-                               .warm = spec.warm,
-                               .file_plan = spec.file_plan,
-                               .fallback_argv = fallback_command_line(spec, path)}));
+  return {.step_uuid = spec.step_uuid,
+          .argv = command_line(spec, path),
+          .env = environment(spec, options, path),
+          .working_dir = working_dir_of(spec, path),
+          .grace_ms = spec.grace_ms,
+          .limits = spec.limits,
+          .time = now_ms(),
+          .boot_id = options.boot_id,
+          .sandbox = plan_with_defaults(spec, options, path),
+          .has_secrets = !spec.secrets.empty(),
+          .reserved_memory_mb = spec.reserved_memory_mb,
+          .warm = spec.warm,
+          .file_plan = spec.file_plan,
+          .fallback_argv = fallback_command_line(spec, path)};
 }
 
 result<bool> is_unstarted(const run_folder& folder, const std::string& step_uuid,

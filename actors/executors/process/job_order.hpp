@@ -35,4 +35,7 @@ result<bool> is_unstarted(const run_folder& folder, const std::string& step_uuid
 /// A variable that all processes of the job are born with, and no others.
 std::string environment_mark(const run_folder& folder);
 
+/// The content of spec.json.
+step_order make_order(const job_spec& spec, const runner_options& options);
+
 } // namespace tutti::worker

@@ -382,6 +382,10 @@ std::size_t process_runner::running() const {
   return queue_->active.size();
 }
 
+warm_usage process_runner::idle_interpreters() const {
+  return {queue_->warm_count, queue_->warm_bytes};
+}
+
 void process_runner::stop() {
   {
     const std::scoped_lock guard{queue_->mutex};

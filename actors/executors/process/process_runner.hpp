@@ -101,6 +101,8 @@ public:
   /// Jobs launched or attached here whose end was not reported yet.
   std::size_t running() const;
 
+  warm_usage idle_interpreters() const;
+
   /// Jobs go on without this daemon, until their orphan grace is over. No event comes after
   /// the return. May be repeated.
   void stop();

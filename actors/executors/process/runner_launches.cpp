@@ -97,8 +97,12 @@ result<bool> runner_loop::prepare_folder(const job_spec& spec) {
 }
 
 status runner_loop::begin(job& one, job_spec& spec) {
-  if (auto applied = python_.apply(spec); !applied)
-    return applied;
+  if (spec.python) {
+    if (auto applied = python_.apply(spec); !applied)
+      return applied;
+    one.warm = warm_.claim(spec, *spec.python);
+    spec.python.reset();
+  }
   const auto prepared = prepare_folder(spec);
   if (!prepared)
     return prepared.error();
@@ -114,8 +118,9 @@ status runner_loop::begin(job& one, job_spec& spec) {
       return io_error("cannot move the step's files to " + work, errno);
     spec.staged_work_dir.clear();
   }
-  one.warm_key = warm_key(spec);
-  auto started = supervisors_.assign(path_of(one.step_uuid), one.warm_key);
+  if (auto warm = warm_.take(one.warm))
+    supervisors_.keep(std::move(*warm));
+  auto started = supervisors_.assign(path_of(one.step_uuid));
   if (!started)
     return started.error();
   if (auto sent = spec.secrets.empty() ? unit{} : send_secrets(started->link, spec.secrets);

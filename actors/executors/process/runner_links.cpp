@@ -105,7 +105,7 @@ void runner_loop::take_line(job& one, std::string_view line) {
     // A result comes with the message only if it could not be stored.
     if (const auto* unstored = event.if_contains("result"))
       keep_unstored(one.step_uuid, boost::json::serialize(*unstored));
-    take_end(one, event.contains("idle"), event.contains("warm"));
+    take_end(one, event.contains("idle"), warm_state_in(event));
   }
 }
 
@@ -118,11 +118,16 @@ void runner_loop::keep_unstored(const std::string& step_uuid, std::string text) 
   }
 }
 
-void runner_loop::take_end(job& one, bool idle, bool warm) {
+void runner_loop::take_end(job& one, bool idle, const std::optional<warm_state>& warm) {
   if (idle && one.supervisor > 0
-      && ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, one.link.get(), nullptr) == 0)
-    supervisors_.keep({.pid = std::exchange(one.supervisor, -1), .link = std::move(one.link)},
-                      warm ? std::move(one.warm_key) : std::string{});
+      && ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, one.link.get(), nullptr) == 0) {
+    supervisor_process process{.pid = std::exchange(one.supervisor, -1),
+                               .link = std::move(one.link)};
+    if (warm)
+      warm_.keep(std::move(process), one.warm, *warm);
+    else
+      supervisors_.keep(std::move(process));
+  }
   const auto folder = run_folder::open(path_of(one.step_uuid));
   const auto report = folder ? stored_report(one, *folder) : folder.error();
   // A job without a link gets a closer look.

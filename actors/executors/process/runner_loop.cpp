@@ -18,9 +18,9 @@ runner_loop::runner_loop(const runner_options& options, runner_queue& queue, eve
   : options_(options),
     queue_(queue),
     on_event_(std::move(on_event)),
-    supervisors_(options.step_binary, options.python.warm_max,
-                 std::chrono::milliseconds{options.python.warm_idle_ms}),
-    python_(options.python) {}
+    supervisors_(options.step_binary),
+    python_(options.python),
+    warm_(options, supervisors_) {}
 
 status runner_loop::open() {
   epoll_.reset(::epoll_create1(EPOLL_CLOEXEC));
@@ -47,6 +47,10 @@ void runner_loop::run() {
     report_ends();
     look_for_jobs();
     report_ends();
+    warm_.tidy();
+    const auto usage = warm_.usage();
+    queue_.warm_count = usage.count;
+    queue_.warm_bytes = usage.bytes;
     supervisors_.tidy();
     if (!go_on)
       return;
@@ -54,7 +58,7 @@ void runner_loop::run() {
 }
 
 int runner_loop::wait_ms() const {
-  auto until = supervisors_.next_tidy();
+  auto until = std::min(supervisors_.next_tidy(), warm_.next_tidy());
   for (const auto id : unlinked_)
     until = std::min(until, jobs_.at(id).look_at);
   if (until == time_point::max())
@@ -118,6 +122,7 @@ void runner_loop::end(job& one, job_result outcome) {
   const auto id = ids_.at(step_uuid);
   if (one.supervisor > 0)
     supervisors_.expect_exit(one.supervisor);
+  warm_.on_job_ended(one.warm);
   std::erase(unlinked_, id);
   ids_.erase(step_uuid);
   jobs_.erase(id);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/executors/process/process_runner.hpp"
+#include "actors/executors/process/python/warm_pool.hpp"
 #include "actors/executors/process/run_folder.hpp"
 #include "actors/executors/process/runner_queue.hpp"
 #include "actors/executors/process/step_files.hpp"
@@ -51,8 +52,7 @@ private:
     /// Why this runner could not start it.
     std::string refusal{};
     bool told_to_end = false;
-    /// See `warm_key`.
-    std::string warm_key{};
+    warm_claim warm{};
     /// Since when each look has failed.
     std::optional<time_point> unreadable_since{};
     time_point look_at{};
@@ -93,7 +93,7 @@ private:
   void hear(job& one);
   void take_line(job& one, std::string_view line);
   void keep_unstored(const std::string& step_uuid, std::string text);
-  void take_end(job& one, bool idle, bool warm);
+  void take_end(job& one, bool idle, const std::optional<warm_state>& warm);
   void lose_link(job& one);
 
   // runner_verdicts.cpp
@@ -115,6 +115,7 @@ private:
   unique_fd epoll_;
   supervisor_pool supervisors_;
   python_launcher python_;
+  warm_pool warm_;
   std::unordered_map<std::string, std::uint64_t> ids_;
   std::unordered_map<std::uint64_t, job> jobs_;
   std::uint64_t next_id_ = 1;

@@ -5,6 +5,7 @@
 #include "actors/executors/process/unique_fd.hpp"
 #include "runtime/base/error.hpp"
 
+#include <atomic>
 #include <mutex>
 #include <set>
 #include <string>
@@ -47,6 +48,9 @@ struct runner_queue {
   spare_folders spares;
   /// Held to take a folder from its attempt, and to judge an attempt by its folder.
   std::mutex folder_mutex;
+  /// The `warm_usage`, which the runner's thread sets.
+  std::atomic<std::size_t> warm_count = 0;
+  std::atomic<std::int64_t> warm_bytes = 0;
 
   std::mutex mutex;
   // -- guarded by mutex --

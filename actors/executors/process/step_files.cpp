@@ -163,6 +163,28 @@ sandbox_plan decode_plan(const json::object& from) {
   return plan;
 }
 
+json::object encode_warm_start(const warm_start& warm) {
+  return {{"scope", warm.scope},
+          {"job_variables", array_of(warm.job_variables)},
+          {"parent_modules", array_of(warm.parent_modules)},
+          {"job_modules", array_of(warm.job_modules)},
+          {"bundle", warm.bundle},
+          {"session", warm.session},
+          {"session_memory_bytes", warm.session_memory_bytes},
+          {"has_no_job", warm.has_no_job}};
+}
+
+warm_start decode_warm_start(const json::object& from) {
+  return {.scope = text_of(from, "scope"),
+          .job_variables = texts_of(from, "job_variables"),
+          .parent_modules = texts_of(from, "parent_modules"),
+          .job_modules = texts_of(from, "job_modules"),
+          .bundle = text_of(from, "bundle"),
+          .session = text_of(from, "session"),
+          .session_memory_bytes = int_of(from, "session_memory_bytes", 0),
+          .has_no_job = flag_of(from, "has_no_job")};
+}
+
 } // namespace
 
 std::string secret_folder(const step_order& order) {
@@ -237,8 +259,7 @@ std::string encode(const step_order& order) {
   if (order.reserved_memory_mb != 0)
     object["reserved_memory_mb"] = order.reserved_memory_mb;
   if (order.warm)
-    object["warm"] = json::object{{"scope", order.warm->scope},
-                                  {"job_variables", array_of(order.warm->job_variables)}};
+    object["warm"] = encode_warm_start(*order.warm);
   return json::serialize(object);
 }
 
@@ -262,8 +283,7 @@ result<step_order> decode_order(std::string_view text) {
   if (const auto* plan = object->if_contains("sandbox"); plan && plan->is_object())
     order.sandbox = decode_plan(plan->get_object());
   if (const auto* warm = object->if_contains("warm"); warm && warm->is_object())
-    order.warm = warm_start{text_of(warm->get_object(), "scope"),
-                            texts_of(warm->get_object(), "job_variables")};
+    order.warm = decode_warm_start(warm->get_object());
   if (const auto* limits = object->if_contains("limits"); limits && limits->is_object())
     for (const auto& field : limit_fields)
       order.limits.*field.member = int_of(limits->get_object(), field.name,

@@ -2,8 +2,6 @@
 
 #include <sys/wait.h>
 
-#include <algorithm>
-
 namespace tutti::worker {
 
 namespace {
@@ -13,14 +11,7 @@ constexpr auto reap_pause = std::chrono::milliseconds{10};
 
 } // namespace
 
-result<supervisor_process> supervisor_pool::assign(const std::string& folder,
-                                                   const std::string& warm_key) {
-  if (const auto fitting = std::find_if(warm_.rbegin(), warm_.rend(),
-                                        [&](const auto& one) { return one.warm_key == warm_key; });
-      fitting != warm_.rend()) {
-    idle_.push_back(std::move(*fitting));
-    warm_.erase(std::next(fitting).base());
-  }
+result<supervisor_process> supervisor_pool::assign(const std::string& folder) {
   while (!idle_.empty()) {
     auto process = std::move(idle_.back().process);
     idle_.pop_back();
@@ -31,28 +22,21 @@ result<supervisor_process> supervisor_pool::assign(const std::string& folder,
   return start_supervisor(step_binary_, folder);
 }
 
-void supervisor_pool::keep(supervisor_process idle, std::string warm_key) {
-  if (warm_key.empty())
-    idle_.push_back({std::move(idle), clock::now() + supervisor_idle_max, {}});
-  else
-    warm_.push_back({std::move(idle), clock::now() + warm_idle_, std::move(warm_key)});
+void supervisor_pool::keep(supervisor_process idle) {
+  idle_.push_back({std::move(idle), clock::now() + supervisor_idle_max});
 }
 
 void supervisor_pool::tidy() {
   // An idle supervisor exits when its link is closed.
   for (; !idle_.empty() && idle_.front().until <= clock::now(); idle_.pop_front())
     expect_exit(idle_.front().process.pid);
-  for (; !warm_.empty() && (warm_.size() > warm_max_ || warm_.front().until <= clock::now());
-       warm_.pop_front())
-    expect_exit(warm_.front().process.pid);
   std::erase_if(exiting_, [](pid_t pid) { return ::waitpid(pid, nullptr, WNOHANG) != 0; });
 }
 
 supervisor_pool::clock::time_point supervisor_pool::next_tidy() const {
   if (!exiting_.empty())
     return clock::now() + reap_pause;
-  return std::min(idle_.empty() ? clock::time_point::max() : idle_.front().until,
-                  warm_.empty() ? clock::time_point::max() : warm_.front().until);
+  return idle_.empty() ? clock::time_point::max() : idle_.front().until;
 }
 
 } // namespace tutti::worker

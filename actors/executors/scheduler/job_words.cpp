@@ -77,11 +77,13 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
   spec.repeated = job.again;
   spec.reserved_memory_mb = job.needs.memory_mb;
   if (const auto& python = job.python)
-    spec.python
-      = worker::python_job{python->entry,
-                           python->preload,
-                           python->warm,
-                           {job.isolation.owner + "\n" + python->scope, python->job_variables}};
+    spec.python = worker::python_job{.entry = python->entry,
+                                     .preload = python->preload,
+                                     .allows_warm_start = python->warm,
+                                     .warm = {job.isolation.owner, python->job_variables},
+                                     .run = python->run,
+                                     .reuse = python->reuse,
+                                     .is_last_of_run = python->is_last_of_run};
   spec.limits = limits;
   spec.limits.graceful_stop_ms = job.graceful_stop_ms;
   // Two segments of a log always stay, so they must be small beside its bound.

@@ -90,6 +90,10 @@ queue_summary add_workers(exposition& out, const jobs::broker_counts& counts) {
 queue_summary add_process_slots(exposition& out, const node& of, engine::time_ms now) {
   out.gauge("tutti_process_slots", "Processes that may run at a time.").add(of.job_slots());
   out.gauge("tutti_process_slots_used", "Processes of steps.").add(of.slots().taken());
+  const auto warm = of.runner().idle_interpreters();
+  out.gauge("tutti_warm_interpreters", "Idle warm Python interpreters.").add(warm.count);
+  out.gauge("tutti_warm_memory_bytes", "Resident memory of idle Python interpreters.")
+    .add(warm.bytes);
   const auto since = of.slots().waiting_since();
   queue_summary waiting;
   waiting.add(static_cast<std::int64_t>(of.slots().waiting()), since == 0 ? 0 : now - since);

@@ -4,6 +4,7 @@
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/pod.hpp"
+#include "runtime/engine/job/python_run.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -245,6 +246,8 @@ struct builder {
     all.emplace("step_instance_uuid", mem.state.step_uuid);
     if (launch.entry.starts_with(model::step_types::data_host_package))
       data_host_params();
+    else
+      describe_python_run(mem, launch);
     for (const auto* name : {"RUN_TS", "TARGET_RUN_DATE"})
       if (const auto date = all.contains(name) ? model::value{} : run_default(name);
           date != model::value{})

@@ -4,17 +4,15 @@
 
 namespace tutti::worker {
 
-namespace {
-
-bool belongs_to_one_job(std::string_view name, const warm_start& warm, const job_secrets& secrets) {
+bool belongs_to_one_job(std::string_view variable, const warm_start& warm,
+                        const job_secrets& secrets) {
+  const auto name = variable.substr(0, variable.find('='));
   const auto has_name = [&](const auto& secret) { return secret.first == name; };
   return (name.starts_with("TUTTI_") && name != "TUTTI_BUNDLE")
          || std::ranges::count(warm.job_variables, name) != 0
          || std::ranges::any_of(secrets.variables, has_name)
          || std::ranges::any_of(secrets.files, has_name);
 }
-
-} // namespace
 
 step_order parent_order(const step_order& job, const job_secrets& secrets) {
   step_order parent{.step_uuid = {},
@@ -24,13 +22,15 @@ step_order parent_order(const step_order& job, const job_secrets& secrets) {
                     .limits = job.limits,
                     .sandbox = job.sandbox,
                     .warm = warm_start{.scope = job.warm->scope}};
+  const auto& modules = job.warm->parent_modules;
+  parent.argv.insert(parent.argv.end(), modules.begin(), modules.end());
   parent.limits.lease_ms = 0;
+  parent.limits.orphan_grace_ms = 0;
   for (const auto& variable : job.env) {
     // The default home is the working directory, which each job has its own of.
     if (!job.sandbox && variable == "HOME=" + job.working_dir)
       parent.env.emplace_back("HOME=/proc/self/cwd");
-    else if (!belongs_to_one_job(std::string_view{variable}.substr(0, variable.find('=')),
-                                 *job.warm, secrets))
+    else if (!belongs_to_one_job(variable, *job.warm, secrets))
       parent.env.push_back(variable);
   }
   // The path that imports get as the working directory; see _launcher/preload.py.

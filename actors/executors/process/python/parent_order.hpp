@@ -6,6 +6,10 @@
 
 namespace tutti::worker {
 
+/// Whether `variable`, as `NAME=value`, is withheld from a warm parent.
+bool belongs_to_one_job(std::string_view variable, const warm_start& warm,
+                        const job_secrets& secrets);
+
 /// What the warm parent of a job is started with: the job's order without its identity, its
 /// parameters and its secrets.
 /// @pre `job.warm`

@@ -1,6 +1,7 @@
 #include "actors/executors/process/python/python_launcher.hpp"
 
 #include "actors/executors/process/python/parent_order.hpp"
+#include "actors/executors/process/python/preload_choice.hpp"
 #include "actors/executors/process/run_folder.hpp"
 #include "actors/executors/process/tree_removal.hpp"
 #include "runtime/base/md5.hpp"
@@ -21,13 +22,6 @@ namespace {
 constexpr char launcher_script[] = "/tutti/_launcher/start.py";
 /// A job of an earlier release may still import from its copy.
 constexpr std::chrono::days unused_package_age_max{30};
-
-std::string package_digest(std::span<const embedded_file> package) {
-  std::string all;
-  for (const auto& file : package)
-    all.append(file.name).append(file.digest);
-  return md5_hex(all).substr(0, 16);
-}
 
 /// The user of a sandbox must be able to read it, whatever the server's umask is.
 status make_public_directories(std::filesystem::path path, const std::filesystem::path& below) {
@@ -101,7 +95,58 @@ void remove_unused_packages(const std::filesystem::path& root) {
   }
 }
 
+bool bundle_has_module(const std::string& bundle, const std::string& module) {
+  const auto name = module.substr(0, module.find('.'));
+  for (const auto* directory : {"/", "/src/", "/.tutti/lib/"})
+    for (const auto* suffix : {"", ".py"})
+      if (::access(std::string{bundle}.append(directory).append(name).append(suffix).c_str(), F_OK)
+          == 0)
+        return true;
+  return false;
+}
+
+/// Whether the parent itself needs the bundle. The fork checks that the bundle would not have
+/// changed the imports of a shared parent.
+bool parent_needs_bundle(const job_spec& spec, const python_job& job) {
+  if (job.bundle.empty())
+    return false;
+  const auto is_in_bundle = [&](const std::string& module) {
+    return bundle_has_module(job.bundle, module);
+  };
+  const auto names_bundle = [](const std::string& text) {
+    return text.find(warm_bundle_path) != std::string::npos;
+  };
+  return is_in_bundle("tutti") || std::ranges::any_of(libraries_in(job.preload), is_in_bundle)
+         || names_bundle(spec.interpreter) || names_bundle(spec.working_dir)
+         || std::ranges::any_of(spec.env, [&](const auto& variable) {
+              return variable.first != "TUTTI_BUNDLE" && names_bundle(variable.second);
+            });
+}
+
+void add_warm_start(job_spec& spec, const python_job& job) {
+  auto& warm = spec.warm.emplace(job.warm);
+  warm.scope.append("\n").append(spec.working_dir);
+  warm.job_modules = job.preload;
+  if (parent_needs_bundle(spec, job)) {
+    warm.parent_modules = job.preload;
+    return;
+  }
+  warm.job_variables.emplace_back("TUTTI_BUNDLE");
+  if (!spec.sandbox || job.bundle.empty())
+    return;
+  warm.bundle = job.bundle;
+  std::erase_if(spec.sandbox->mounts,
+                [](const auto& mount) { return mount.target == warm_bundle_path; });
+}
+
 } // namespace
+
+std::string package_digest(std::span<const embedded_file> package) {
+  std::string all;
+  for (const auto& file : package)
+    all.append(file.name).append(file.digest);
+  return md5_hex(all).substr(0, 16);
+}
 
 status python_launcher::unpack() {
   // The time of the directory records its last use. Setting it fails if it has been removed.
@@ -123,12 +168,9 @@ status python_launcher::unpack() {
 }
 
 status python_launcher::apply(job_spec& spec) {
-  if (!spec.python)
-    return unit{};
   if (auto done = unpack(); !done)
     return done;
-  auto job = std::move(*spec.python);
-  spec.python.reset();
+  const auto& job = *spec.python;
   describe_masked_values(spec);
   const auto has_image = spec.sandbox && !spec.sandbox->image.empty();
   // A warm parent does not wait for background processes.
@@ -143,17 +185,14 @@ status python_launcher::apply(job_spec& spec) {
     spec.interpreter = interpreter_of_environment(spec,
                                                   has_image ? "python3" : options_.interpreter);
   spec.argv = {spec.interpreter, root + launcher_script, is_warm ? "warm" : "cold", job.entry};
-  if (!is_warm)
-    return unit{};
-  spec.argv.insert(spec.argv.end(), job.preload.begin(), job.preload.end());
-  job.warm.scope.append("\n").append(spec.working_dir);
-  spec.warm = std::move(job.warm);
+  if (!job.sdk_directory.empty())
+    spec.argv.push_back(job.sdk_directory);
+  if (is_warm)
+    add_warm_start(spec, job);
   return unit{};
 }
 
-std::string warm_key(const job_spec& spec) {
-  if (!spec.warm)
-    return {};
+std::string warm_family(const job_spec& spec) {
   step_order order{.step_uuid = {},
                    .argv = spec.argv,
                    .env = {},

@@ -19,6 +19,16 @@ struct python_options {
   /// Idle warm parents; 0 disables warm starts.
   std::size_t warm_max = 0;
   std::int64_t warm_idle_ms = 300'000;
+  std::int64_t warm_memory_bytes = 0;
+  /// Has the recipes of warm parents. They are discarded if `node_settings` has changed.
+  std::string warm_directory{};
+  std::string node_settings{};
+};
+
+/// Of the idle warm parents.
+struct warm_usage {
+  std::size_t count = 0;
+  std::int64_t bytes = 0;
 };
 
 /// Gives Python jobs a command line, which runs the launcher in the server's own copy of the
@@ -27,8 +37,7 @@ class python_launcher {
 public:
   explicit python_launcher(python_options options) : options_(std::move(options)) {}
 
-  /// Replaces `spec.python`, if there is one, by `argv`, a mount and `warm`. After an error the
-  /// spec is unchanged.
+  /// Sets `argv`, a mount and `warm`. After an error the spec is unchanged. @pre `spec.python`
   status apply(job_spec& spec);
 
 private:
@@ -38,8 +47,10 @@ private:
   std::string unpacked_; ///< has the directory `tutti` in it
 };
 
-/// Equal for jobs that are likely to share a warm parent; the supervisor decides. Empty for a job
-/// that starts cold.
-std::string warm_key(const job_spec& spec);
+std::string package_digest(std::span<const embedded_file> package);
+
+/// Equal for jobs whose warm parents can differ only in their modules. The supervisor makes the
+/// exact comparison. @pre `spec.warm`
+std::string warm_family(const job_spec& spec);
 
 } // namespace tutti::worker

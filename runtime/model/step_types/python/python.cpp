@@ -1,6 +1,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/setting_protocol.hpp"
 #include "runtime/model/step_types/settings.hpp"
 
 #include <algorithm>
@@ -53,7 +54,24 @@ std::string literal_function(const step& definition) {
   return function != nullptr && function->find('$') == std::string::npos ? *function : "";
 }
 
+status check_reuse(const value* reuse, const value* warm) {
+  if (reuse != nullptr && *reuse == value{true} && warm != nullptr && *warm == value{false})
+    return bad_request("python.reuse requires a warm start; remove python.reuse or python.warm");
+  return unit{};
+}
+
+const value* literal_setting(const step& definition, std::string_view name) {
+  const auto* map = definition.params ? definition.params->find("python") : nullptr;
+  const auto* entries = map != nullptr && map->literal ? map->literal->as<param_map>() : nullptr;
+  const auto* entry = entries != nullptr ? entries->find(name) : nullptr;
+  return entry != nullptr && entry->literal ? &*entry->literal : nullptr;
+}
+
 status validate(const step& definition) {
+  if (auto checked = check_reuse(literal_setting(definition, "reuse"),
+                                 literal_setting(definition, "warm"));
+      !checked)
+    return checked;
   const auto function = literal_function(definition);
   return function.empty() ? status{unit{}} : check_function(function);
 }
@@ -71,9 +89,14 @@ result<process_command> make_command(const command_inputs& inputs) {
       return bad_request("python.preload has \"" + module.substr(0, name_bytes_max)
                          + "\", which is not the name of a module");
   const auto* warm = inputs.settings.find("warm");
-  return process_command{.python = python_launch{.entry = "tutti._runtime.runner:main",
-                                                 .preload = std::move(preload),
-                                                 .warm = warm == nullptr || *warm == value{true}}};
+  const auto* reuse = inputs.settings.find("reuse");
+  if (auto checked = check_reuse(reuse, warm); !checked)
+    return checked.error();
+  return process_command{
+    .python = python_launch{.entry = "tutti._runtime.runner:main",
+                            .preload = std::move(preload),
+                            .warm = warm == nullptr || *warm == value{true},
+                            .reuse = reuse != nullptr && *reuse == value{true}}};
 }
 
 std::vector<param_spec> entries() {
@@ -93,6 +116,10 @@ std::vector<param_spec> entries() {
      .type = param_type::boolean,
      .help = "Whether the step may start as a fork of a running interpreter",
      .default_value = value{true}},
+    {.name = "reuse",
+     .type = param_type::boolean,
+     .help = "Whether the step may run in the interpreter of an earlier step of its run",
+     .min_protocol = settings_protocol_5},
     {.name = "runner", .help = "Set by the Python SDK", .in_form = false}};
 }
 

@@ -16,10 +16,16 @@ struct python_launch {
   std::vector<std::string> preload{};
   /// Whether the job may be forked from a warm parent.
   bool warm = false;
-  /// Only jobs with the same scope and owner share a warm parent.
+  /// The workflow. On an executor of 0.3.0, only its jobs share a warm parent.
   std::string scope{};
   /// Names of the variables that carry parameters. A warm parent does not get them.
   std::vector<std::string> job_variables{};
+  /// Whether the job may run in the interpreter of an earlier job of `run`.
+  bool reuse = false;
+  /// Identifies the run, together with the iterations of its loops. Empty for data steps.
+  std::string run{};
+  /// No later step of the run can reuse an interpreter. False if that is not known.
+  bool is_last_of_run = false;
 
   bool operator==(const python_launch&) const = default;
 
@@ -27,7 +33,9 @@ struct python_launch {
   static constexpr auto fields() {
     return field_list(field(1, "entry", &Self::entry), field(2, "preload", &Self::preload),
                       field(3, "warm", &Self::warm), field(4, "scope", &Self::scope),
-                      field(5, "job_variables", &Self::job_variables));
+                      field(5, "job_variables", &Self::job_variables),
+                      field(6, "reuse", &Self::reuse), field(7, "run", &Self::run),
+                      field(8, "is_last_of_run", &Self::is_last_of_run));
   }
 };
 

@@ -55,6 +55,7 @@ class StepOptions(TypedDict, total=False):
     run_as: str
     sandbox: Mapping[str, Any]
     warm: bool
+    reuse: bool
     working_dir: str
     depends_on_past: bool
     wait_timeout: Duration

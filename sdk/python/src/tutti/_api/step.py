@@ -113,6 +113,7 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         run_as: The account to run as.
         sandbox: Resource limits, such as `{"network": False}`.
         warm: False starts a new interpreter instead of forking one that has imported the libraries. Default: True.
+        reuse: True runs the step in the interpreter of an earlier such step of its run, so that globals keep their values. Default: False.
         depends_on_past: Requires that the previous instance has completed the step. Default: False.
         wait_timeout: Limits the wait for `depends_on_past`.
         on_failure, on_success, on_stop, on_exit: Steps or messages that run after this step. Not inside loops.

@@ -96,13 +96,24 @@ def _retry(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def applies(option: str, step_type: str) -> bool:
-    if option == "warm":
+    if option in ("warm", "reuse"):
         return step_type == "Python"
     if step_type == "Approval" and option in (*_RETRY_OPTIONS, "secrets"):
         return False
     if option in _PROCESS_PARAMS or option == "kubernetes":
         return step_type not in _WITHOUT_PROCESS or (option, step_type) == ("labels", "Worker")
     return step_type != "subworkflow" or option not in (*_RETRY_OPTIONS, "secrets")
+
+
+def reuses_interpreter(options: Mapping[str, Any], is_default: bool) -> bool:
+    """A default of the workflow skips the steps that need a new interpreter."""
+    reuse = options.get("reuse", False)
+    if not isinstance(reuse, bool):
+        raise ValueError(f"the option reuse must be True or False, not {reuse!r}")
+    obstacle = "warm=False" if options.get("warm") is False else min(options.keys() & {"image", "kubernetes"}, default="")
+    if reuse and obstacle and not is_default:
+        raise ValueError(f"the option reuse does not apply to a step with {obstacle}, which starts a new interpreter; remove one")
+    return reuse and not obstacle
 
 
 def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[str, Any]) -> None:

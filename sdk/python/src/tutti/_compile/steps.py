@@ -15,7 +15,7 @@ from tutti._compile.forms import State, TableOf
 from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, state_code
 from tutti._compile.sel import render
-from tutti._compile.step_options import NODE_OPTIONS, applies, apply_step_options, duration_json
+from tutti._compile.step_options import NODE_OPTIONS, applies, apply_step_options, duration_json, reuses_interpreter
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
@@ -127,6 +127,8 @@ class StepWriter:
         apply_step_options(step, step_type, options)
         if options.get("warm") is False:
             step["params"]["python"]["value"]["warm"] = {"type": "BOOLEAN", "value": False}
+        if reuses_interpreter(options, is_default="reuse" not in node.options):
+            step["params"]["python"]["value"]["reuse"] = {"type": "BOOLEAN", "value": True}
         return step
 
     def _note_schemas(self, schemas: list[Schema]) -> None:

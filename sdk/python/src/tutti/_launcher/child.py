@@ -2,47 +2,55 @@
 
 from __future__ import annotations
 
-import atexit
 import contextlib
 import ctypes
-import gc
-import io
+import mmap
 import os
 import signal
+import socket
 import sys
-from collections.abc import Iterable
+import time
 from typing import Any, NoReturn
 
-from . import job
+from . import job, paths, shutdown
+from .generators import Generators
+from .inputs import ImportInputs
+from .preload import import_modules
+from .session import Session
 
 _PR_SET_PDEATHSIG = 1
 _PR_SET_DUMPABLE = 4
 _PR_SET_CHILD_SUBREAPER = 36
 _KEYCTL_JOIN_SESSION_KEYRING = 1
-_TWISTER_BYTES = 624 * 4
 _MARK = b"TUTTI_PARAMS"
-_FILE_TYPE: type = io.FileIO.__mro__[-2]  # The base of all files. The abstract `io.IOBase` is slow to test for.
 
 _libc = ctypes.CDLL(None)
 _libc.getenv.restype = ctypes.c_void_p
 _libc.prctl.argtypes = [ctypes.c_int, *[ctypes.c_ulong] * 4]
 _libc.syscall.argtypes = [ctypes.c_long] * 3
-_libc.fflush.argtypes = [ctypes.c_void_p]
 
 
 class Template:
     """What a child must know about its parent. Created before the parent imports anything."""
 
-    def __init__(self, entry: str) -> None:
+    def __init__(self, entry: str, cold_command: list[str], cold_modules: list[str], package_paths: list[str]) -> None:
+        self.inputs = ImportInputs(cold_modules)
+        self.generators = Generators()
+        self.is_stale = False
+        # A child writes its import time there, and unmaps it before the job runs.
+        self.import_us = mmap.mmap(-1, 8)
+        self._cold_command = cold_command
+        self._package_paths = package_paths
         self._entry = entry
         self._parent_pid = os.getpid()
         # The server finds the processes of a lost job by this variable in /proc/PID/environ, which shows the original memory.
         self._mark_address = _libc.getenv(_MARK)
         self._mark_size = len(os.environb.pop(_MARK))
         self._variables = dict(os.environb)
-        self._relative_paths: dict[int, str] = {}
+        if self._variables.get(b"HOME") == b"/proc/self/cwd":  # Stands for the home of each job.
+            del self._variables[b"HOME"]
+        self._relative_paths: dict[str, str] = {}
         self._directories: dict[str, int] = {}
-        self._numpy_state = 0
         self._sigterm_handler: Any = signal.SIG_DFL
         _libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
@@ -51,111 +59,106 @@ class Template:
         self._directories = directories
         self._sigterm_handler = signal.getsignal(signal.SIGTERM) or signal.SIG_DFL
         entries = os.environ["PYTHONPATH"].split(":") if os.environ.get("PYTHONPATH") else []
-        relative = {os.path.abspath(entry): entry for entry in entries if not os.path.isabs(entry)}
-        self._relative_paths = {index: relative[path] for index, path in enumerate(sys.path) if path in relative}
-        self._numpy_state = _numpy_state_address()
+        self._relative_paths = {os.path.abspath(entry): entry for entry in entries if not os.path.isabs(entry)}
+        self.inputs.record_files([*self._package_paths, *paths.bundle_directories(os.environ.get("TUTTI_BUNDLE"))])
         # A job has the same user, and must not be able to change the parent of the next job.
         _libc.prctl(_PR_SET_DUMPABLE, 0, 0, 0, 0)
 
-    def become_job(self, descriptors: list[int], unwanted: Iterable[int]) -> NoReturn:
+    def become_job(self, descriptors: list[int], session_channel: socket.socket | None, memory_bytes_max: int) -> NoReturn:
         code = 1
         try:
-            self._enter(descriptors, unwanted)
-            _reseed(self._numpy_state)
+            self._leave_parent()
+            session = Session(session_channel, memory_bytes_max) if session_channel else None
+            if session:
+                _libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+            self._start(*self._enter(descriptors))
             code = job.run(self._entry)
-            _finalize()
+            while code == 0 and session and (descriptors := session.next_job()):
+                code = 1
+                self._continue(session, *self._enter(descriptors))
+                code = job.run(self._entry)
+            shutdown.finalize()
         except BaseException as error:
             os.write(2, f"{type(error).__name__}: {error}\n".encode(errors="replace"))
         finally:
             os._exit(code)
 
-    def _enter(self, descriptors: list[int], unwanted: Iterable[int]) -> None:
+    def _leave_parent(self) -> None:
         os.setsid()
         _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
         if os.getppid() != self._parent_pid:
             os._exit(1)
         _libc.prctl(_PR_SET_DUMPABLE, 1, 0, 0, 0)
         signal.signal(signal.SIGTERM, self._sigterm_handler)
+
+    def _enter(self, descriptors: list[int]) -> tuple[dict[bytes, bytes], list[str]]:
+        """Takes the job's streams and directory. Returns the variables and the modules that the parent lacks."""
         description, *streams = descriptors
         for target, stream in enumerate(streams, start=1):
             os.dup2(stream, target)
-        directory, keyctl, *variables = os.pread(description, os.fstat(description).st_size, 0).split(b"\0")
-        for descriptor in (*descriptors, *unwanted):
+        directory, keyctl, *entries = os.pread(description, os.fstat(description).st_size, 0).split(b"\0")
+        for descriptor in descriptors:
             os.close(descriptor)
         if keyctl:
             _libc.syscall(int(keyctl), _KEYCTL_JOIN_SESSION_KEYRING, 0)
-        self._set_variables(variables)
         os.chdir(directory)
+        variables, modules = {}, []
+        for entry in entries:
+            name, _, value = entry.partition(b"=")
+            if not name:
+                modules.append(value.decode())
+            elif name not in self._variables:
+                variables[name] = value
+        return variables, modules
+
+    def _start(self, variables: dict[bytes, bytes], modules: list[str]) -> None:
+        bundle = os.fsdecode(variables.get(b"TUTTI_BUNDLE", b""))
+        added, listed = paths.bundle_directories(bundle), paths.listed_directories(bundle or os.environ.get("TUTTI_BUNDLE"))
+        self._restart_if_unfit({*added, *listed}.difference(sys.path), variables)
+        self._adapt(variables)
+        position = sys.path.index(self._package_paths[0]) if self._package_paths[0] in sys.path else 0
+        sys.path[position:position] = added
+        self.generators.reseed()
+        if missing := [name for name in modules if name not in sys.modules]:
+            start = time.process_time_ns()
+            sys.path[:0] = listed
+            import_modules(missing)
+            for path in listed:
+                sys.path.remove(path)
+            self.import_us[:] = ((time.process_time_ns() - start) // 1000).to_bytes(8, "little")
+        self.import_us.close()
+
+    def _continue(self, session: Session, variables: dict[bytes, bytes], modules: list[str]) -> None:
+        self._restart_if_unfit(set(), variables)
+        self._adapt(variables)
+        session.repeat_import_effects()
+        import_modules([name for name in modules if name not in sys.modules])
+
+    def _restart_if_unfit(self, directories: set[str], variables: dict[bytes, bytes]) -> None:
+        """Replaces this process by a new interpreter, if that could import something else than the parent has."""
+        if self.is_stale:
+            cause = "the preloaded libraries are out of date"
+        elif self.generators.has_global_seed:
+            cause = "a preloaded library seeds a global random generator"
+        else:
+            cause = self.inputs.conflict(directories, variables.keys() - {b"HOME"})
+        if cause:
+            os.write(2, f"note: the step starts a new interpreter, because {cause}\n".encode(errors="replace"))
+            os.execve(sys.executable, self._cold_command, self._variables | variables)
+
+    def _adapt(self, variables: dict[bytes, bytes]) -> None:
+        for name, value in variables.items():
+            os.environb[name] = value
+        mark = variables[_MARK]
+        if len(mark) < self._mark_size:
+            ctypes.memmove(self._mark_address, mark + b"\0", len(mark) + 1)
         for path, mode in self._directories.items():
             with contextlib.suppress(OSError):  # An input may have that name.
                 os.mkdir(path, mode)
-        # Python has resolved a relative PYTHONPATH against the directory of the imports.
-        for index, entry in self._relative_paths.items():
-            sys.path_importer_cache.pop(sys.path[index], None)
-            sys.path[index] = os.path.abspath(entry)
-
-    def _set_variables(self, variables: list[bytes]) -> None:
-        """A variable that an import has changed keeps that value, as it would in a new interpreter."""
-        for variable in variables:
-            name, _, value = variable.partition(b"=")
-            if self._variables.get(name) != value:
-                os.environb[name] = value
-        mark = os.environb[_MARK]
-        if len(mark) < self._mark_size:
-            ctypes.memmove(self._mark_address, mark + b"\0", len(mark) + 1)
-
-
-def flush_streams() -> None:
-    for stream in (sys.stdout, sys.stderr, sys.__stdout__, sys.__stderr__):
-        with contextlib.suppress(Exception):
-            stream.flush()  # type: ignore[union-attr]
-    _libc.fflush(None)
-
-
-def _numpy_state_address() -> int:
-    """Of NumPy's global Mersenne Twister, or 0. Filling that memory touches far fewer pages than `numpy.random.seed`."""
-    with contextlib.suppress(KeyError, AttributeError):
-        numpy_random = sys.modules["numpy.random"]
-        generator = numpy_random.get_bit_generator()
-        if type(generator) is numpy_random.MT19937 and not numpy_random.get_state(legacy=False)["has_gauss"]:
-            address: int = generator.ctypes.state_address
-            if ctypes.string_at(address, _TWISTER_BYTES) == generator.state["state"]["key"].tobytes():
-                return address
-    return 0
-
-
-def _reseed(numpy_state: int) -> None:
-    """`random` and `ssl` reseed themselves after a fork."""
-    if numpy_state:
-        ctypes.memmove(numpy_state, os.urandom(_TWISTER_BYTES), _TWISTER_BYTES)
-    elif numpy_random := sys.modules.get("numpy.random"):
-        numpy_random.seed(memoryview(os.urandom(16)).cast("I").tolist())
-    if torch := sys.modules.get("torch"):
-        torch.default_generator.seed()
-    if process := sys.modules.get("multiprocessing.process"):
-        process.current_process().authkey = os.urandom(32)
-
-
-def _finalize() -> None:
-    """Does the visible part of an interpreter's shutdown. Freeing every object would copy all of the parent's pages."""
-    if threading := sys.modules.get("threading"):
-        threading._shutdown()
-    atexit._run_exitfuncs()
-    flush_streams()
-    # Objects of the parent are frozen, so these are only the job's own.
-    files = [item for item in gc.get_objects() if issubclass(type(item), _FILE_TYPE)]
-    for file in sorted(files, key=_closing_order):
-        with contextlib.suppress(Exception):
-            file.close()
-
-
-def _closing_order(file: object) -> int:
-    """A wrapper must write its buffer before the file below it is closed."""
-    if isinstance(file, io.TextIOWrapper):
-        return 0
-    if isinstance(file, io.FileIO):
-        return 3
-    with contextlib.suppress(Exception):  # A detached buffer raises an error.
-        if isinstance(getattr(file, "raw", None), io.FileIO):
-            return 2
-    return 1
+        if self._relative_paths:
+            # Python has resolved a relative PYTHONPATH against an earlier directory.
+            earlier = self._relative_paths
+            sys.path[:] = [os.path.abspath(earlier[path]) if path in earlier else path for path in sys.path]
+            self._relative_paths = {os.path.abspath(entry): entry for entry in earlier.values()}
+            for path in earlier:
+                sys.path_importer_cache.pop(path, None)

@@ -1,4 +1,4 @@
-"""Keeps the directory of a warm parent's first attempt out of the modules that the parent imports."""
+"""Imports the modules of a warm parent, and keeps the directory of its first attempt out of them."""
 
 from __future__ import annotations
 
@@ -8,6 +8,25 @@ import sys
 from collections.abc import Iterator
 
 _DIRECTORIES_MAX = 256
+
+
+def import_modules(names: list[str]) -> None:
+    """Skips what fails: a job that needs the module imports it again, and reports the error."""
+    for name in names:
+        with contextlib.suppress(Exception):
+            __import__(name)
+
+
+@contextlib.contextmanager
+def replaced(owner: object, name: str, substitute: object) -> Iterator[None]:
+    """Keeps what a library has put in the place of `substitute`."""
+    original = getattr(owner, name)
+    setattr(owner, name, substitute)
+    try:
+        yield
+    finally:
+        if getattr(owner, name) is substitute:
+            setattr(owner, name, original)
 
 
 @contextlib.contextmanager
@@ -36,12 +55,9 @@ def reported_directory(path: str) -> Iterator[None]:
         current = real_getcwd()
         return path if current == directory else current
 
-    os.getcwd = getcwd
-    try:
+    with replaced(os, "getcwd", getcwd):
         yield
-    finally:
-        os.getcwd = real_getcwd
-        directory = None  # A module may have kept the function.
+    directory = None  # A module may have kept the function.
 
 
 def created_directories(root: str) -> dict[str, int]:

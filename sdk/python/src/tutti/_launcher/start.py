@@ -1,4 +1,4 @@
-"""The program of a Python job: `start.py cold|warm MODULE:FUNCTION [MODULE_TO_PRELOAD...]`."""
+"""The program of a Python job: `start.py cold|warm MODULE:FUNCTION [/DIRECTORY_OF_THE_SDK] [MODULE_TO_PRELOAD...]`."""
 
 from __future__ import annotations
 
@@ -9,17 +9,12 @@ import types
 _PACKAGE = "_tutti_launcher"
 
 
-def _search_path(launcher_directory: str) -> list[str]:
-    """The bundle comes first, so that its copy of `tutti` is used instead of the server's."""
-    bundle = os.environ.get("TUTTI_BUNDLE")
-    candidates = [bundle, os.path.join(bundle, "src"), os.path.join(bundle, ".tutti", "lib")] if bundle else []
-    return [*filter(os.path.isdir, candidates), os.path.dirname(os.path.dirname(launcher_directory))]
-
-
 def _main() -> None:
     if sys.hexversion < 0x030A0000:
         sys.exit(f"Python steps require Python 3.10 or newer, but {sys.executable} is {sys.version.split()[0]}")
     mode, entry, *preload = sys.argv[1:]
+    sdk = [preload.pop(0)] if preload and preload[0].startswith("/") else []
+    cold_command = [sys.executable, *sys.orig_argv[1:-len(sys.argv)], sys.argv[0], "cold", entry, *sdk]
     del sys.argv[1:]
     directory = os.path.dirname(os.path.abspath(__file__))
     if os.path.realpath(sys.path[0]) == os.path.realpath(directory):
@@ -28,12 +23,19 @@ def _main() -> None:
     package = sys.modules[_PACKAGE] = types.ModuleType(_PACKAGE)
     package.__path__ = [directory]
     # The launcher's imports come before the user's files can shadow the standard library.
-    module = __import__(f"{_PACKAGE}.{'parent' if mode == 'warm' else 'job'}", fromlist=["*"])
-    sys.path[:0] = _search_path(directory)
+    __import__(_PACKAGE, fromlist=["job", "paths"])
+    cold_modules = list(sys.modules)
     if mode == "warm":
-        module.serve(entry, preload)
+        __import__(_PACKAGE, fromlist=["child", "parent"])
+    # The bundle's copy of `tutti` is used instead of the server's.
+    package_paths = [*sdk, os.path.dirname(os.path.dirname(directory))]
+    sys.path[:0] = [*package.paths.bundle_directories(os.environ.get("TUTTI_BUNDLE")), *package_paths]
+    if mode == "warm":
+        # Not set if the step has chosen a working directory, which all attempts of this parent then share.
+        attempt_directory = os.environ.pop("TUTTI_PRELOAD_CWD", None)
+        package.parent.serve(package.child.Template(entry, cold_command, cold_modules, package_paths), entry, preload, attempt_directory)
     else:
-        sys.exit(module.run(entry))
+        sys.exit(package.job.run(entry))
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import signal
 import sys
@@ -12,6 +13,18 @@ from types import FrameType
 
 class StepStopped(SystemExit):
     """Raised in the main thread by SIGTERM. `except Exception` does not catch it."""
+
+
+_handlers: list[object] = []  # The one that is installed, if any.
+
+
+def _uninstall() -> None:
+    if _handlers and _handlers.pop() is signal.getsignal(signal.SIGTERM):
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_uninstall)  # A process pool ends its workers with SIGTERM.
 
 
 @contextlib.contextmanager
@@ -25,13 +38,9 @@ def unwinding_on_sigterm() -> Iterator[None]:
             stopped_pid = os.getpid()
             raise StepStopped(128 + number)
 
-    def uninstall() -> None:
-        if signal.getsignal(signal.SIGTERM) is on_sigterm:
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
-
     if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
         signal.signal(signal.SIGTERM, on_sigterm)
-        os.register_at_fork(after_in_child=uninstall)  # A process pool ends its workers with SIGTERM.
+        _handlers.append(on_sigterm)
     try:
         yield
     except Exception:
@@ -39,7 +48,7 @@ def unwinding_on_sigterm() -> Iterator[None]:
             sys.excepthook(*sys.exc_info())
         raise
     finally:
-        uninstall()
+        _uninstall()
         if stopped_pid == os.getpid():
             for stream in (sys.stdout, sys.stderr):
                 with contextlib.suppress(Exception):
@@ -48,6 +57,7 @@ def unwinding_on_sigterm() -> Iterator[None]:
             signal.raise_signal(signal.SIGTERM)
 
 
+@functools.cache  # In a reused interpreter, a module may have changed these settings when it was imported.
 def show_log_records() -> None:
     """Adds no handler to the root logger, which would turn the step's own `logging.basicConfig` into a no-op."""
     import logging

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import importlib
 import json
 import os
@@ -37,6 +38,7 @@ def warm_up() -> None:
         importlib.import_module(module)
 
 
+@functools.cache  # An interpreter that is reused has the path already.
 def _extend_import_path() -> None:
     bundle = os.environ.get("TUTTI_BUNDLE")
     if bundle and os.path.exists(listing := os.path.join(bundle, IMPORT_PATHS_FILE)):
@@ -175,6 +177,9 @@ def main(params: dict[str, Any]) -> None:
         raise TuttiError(f"a Python step cannot cancel its external work {os.environ.get('TUTTI_EXTERNAL_ID')}; cancel it manually")
     settings = params["python"]
     plan = json.loads(settings.get("runner") or "{}")
+    is_reused = hasattr(sys, "_tutti_session")  # Set by the launcher.
+    if settings.get("reuse") and not is_reused:
+        print("warning: reuse has no effect, because the step has started in a new interpreter instead of a warm one", file=sys.stderr)
     _extend_import_path()
     set_process_context(StepContext(params))
     show_log_records()
@@ -195,3 +200,5 @@ def main(params: dict[str, Any]) -> None:
     _print_warnings(codec, plan, params, entries)
     if outputs:
         _write_outputs(outputs)
+    if is_reused:
+        server.close()

@@ -69,6 +69,14 @@ class StepServer(BlobStore):
     def _blobs(self) -> BlobStore:
         return self._open_store(_RETRY_SECONDS)
 
+    def close(self) -> None:
+        """Frees what the end of the process would free."""
+        self.clear()
+        if "_blobs" in vars(self):
+            self._blobs.clear()
+        if "_link" in vars(self):
+            self._link[0].close()
+
     def put(self, path: str) -> BlobRef:
         if not self._pending_directory:
             with _blaming_the_platform():

@@ -1,0 +1,125 @@
+#include "actors/executors/process/python/idle_parents.hpp"
+
+#include <algorithm>
+
+namespace tutti::worker {
+
+namespace {
+
+/// A node is not notified when a run finishes.
+constexpr std::int64_t session_idle_max_ms = 30'000;
+constexpr std::int64_t spare_parent_idle_max_ms = 300'000;
+constexpr std::ptrdiff_t idle_sessions_per_key_max = 16;
+
+void end_warm_session(idle_parent& parent) {
+  if (parent.claim.session.empty())
+    return;
+  // If this fails, the supervisor has exited, and the fork with it.
+  send_line(parent.process.link, {{"op", "end_session"}});
+  parent.claim.session.clear();
+  parent.state.session_bytes = 0;
+}
+
+} // namespace
+
+void idle_parents::add(idle_parent parent) {
+  if (parent.state.session_bytes == 0)
+    parent.claim.session.clear();
+  const auto position = std::ranges::upper_bound(parents_, parent.used_ms, {},
+                                                 &idle_parent::used_ms);
+  parents_.insert(position, std::move(parent));
+}
+
+const idle_parent* idle_parents::find_session(const std::string& session) const {
+  const auto found = std::find_if(parents_.rbegin(), parents_.rend(),
+                                  [&](const auto& one) { return one.claim.session == session; });
+  return session.empty() || found == parents_.rend() ? nullptr : &*found;
+}
+
+bool idle_parents::has(const std::string& key) const {
+  return std::ranges::any_of(parents_, [&](const auto& one) { return one.claim.key == key; });
+}
+
+std::optional<idle_parent> idle_parents::take(const warm_claim& claim) {
+  const auto fits = [&](const idle_parent& one) { return one.claim.key == claim.key; };
+  for (const auto& session : {claim.session, std::string{}})
+    for (auto one = parents_.end(); one != parents_.begin();)
+      if (--one; fits(*one) && one->claim.session == session)
+        return extract(one);
+  const auto oldest = std::ranges::find_if(parents_, fits);
+  if (oldest == parents_.end())
+    return std::nullopt;
+  // A new parent can displace any that has no session.
+  auto kept_bytes = oldest->state.parent_bytes;
+  std::size_t kept_count = 1;
+  for (const auto& one : parents_)
+    if (!one.claim.session.empty()) {
+      kept_bytes += one.state.parent_bytes + one.state.session_bytes;
+      ++kept_count;
+    }
+  if (kept_count <= options_.warm_max && kept_bytes <= options_.warm_memory_bytes
+      && std::ranges::count_if(parents_, fits) < idle_sessions_per_key_max)
+    return std::nullopt;
+  return extract(oldest);
+}
+
+std::optional<idle_parent> idle_parents::take_excess() {
+  if (parents_.size() <= options_.warm_max && bytes() <= options_.warm_memory_bytes)
+    return std::nullopt;
+  // One that can never fit must not displace the others.
+  auto found = std::ranges::find_if(parents_, [&](const auto& one) {
+    return one.state.parent_bytes + one.state.session_bytes > options_.warm_memory_bytes;
+  });
+  for (auto one = parents_.begin(); found == parents_.end() && one != parents_.end(); ++one)
+    if (is_spare(one))
+      found = one;
+  if (found == parents_.end())
+    found = std::ranges::min_element(parents_, {},
+                                     [](const auto& one) { return !one.claim.session.empty(); });
+  return extract(found);
+}
+
+std::vector<idle_parent> idle_parents::take_expired(std::int64_t now_ms) {
+  std::vector<idle_parent> expired;
+  for (auto index = std::ssize(parents_); index-- > 0;) {
+    const auto one = parents_.begin() + index;
+    const auto idle_ms = now_ms - one->used_ms;
+    if (idle_ms >= session_idle_max_ms)
+      end_warm_session(*one);
+    if (idle_ms >= options_.warm_idle_ms || (idle_ms >= spare_parent_idle_max_ms && is_spare(one))
+        || (one->claim.session.empty() && now_ms - one->created_ms >= warm_parent_age_max_ms))
+      expired.push_back(extract(one));
+  }
+  return expired;
+}
+
+void idle_parents::end_sessions_of(const std::string& run) {
+  for (auto& one : parents_)
+    if (one.claim.run == run)
+      end_warm_session(one);
+}
+
+std::int64_t idle_parents::bytes() const {
+  std::int64_t sum = 0;
+  for (const auto& one : parents_)
+    sum += one.state.parent_bytes + one.state.session_bytes;
+  return sum;
+}
+
+idle_parent idle_parents::extract(iterator parent) {
+  auto taken = std::move(*parent);
+  parents_.erase(parent);
+  return taken;
+}
+
+/// The youngest parent of a key is the one to keep, because its age decides when it is replaced.
+bool idle_parents::is_spare(iterator parent) {
+  const auto is_younger = [&](const idle_parent& other) {
+    return std::pair{other.created_ms, other.process.pid}
+             > std::pair{parent->created_ms, parent->process.pid}
+           && other.claim.key == parent->claim.key;
+  };
+  return parent->claim.session.empty() && std::ranges::any_of(parents_, is_younger);
+}
+
+} // namespace tutti::worker

@@ -1,0 +1,185 @@
+#include "actors/executors/process/python/warm_pool.hpp"
+
+#include "actors/executors/process/tree_removal.hpp"
+#include "runtime/base/md5.hpp"
+
+#include <algorithm>
+#include <random>
+
+namespace tutti::worker {
+
+namespace {
+
+constexpr std::int64_t warm_tidy_interval_ms = 1000;
+constexpr std::int64_t parent_startup_poll_ms = 20;
+/// Leaves time for the imports before the parent is too old.
+constexpr std::int64_t parent_renewal_age_ms = warm_parent_age_max_ms - 300'000;
+/// On a busy node, the next job replaces a lost parent before that.
+constexpr std::int64_t parent_replacement_delay_ms = 10'000;
+
+std::int64_t warm_clock_ms() {
+  return supervisor_pool::clock::now().time_since_epoch() / std::chrono::milliseconds{1};
+}
+
+std::string new_session_salt() {
+  std::random_device source;
+  std::string salt;
+  for (int part = 0; part < 4; ++part)
+    salt.append(std::to_string(source())).append(" ");
+  return salt;
+}
+
+/// An interpreter remembers secrets, so it serves only steps that have, and mask, the same ones.
+/// Each attempt has a token of its own.
+std::string secrets_of_session(const job_secrets& secrets) {
+  job_secrets shared{.variables = secrets.variables, .files = secrets.files};
+  std::erase_if(shared.variables, [](const auto& secret) { return secret.first == "TUTTI_TOKEN"; });
+  return encode(shared);
+}
+
+} // namespace
+
+warm_pool::warm_pool(const runner_options& options, supervisor_pool& supervisors)
+  : options_(options),
+    supervisors_(supervisors),
+    idle_(options.python),
+    recipes_(options.python.warm_directory,
+             package_digest(options.python.package) + options.python.node_settings),
+    salt_(new_session_salt()) {
+  if (options.python.warm_max > 0)
+    recipes_.load(warm_clock_ms());
+}
+
+warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
+  warm_claim made{.job_modules = job.preload, .run = job.run, .is_last_of_run = job.is_last_of_run};
+  if (!spec.warm)
+    return made;
+  auto& warm = *spec.warm;
+  const auto family = warm_family(spec);
+  if (job.reuse && !job.run.empty()) {
+    made.session = warm.session
+      = md5_hex(salt_ + family + job.run + "\n" + job.bundle + secrets_of_session(spec.secrets));
+    warm.session_memory_bytes = job.is_last_of_run ? 0 : options_.python.warm_memory_bytes;
+  }
+  if (const auto* waiting = idle_.find_session(made.session))
+    warm.parent_modules = waiting->claim.parent_modules;
+  else if (warm.parent_modules.empty())
+    warm.parent_modules = choose_parent_modules(job.preload, recipes_.modules_of(family));
+  made.parent_modules = warm.parent_modules;
+  made.key = recipe_key(family, warm.parent_modules);
+  auto* recipe = recipes_.find(made.key);
+  if (recipe == nullptr)
+    recipe = &recipes_.add(made.key, {.family = family, .order = recipe_order(spec, options_)});
+  recipe->used_ms = warm_clock_ms();
+  return made;
+}
+
+std::optional<supervisor_process> warm_pool::take(const warm_claim& claim) {
+  if (claim.is_last_of_run && idle_.find_session(claim.session) == nullptr)
+    idle_.end_sessions_of(claim.run);
+  auto parent = claim.key.empty() ? std::nullopt : idle_.take(claim);
+  return parent ? std::optional{std::move(parent->process)} : std::nullopt;
+}
+
+void warm_pool::keep(supervisor_process process, const warm_claim& claim, const warm_state& state) {
+  add_idle(
+    {.process = std::move(process), .claim = claim, .state = state, .used_ms = warm_clock_ms()});
+  if (state.import_us > 0)
+    plan_larger_parent(claim, state.import_us);
+}
+
+void warm_pool::on_job_ended(const warm_claim& claim) {
+  if (claim.is_last_of_run)
+    idle_.end_sessions_of(claim.run);
+  if (auto* recipe = recipes_.find(claim.key); recipe && recipe->saved_ms && !idle_.has(claim.key))
+    recipe->start_ms = warm_clock_ms() + parent_replacement_delay_ms;
+}
+
+void warm_pool::add_idle(idle_parent parent) {
+  const auto now = warm_clock_ms();
+  parent.created_ms = now - parent.state.age_ms;
+  if (auto* recipe = recipes_.find(parent.claim.key)) {
+    const auto renewal = parent.created_ms + parent_renewal_age_ms;
+    recipe->start_ms
+      = recipe->start_ms == parent_recipe::never ? renewal : std::max(recipe->start_ms, renewal);
+    recipe->is_planned = false;
+    recipe->used_ms = parent.used_ms;
+    recipes_.save(parent.claim.key, *recipe, now);
+  }
+  idle_.add(std::move(parent));
+  // An idle supervisor exits when its link is closed.
+  while (const auto excess = idle_.take_excess()) {
+    supervisors_.expect_exit(excess->process.pid);
+    if (!idle_.has(excess->claim.key))
+      recipes_.remove(excess->claim.key);
+  }
+}
+
+void warm_pool::plan_larger_parent(const warm_claim& claim, std::int64_t import_us) {
+  const auto* smaller = recipes_.find(claim.key);
+  if (smaller == nullptr)
+    return;
+  const auto now = warm_clock_ms();
+  auto modules = larger_parent_modules(claim.job_modules, claim.parent_modules);
+  const auto key = recipe_key(smaller->family, modules);
+  if (recipes_.find(key) != nullptr || !import_costs_.add(key, import_us, now))
+    return;
+  auto& larger = recipes_.add(key, {.family = smaller->family,
+                                    .order = smaller->order,
+                                    .used_ms = now,
+                                    .start_ms = now,
+                                    .is_planned = true});
+  larger.order.warm->parent_modules = std::move(modules);
+  tidy_ms_ = now;
+}
+
+void warm_pool::tidy() {
+  const auto now = warm_clock_ms();
+  if (now < tidy_ms_)
+    return;
+  if (startup_ && startup_->poll())
+    finish_startup();
+  for (const auto& expired : idle_.take_expired(now)) {
+    supervisors_.expect_exit(expired.process.pid);
+    // A younger parent, whose age has set the time of the next start, may have been lost.
+    if (auto* recipe = recipes_.find(expired.claim.key); recipe && !idle_.has(expired.claim.key))
+      recipe->start_ms = std::min(recipe->start_ms, now + parent_replacement_delay_ms);
+  }
+  recipes_.remove_unused_since(now - options_.python.warm_idle_ms);
+  if (!startup_)
+    start_due_parent();
+  tidy_ms_ = now + (startup_ ? parent_startup_poll_ms : warm_tidy_interval_ms);
+}
+
+supervisor_pool::clock::time_point warm_pool::next_tidy() const {
+  using time_point = supervisor_pool::clock::time_point;
+  if (idle_.size() == 0 && recipes_.empty() && !startup_)
+    return time_point::max();
+  return time_point{std::chrono::milliseconds{tidy_ms_}};
+}
+
+void warm_pool::start_due_parent() {
+  startup_key_ = recipes_.next_due(warm_clock_ms());
+  const auto* recipe = recipes_.find(startup_key_);
+  if (recipe == nullptr)
+    return;
+  if (auto started = parent_startup::start(recipe->order, options_))
+    startup_ = std::move(*started);
+  else
+    recipes_.remove(startup_key_);
+}
+
+/// A start that has failed is not retried. The next job starts the parent, and shows the error.
+void warm_pool::finish_startup() {
+  auto startup = *std::exchange(startup_, std::nullopt);
+  (void)remove_tree(startup.directory);
+  if (const auto* recipe = recipes_.find(startup_key_); recipe && startup.state)
+    return add_idle({.process = std::move(startup.process),
+                     .claim = {.key = startup_key_},
+                     .state = *startup.state,
+                     .used_ms = recipe->used_ms});
+  supervisors_.expect_exit(startup.process.pid);
+  recipes_.remove(startup_key_);
+}
+
+} // namespace tutti::worker

@@ -1,0 +1,94 @@
+"""Gives a fork the random state of a new interpreter: generators that were created without a seed get a new one."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import gc
+import os
+import random
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+from .preload import replaced
+
+_TWISTER_BYTES = 624 * 4
+
+
+class Generators:
+    def __init__(self) -> None:
+        # A seed may be a constant or the time, so a fork can neither keep nor replace it.
+        self.has_global_seed = False
+        self._unseeded: dict[int, Any] = {}
+        self._entropy: set[int] = set()
+        self._numpy_generators: list[Any] = []
+        self._twister_addresses: list[int] = []
+
+    @contextlib.contextmanager
+    def recording(self) -> Iterator[None]:
+        real_seed, real_bits = random.Random.seed, random.SystemRandom.getrandbits
+        shared = vars(random)["_inst"]
+        self._unseeded[id(shared)] = shared
+        is_recording = True  # A module may keep these functions.
+
+        def seed(generator: random.Random, a: Any = None, version: int = 2) -> None:
+            real_seed(generator, a, version)
+            self._unseeded.pop(id(generator), None)
+            if a is None and is_recording:
+                self._unseeded[id(generator)] = generator
+
+        def getrandbits(generator: random.SystemRandom, k: int) -> int:
+            """NumPy takes the seed of a generator that has none from here."""
+            bits = real_bits(generator, k)
+            if is_recording:
+                self._entropy.add(bits)
+            return bits
+
+        with (replaced(random.Random, "seed", seed), replaced(random, "seed", shared.seed),
+              replaced(random.SystemRandom, "getrandbits", getrandbits)):
+            yield
+        is_recording = False
+        self.has_global_seed = not self._unseeded.pop(id(shared), None)
+        with contextlib.suppress(KeyError, AttributeError):  # A seed that a program has chosen is far smaller than a random one.
+            self.has_global_seed |= sys.modules["torch"].initial_seed() < 1 << 32
+        if numpy_random := sys.modules.get("numpy.random"):
+            try:
+                self._find_numpy_generators(numpy_random)
+            except AttributeError:  # This version has other internals.
+                self.has_global_seed = True
+
+    def _find_numpy_generators(self, numpy_random: Any) -> None:
+        shared = numpy_random.mtrand._rand._bit_generator
+        for generator in [item for item in gc.get_objects() if issubclass(type(item), numpy_random.BitGenerator)]:
+            entropy = getattr(generator._seed_seq, "entropy", None)
+            if generator is shared:
+                self.has_global_seed |= entropy is None
+                numpy_random.seed()  # Discards a cached normal deviate.
+            elif not isinstance(entropy, int) or entropy not in self._entropy:
+                continue
+            if address := _twister_address(generator):
+                self._twister_addresses.append(address)
+            else:
+                self._numpy_generators.append(generator)
+
+    def reseed(self) -> None:
+        """`ssl` and the global generator of `random` reseed themselves after a fork."""
+        for generator in list(self._unseeded.values()):
+            generator.seed()
+        for address in self._twister_addresses:
+            ctypes.memmove(address, os.urandom(_TWISTER_BYTES), _TWISTER_BYTES)
+        for generator in self._numpy_generators:
+            generator.__init__()
+        if torch := sys.modules.get("torch"):
+            torch.default_generator.seed()
+        if process := sys.modules.get("multiprocessing.process"):
+            process.current_process().authkey = os.urandom(32)
+
+
+def _twister_address(generator: Any) -> int:
+    """Of the state of a Mersenne Twister, or 0. Filling that memory touches far fewer pages than seeding."""
+    if type(generator).__name__ != "MT19937":
+        return 0
+    address: int = generator.ctypes.state_address
+    return address if ctypes.string_at(address, _TWISTER_BYTES) == generator.state["state"]["key"].tobytes() else 0

@@ -1,0 +1,17 @@
+"""The directories of a bundle that Python imports from."""
+
+from __future__ import annotations
+
+import os
+
+
+def bundle_directories(bundle: str | None) -> list[str]:
+    return [path for path in (bundle, f"{bundle}/src", f"{bundle}/.tutti/lib") if os.path.isdir(path)] if bundle else []
+
+
+def listed_directories(bundle: str | None) -> list[str]:
+    """The entry point of Python steps puts these before all others."""
+    if not bundle or not os.access(listing := f"{bundle}/.tutti/import-paths", os.F_OK):
+        return []
+    with open(listing, "rb", buffering=0) as file:
+        return [os.path.normpath(f"{bundle}/{line}") for line in file.read().decode().splitlines()]
