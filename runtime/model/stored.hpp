@@ -4,8 +4,11 @@
 #include "runtime/base/ordered_map.hpp"
 #include "runtime/model/fields.hpp"
 
+#include <algorithm>
+#include <array>
 #include <bit>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,44 +33,92 @@ inline constexpr char record_version = 1;
 /// and few enough for the stack of a thread.
 inline constexpr std::uint32_t record_depth_max = 2'000;
 
+/// Writes a record of the usual size on the stack, so that it takes one allocation.
 class byte_writer {
 public:
-  std::string out;
+  // NOLINTNEXTLINE: `local_` is written before it is read
+  byte_writer() {}
 
-  void varint(std::uint64_t x) {
-    while (x >= 0x80) {
-      out += static_cast<char>(x | 0x80);
-      x >>= 7;
-    }
-    out += static_cast<char>(x);
-  }
+  byte_writer(const byte_writer&) = delete;
+  byte_writer& operator=(const byte_writer&) = delete;
+
+  void varint(std::uint64_t x) { next_ = put_varint(reserve(varint_bytes_max), x); }
 
   void fixed64(std::uint64_t x) {
+    reserve(sizeof x);
     for (auto shift = 0; shift < 64; shift += 8)
-      out += static_cast<char>((x >> shift) & 0xFF);
+      *next_++ = static_cast<char>((x >> shift) & 0xFF);
   }
 
   void bytes(std::string_view x) {
-    varint(x.size());
-    out += x;
+    auto* at = put_varint(reserve(varint_bytes_max + x.size()), x.size());
+    next_ = at + x.copy(at, x.size());
   }
 
   /// Starts a length-delimited part; `end_part` fills in its length, which is mostly one byte.
   std::size_t begin_part() {
-    out += '\0';
-    return out.size() - 1;
+    varint(0);
+    return size() - 1;
   }
 
   void end_part(std::size_t at) {
-    const auto size = out.size() - at - 1;
-    if (size < 0x80) {
-      out[at] = static_cast<char>(size);
-      return;
-    }
-    byte_writer prefix;
-    prefix.varint(size);
-    out.replace(at, 1, prefix.out);
+    if (const auto length = size() - at - 1; length < 0x80)
+      first_[at] = static_cast<char>(length);
+    else
+      end_long_part(at, length);
   }
+
+  std::string take() && {
+    if (heap_.empty())
+      return {first_, size()};
+    heap_.resize(size());
+    return std::move(heap_);
+  }
+
+private:
+  static constexpr std::size_t varint_bytes_max = 10;
+
+  static char* put_varint(char* at, std::uint64_t x) {
+    for (; x >= 0x80; x >>= 7)
+      *at++ = static_cast<char>(x | 0x80);
+    *at++ = static_cast<char>(x);
+    return at;
+  }
+
+  std::size_t size() const { return static_cast<std::size_t>(next_ - first_); }
+
+  /// Returns `next_`, with space for `count` bytes after it.
+  char* reserve(std::size_t count) {
+    if (static_cast<std::size_t>(limit_ - next_) < count) [[unlikely]]
+      grow(count);
+    return next_;
+  }
+
+  /// The string doubles its capacity itself, so only what is about to be used gets touched.
+  [[gnu::noinline]] void grow(std::size_t count) {
+    const auto used = size();
+    heap_.resize(used + count + local_.size());
+    if (first_ == local_.data())
+      std::memcpy(heap_.data(), first_, used);
+    first_ = heap_.data();
+    next_ = first_ + used;
+    limit_ = first_ + heap_.size();
+  }
+
+  [[gnu::noinline]] void end_long_part(std::size_t at, std::size_t length) {
+    std::size_t extra = 0;
+    for (auto rest = length; rest >= 0x80; rest >>= 7)
+      ++extra;
+    next_ = reserve(extra) + extra;
+    std::memmove(first_ + at + 1 + extra, first_ + at + 1, length);
+    put_varint(first_ + at, length);
+  }
+
+  std::array<char, 768> local_;
+  std::string heap_;
+  char* first_ = local_.data();
+  char* next_ = first_;
+  char* limit_ = first_ + local_.size();
 };
 
 class byte_reader {
@@ -87,18 +138,31 @@ public:
   void fail() { ok_ = false; }
 
   std::uint64_t varint() {
+    const auto count = std::min<std::size_t>(in_.size(), 10);
     std::uint64_t x = 0;
-    for (auto shift = 0; shift < 64; shift += 7) {
-      if (in_.empty())
-        break;
-      auto byte = static_cast<unsigned char>(in_.front());
-      in_.remove_prefix(1);
-      x |= static_cast<std::uint64_t>(byte & 0x7F) << shift;
-      if (byte < 0x80)
+    for (std::size_t i = 0; i < count; ++i) {
+      const auto byte = static_cast<unsigned char>(in_[i]);
+      x |= static_cast<std::uint64_t>(byte & 0x7F) << (7 * i);
+      if (byte < 0x80) {
+        in_.remove_prefix(i + 1);
         return x;
+      }
     }
     ok_ = false;
     return 0;
+  }
+
+  /// Its wire type does not exist.
+  static constexpr std::uint64_t no_tag = 7;
+
+  /// The tag of the next member of a struct; `no_tag` at its end and after damage.
+  [[gnu::noinline]] std::uint64_t tag() {
+    if (done())
+      return no_tag;
+    const auto found = varint();
+    if (found == no_tag)
+      fail();
+    return ok_ ? found : no_tag;
   }
 
   std::uint64_t fixed64() {
@@ -291,6 +355,9 @@ void load_alternative(byte_reader& r, V& x, std::uint64_t index) {
     load_alternative<V, I + 1>(r, x, index);
 }
 
+/// A count may be damaged, so it does not decide how much is allocated.
+inline constexpr std::uint64_t reserved_items_max = 16;
+
 template <class T>
 void load_part(byte_reader& r, T& x) {
   if constexpr (is_optional<T>::value) {
@@ -304,13 +371,16 @@ void load_part(byte_reader& r, T& x) {
     }
   } else if constexpr (is_vector<T>::value) {
     auto n = r.varint();
+    x.reserve(std::min(n, reserved_items_max));
     for (std::uint64_t i = 0; i < n && r.ok(); ++i) {
-      typename T::value_type item{};
-      load_value(r, item);
-      x.push_back(std::move(item));
+      if constexpr (std::is_same_v<typename T::value_type, bool>)
+        x.push_back(from_varint<bool>(r.varint()));
+      else
+        load_value(r, x.emplace_back());
     }
   } else if constexpr (is_map<T>::value) {
     auto n = r.varint();
+    x.reserve(std::min(n, reserved_items_max));
     for (std::uint64_t i = 0; i < n && r.ok(); ++i) {
       auto key = r.bytes();
       typename T::value_type::second_type item{};
@@ -439,36 +509,37 @@ bool load_retired(byte_reader& r, std::uint64_t tag, T& x) {
 
 template <described T>
 void load_fields(byte_reader& r, T& x) {
-  while (!r.done()) {
-    auto tag = r.varint();
+  // Members are stored in the order of their declaration, so one pass usually reads them all.
+  for (auto tag = r.tag(); tag != byte_reader::no_tag;) {
     auto found = false;
     for_each_field<T>([&](const auto& f) {
       using member = std::remove_cvref_t<decltype(x.*(f.member))>;
-      if (!found && tag == (f.id << 3 | detail::member_wire<member>())) {
+      if (tag == (f.id << 3 | detail::member_wire<member>())) {
         found = true;
         detail::load_member(r, x.*(f.member));
+        tag = r.tag();
       }
     });
+    if (found)
+      continue;
     if constexpr (has_retired_fields<T>)
-      found = found || detail::load_retired(r, tag, x);
+      found = detail::load_retired(r, tag, x);
     if (!found)
       r.skip(tag & 7);
+    tag = r.tag();
   }
 }
 
 /// A record for the disk or the wire.
 template <class T>
 std::string encode(const T& x) {
-  constexpr std::size_t usual_bytes = 159;
   byte_writer w;
-  if constexpr (sizeof(T) > usual_bytes)
-    w.out.reserve(usual_bytes);
-  w.out += record_version;
+  w.varint(record_version);
   if constexpr (described<T>)
     store_fields(w, x);
   else
     store_value(w, x);
-  return std::move(w.out);
+  return std::move(w).take();
 }
 
 /// Reads a record; `ec::corrupt` when the bytes are damaged or of an unknown version.

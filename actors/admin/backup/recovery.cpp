@@ -123,9 +123,8 @@ result<std::int64_t> align_inboxes(storage::node_store& store,
         continue;
       model::byte_writer value;
       value.varint(aligned);
-      if (auto ok = write_rows(store, receiver,
-                               {storage::put_row(engine::rows::inbox(sender), value.out)});
-          !ok)
+      const auto row = storage::put_row(engine::rows::inbox(sender), std::move(value).take());
+      if (auto ok = write_rows(store, receiver, {row}); !ok)
         return ok.error();
       ++count;
     }

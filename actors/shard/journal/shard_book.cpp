@@ -216,7 +216,7 @@ void shard_book::write_inbox(std::vector<storage::row_op>& ops) {
     in.dirty = false;
     model::byte_writer w;
     w.varint(in.taken);
-    ops.push_back(storage::put_row(rows::inbox(from), std::move(w.out)));
+    ops.push_back(storage::put_row(rows::inbox(from), std::move(w).take()));
   }
   dirty_.clear();
 }

@@ -73,7 +73,7 @@ void add_chunk_bits(interval_set& to, std::int64_t chunk, std::uint64_t bits) {
 std::string set_bytes(const interval_set& x) {
   model::byte_writer writer;
   x.store(writer);
-  return std::move(writer.out);
+  return std::move(writer).take();
 }
 
 } // namespace tutti::engine

@@ -12,7 +12,7 @@ std::string message(std::uint32_t type, link::node_no from, link::node_no to) {
     out.varint(++field << 3);
     out.varint(x);
   }
-  return out.out;
+  return std::move(out).take();
 }
 
 made_picture::made_picture(std::size_t rows, std::size_t row_bytes)

@@ -23,7 +23,7 @@ wire::raft_mail long_mail(std::size_t bytes) {
   model::byte_writer entry;
   entry.varint(7 << 3 | 2);
   entry.bytes(std::string(bytes, '\xff'));
-  out.bytes += entry.out;
+  out.bytes += std::move(entry).take();
   return out;
 }
 

@@ -28,7 +28,7 @@ bool is_sequence(std::uint64_t kind, std::int64_t first, std::int64_t step, std:
   model::store_value(w, first);
   model::store_value(w, step);
   model::int_seq x;
-  return x.load(w.out);
+  return x.load(std::move(w).take());
 }
 
 } // namespace
@@ -57,4 +57,31 @@ TEST_CASE("what is stored of any value is read as the same") {
     REQUIRE(back);
     CHECK(model::encode(*back) == bytes);
   }
+}
+
+TEST_CASE("a part of any length has that length as its prefix") {
+  const auto with_length = [](const std::string& content) {
+    std::string prefix;
+    auto rest = content.size();
+    for (; rest >= 128; rest /= 128)
+      prefix += static_cast<char>(128 + rest % 128);
+    return prefix + static_cast<char>(rest) + content;
+  };
+  std::string text;
+  for (auto size = 0; size < 17'000; ++size, text += static_cast<char>(size)) {
+    const std::vector<std::vector<std::string>> lists{{text, "end"}};
+    const auto inner = with_length('\2' + with_length(text) + with_length("end"));
+    REQUIRE(model::encode(lists) == model::record_version + with_length('\1' + inner));
+  }
+}
+
+TEST_CASE("members are read in any order, around unknown ones") {
+  // Permit 2, the unknown member 9, name "n", permit 3.
+  const std::string bytes = "\x01\x18\x04\x48\x01\x0a\x01n\x18\x06";
+  const auto read = model::decode<model::tag>(bytes);
+  REQUIRE(read);
+  CHECK(std::string{read->name} == "n");
+  CHECK(read->permit == 3);
+  for (const auto* damage : {"\x07", "\x18", "\x80"})
+    CHECK(!model::decode<model::tag>(bytes + damage));
 }
