@@ -28,6 +28,7 @@ struct sums {
 
 std::uint32_t word_at(std::string_view block, std::size_t i) {
   std::uint32_t x = 0;
+#pragma GCC unroll 4
   for (std::size_t k = 4; k-- > 0;)
     x = x << 8 | static_cast<unsigned char>(block[4 * i + k]);
   return x;
@@ -35,6 +36,10 @@ std::uint32_t word_at(std::string_view block, std::size_t i) {
 
 void add_block(sums& total, std::string_view block) {
   auto [a, b, c, d] = total;
+  std::array<std::uint32_t, 16> words{};
+  for (std::size_t i = 0; i < words.size(); ++i)
+    words[i] = word_at(block, i);
+#pragma GCC unroll 64
   for (std::size_t i = 0; i < 64; ++i) {
     auto round = i / 16;
     auto mixed = round == 0   ? (b & c) | (~b & d)
@@ -42,7 +47,7 @@ void add_block(sums& total, std::string_view block) {
                  : round == 2 ? b ^ c ^ d
                               : c ^ (b | ~d);
     auto word = round == 0 ? i : round == 1 ? 5 * i + 1 : round == 2 ? 3 * i + 5 : 7 * i;
-    auto sum = a + mixed + sines[i] + word_at(block, word % 16);
+    auto sum = a + mixed + sines[i] + words[word % 16];
     a = d;
     d = c;
     c = b;
@@ -60,8 +65,7 @@ std::array<std::uint8_t, 16> md5(std::string_view data) {
     add_block(total, data.substr(0, 64));
   std::string tail{data};
   tail += '\x80';
-  while (tail.size() % 64 != 56)
-    tail += '\0';
+  tail.resize(tail.size() <= 56 ? 56 : 120);
   for (auto shift = 0; shift < 64; shift += 8)
     tail += static_cast<char>(bits >> shift & 0xFF);
   for (std::size_t at = 0; at < tail.size(); at += 64)

@@ -8,6 +8,7 @@ namespace tutti::cron {
 
 std::optional<std::int64_t> latest_time(const schedule& times, std::int64_t until_ms) {
   constexpr std::int64_t hour_ms = 3'600'000;
+  constexpr auto walked_times_max = 4;
   const auto fires_after = [&](std::int64_t from) {
     const auto next = times.next(from);
     return next && *next <= until_ms;
@@ -20,6 +21,16 @@ std::optional<std::int64_t> latest_time(const schedule& times, std::int64_t unti
       return std::nullopt;
     high = low;
     low = std::max<std::int64_t>(-1, until_ms - 4 * (until_ms - low));
+  }
+  // Most windows have very few times. Where the clock changes, `next` depends on where it starts.
+  if (times.has_fixed_offset(low, until_ms)) {
+    auto last = times.next(low);
+    for (auto walked = 0; walked < walked_times_max; ++walked) {
+      const auto next = times.next(*last);
+      if (!next || *next > until_ms)
+        return last;
+      last = next;
+    }
   }
   while (high - low > 1000) {
     const auto middle = low + (high - low) / 2;

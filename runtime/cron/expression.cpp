@@ -82,6 +82,7 @@ bool is_only(const field_items& items, kind what) {
 result<std::vector<field_items>> read_fields(const words& parts,
                                              std::span<const field_rule> rules) {
   std::vector<field_items> out;
+  out.reserve(parts.size());
   for (std::size_t i = 0; i < parts.size(); ++i) {
     auto items = read_field(parts[i], rules[i]);
     if (!items)
@@ -194,6 +195,7 @@ bool is_blank(char c) {
 
 words split_blanks(std::string_view text) {
   words out;
+  out.reserve(std::size(quartz_rules));
   for (std::size_t at = 0; at < text.size();) {
     while (at < text.size() && is_blank(text[at]))
       ++at;

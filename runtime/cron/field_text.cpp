@@ -226,9 +226,14 @@ error out_of_range(std::string_view what, int x, const field_rule& rule) {
                      + std::to_string(rule.least) + ", " + std::to_string(rule.greatest) + "]");
 }
 
+/// Only the text of such an item has letters, which a field may not allow.
+bool has_day_sign(const field_item& x) {
+  return x.sign != day_sign::none;
+}
+
 status check_item(const field_item& x, const field_rule& rule) {
-  if (const auto text = item_text(x); !foreign_characters(text, rule).empty())
-    return foreign(text, rule);
+  if (has_day_sign(x) && !foreign_characters(item_text(x), rule).empty())
+    return foreign(item_text(x), rule);
   for (const auto value : {x.value, x.last})
     if (value != -1 && (value < rule.least || value > rule.greatest))
       return out_of_range("Value", value, rule);
@@ -258,6 +263,10 @@ std::vector<std::string_view> split(std::string_view text, std::string_view sepa
 }
 
 result<field_items> read_field(std::string_view text, const field_rule& rule) {
+  if (text == "*")
+    return field_items{field_item{}};
+  if (const auto number = whole_number(text); number && !rule.seven_is_zero)
+    return field_items{{kind::one, day_sign::none, *number}};
   field_items out;
   const auto has_weekdays = rule.signs.find('#') != std::string_view::npos;
   if (has_weekdays && text.ends_with('L'))
@@ -274,8 +283,9 @@ result<field_items> read_field(std::string_view text, const field_rule& rule) {
 }
 
 status check_field(const field_items& items, const field_rule& rule) {
-  if (const auto text = field_text(items); !foreign_characters(text, rule).empty())
-    return foreign(text, rule);
+  if (std::any_of(items.begin(), items.end(), has_day_sign)
+      && !foreign_characters(field_text(items), rule).empty())
+    return foreign(field_text(items), rule);
   for (const auto& x : items)
     if (auto good = check_item(x, rule); !good)
       return good;
@@ -293,6 +303,7 @@ std::vector<int> values_of(const field_items& items, const field_rule& rule, boo
   std::vector<int> out;
   std::vector<int> reversed;
   const auto length = rule.greatest - rule.least + 1;
+  out.reserve(static_cast<std::size_t>(length));
   for (const auto& x : items) {
     if (x.kind == kind::open || x.sign != day_sign::none)
       continue;
@@ -308,7 +319,7 @@ std::vector<int> values_of(const field_items& items, const field_rule& rule, boo
     for (auto value = first; value <= last; value += std::max(x.step, 1))
       out.push_back(value > rule.greatest ? value - length : value);
   }
-  return out.empty() ? reversed : out;
+  return std::move(out.empty() ? reversed : out);
 }
 
 } // namespace tutti::cron

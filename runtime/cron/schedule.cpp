@@ -225,6 +225,12 @@ std::optional<std::int64_t> schedule::next(std::int64_t after_ms, delay_rule rul
   return out ? std::optional{*out + delay_ms} : std::nullopt;
 }
 
+bool schedule::has_fixed_offset(std::int64_t from_ms, std::int64_t until_ms) const {
+  constexpr std::int64_t margin_s = 172'800;
+  return until_ms / 1000 < end_of_time_s
+         && zone_.span_at(from_ms / 1000 - delay_s_ - margin_s).end_s > until_ms / 1000 + margin_s;
+}
+
 bool meets_gap(const trigger& x) {
   // A fixed start, so that a document means the same whenever it is read.
   constexpr std::int64_t year_2026_ms = 1'767'225'600'000;

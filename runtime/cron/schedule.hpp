@@ -68,6 +68,9 @@ public:
   /// Seconds by which every run is late; 0 without `fuzzy_max_delay`.
   std::int64_t delay_s() const { return delay_s_; }
 
+  /// Whether the clock of its zone does not change in this period, nor within two days of it.
+  bool has_fixed_offset(std::int64_t from_ms, std::int64_t until_ms) const;
+
 private:
   friend result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
                                         std::int64_t subscribed_ms);

@@ -135,8 +135,8 @@ key_rule::key_rule(const model::workflow& definition) : definition_(definition) 
     const auto zone = cron::find_zone(trigger.timezone.value_or(""));
     if (!times || !zone)
       continue;
-    const auto first = times->next(0).value_or(0);
     const auto is_floating = trigger.kind == cron::trigger_kind::interval && !trigger.start_ms;
+    const auto first = is_floating ? times->next(0).value_or(0) : 0;
     const auto period = is_floating ? times->next(first).value_or(first) - first : 0;
     triggers_.push_back(
       {.definition = &written, .times = std::move(*times), .zone = *zone, .period = period});
