@@ -92,9 +92,12 @@ result<dag> make_dag(const std::string& workflow_id, const std::vector<model::st
 }
 
 std::size_t compiled_workflow::position(std::string_view step_id) const {
-  for (std::size_t i = 0; i < workflow.steps.size(); ++i)
-    if (workflow.steps[i].id == step_id)
-      return i;
+  const auto hash = std::hash<std::string_view>{}(step_id);
+  auto at = std::partition_point(positions.begin(), positions.end(),
+                                 [&](const auto& entry) { return entry.first < hash; });
+  for (; at != positions.end() && at->first == hash; ++at)
+    if (workflow.steps[at->second].id == step_id)
+      return at->second;
   return npos;
 }
 
@@ -233,8 +236,14 @@ result<workflow_ptr> compile(model::workflow definition) {
     width = 1;
   const auto hooks = std::any_of(definition.steps.begin(), definition.steps.end(),
                                  [](const auto& x) { return x.runs_on; });
+  std::vector<std::pair<std::size_t, std::size_t>> positions;
+  positions.reserve(definition.steps.size());
+  for (const auto& step : definition.steps)
+    positions.emplace_back(std::hash<std::string_view>{}(step.id), positions.size());
+  std::sort(positions.begin(), positions.end());
   return std::make_shared<const compiled_workflow>(
-    compiled_workflow{std::move(definition), std::move(*graph), asking_steps, chain, width, hooks});
+    compiled_workflow{std::move(definition), std::move(*graph), asking_steps, chain, width, hooks,
+                      std::move(positions)});
 }
 
 std::vector<bool> upstream_steps(const dag& graph, std::size_t at) {

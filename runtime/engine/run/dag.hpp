@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace tutti::engine {
@@ -37,6 +38,8 @@ struct compiled_workflow {
   /// No more steps than this run at a time. Those of type NoOp end at once and do not count.
   std::int64_t width_max = 0;
   bool has_hooks = false; ///< some step has `runs_on`
+  /// The hash of the id and the position of each step, sorted.
+  std::vector<std::pair<std::size_t, std::size_t>> positions{};
 
   /// Position of a step; `npos` if there is none of that id.
   std::size_t position(std::string_view step_id) const;

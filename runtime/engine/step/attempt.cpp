@@ -26,8 +26,7 @@ void step_processor::on(const start_step& x) {
   mem_.state.retry = x.hook_params.empty() ? initial_retry() : initial_hook_retry();
   mem_.state.hook_params = x.hook_params;
   mem_.state.again = x.again;
-  auto at = mem_.run->workflow->position(mem_.id.step_id);
-  mem_.state.step_instance_id = static_cast<std::int64_t>(at) + 3;
+  mem_.state.step_instance_id = static_cast<std::int64_t>(mem_.position()) + 3;
   // A step that nobody chose has nothing to stop, and no restart must take it for incomplete.
   if (x.ending && x.satisfied) {
     mem_.state.step_uuid = ctx_.make_uuid();

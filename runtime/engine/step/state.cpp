@@ -29,10 +29,16 @@ leaf_counts leaves_of(const step_state& attempt) {
   return itself;
 }
 
+std::size_t step_memory::position() const {
+  if (known_position == compiled_workflow::npos) {
+    known_position = run->workflow->position(id.step_id);
+    invariant(known_position != compiled_workflow::npos, "a step is in the definition of its run");
+  }
+  return known_position;
+}
+
 const model::step& step_memory::definition() const {
-  auto at = run->workflow->position(id.step_id);
-  invariant(at != compiled_workflow::npos, "a step is in the definition of its run");
-  return run->workflow->workflow.steps[at];
+  return run->workflow->workflow.steps[position()];
 }
 
 bool is_added_param(std::string_view name) {

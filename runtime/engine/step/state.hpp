@@ -465,7 +465,11 @@ struct step_memory {
   std::shared_ptr<const step_params> upstream;
   /// Answers by question and part; rows too.
   std::map<std::pair<std::int64_t, std::int64_t>, std::vector<model::param>> answers;
+  /// Remembered by `position`; neither `id` nor `run` changes after that.
+  mutable std::size_t known_position = compiled_workflow::npos;
 
+  /// Of the step in the definition of its run.
+  std::size_t position() const;
   const model::step& definition() const;
 };
 
