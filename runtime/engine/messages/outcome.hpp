@@ -509,6 +509,8 @@ struct surroundings {
   steady_time steady_now{};
   /// Null while there are none.
   const model::sink_list* sinks = nullptr;
+  /// False only if the shard has no row of breakpoints, so that steps need not look for one.
+  bool has_breakpoints = true;
 };
 
 } // namespace tutti::engine

@@ -7,6 +7,17 @@
 namespace tutti::engine {
 
 result<step_state> load_latest_attempt(const entity_id& step, const row_reader& reader) {
+  // Attempts have no gaps and most steps have one. Two lookups cost far less than a backward scan.
+  auto first = read_row<step_state>(reader, rows::step(step, 1));
+  if (!first)
+    return first.error();
+  if (*first) {
+    const auto second = reader.get(rows::step(step, 2));
+    if (!second)
+      return second.error();
+    if (!*second)
+      return std::move(**first);
+  }
   const auto [from, to] = rows::range_of_prefix(rows::attempts_prefix(step));
   auto state = read_last_row<step_state>(reader, from, to);
   if (!state)

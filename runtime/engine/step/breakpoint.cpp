@@ -22,6 +22,8 @@ entity_id breakpoints_of(const step_memory& mem, const surroundings& around) {
 /// Asks whether the attempt is held, if its workflow has a breakpoint at this step. The breakpoints
 /// decide, not the row: it may be old.
 bool step_processor::meets_breakpoint() {
+  if (!ctx_.has_breakpoints)
+    return false;
   auto known = read_row<breakpoints_state>(rows::breakpoints(mem_.run->defining_workflow()));
   if (!known) {
     broken_ = known.error();

@@ -98,12 +98,15 @@ status workflow_processor::count_run_days() {
     changes.try_emplace(entry.first);
   for (const auto& [day, day_changes] : changes) {
     auto key = run_day_key(mem_.state.workflow_id, day);
-    const auto stored = read_row<run_day>(key);
+    const auto stored = mem_.day_counts && mem_.counted_day == day ? std::optional{*mem_.day_counts}
+                                                                   : read_row<run_day>(key);
     if (!stored)
       return stored.error();
     auto counts = stored->value_or(run_day{});
     apply_day_changes(counts, day_changes, key_changes[day]);
     write_row(std::move(key), counts);
+    mem_.counted_day = day;
+    mem_.day_counts = std::make_shared<const run_day>(counts);
   }
   return unit{};
 }

@@ -93,6 +93,7 @@ void workflow_processor::begin_deletion(const std::string& author) {
     = workflow_deletion{.author = author, .begin_time = ctx_.now, .internal_id = state.internal_id};
   state = std::move(left);
   mem_.definitions.clear();
+  mem_.day_counts.reset();
   touch();
 }
 

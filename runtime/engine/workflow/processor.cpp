@@ -10,6 +10,22 @@
 
 namespace tutti::engine {
 
+namespace {
+
+/// Takes all of `written`. The end of a run then needs no read.
+void cache_running_summaries(workflow_memory& memory, std::map<run_ref, run_summary>& written) {
+  constexpr std::size_t cached_max = 256;
+  auto& cache = memory.running_summaries;
+  while (!written.empty()) {
+    auto entry = written.extract(written.begin());
+    cache.erase(entry.key());
+    if (!is_terminal(entry.mapped().status) && !entry.mapped().queued && cache.size() < cached_max)
+      cache.insert(std::move(entry));
+  }
+}
+
+} // namespace
+
 result<outcome> decide(workflow_memory& memory, const message& what, const surroundings& ctx) {
   auto out = process(workflow_processor{memory, ctx}, what);
   if (out)
@@ -83,6 +99,7 @@ status workflow_processor::finish() {
                  && state.keys.migration_time == 0;
   for (const auto& [run, summary] : summaries_)
     write_row(rows::summary(state.workflow_id, run.first, run.second), summary);
+  cache_running_summaries(mem_, summaries_);
   if (!changed_)
     return unit{};
   invariant(state.active_version <= state.latest_version, "the active version exists");

@@ -151,6 +151,8 @@ void workflow_processor::forget_run(run_ref run, const run_summary& summary) {
 result<std::optional<run_summary>> workflow_processor::summary_of(run_ref run) const {
   if (auto changed = summaries_.find(run); changed != summaries_.end())
     return std::optional{changed->second};
+  if (auto cached = mem_.running_summaries.find(run); cached != mem_.running_summaries.end())
+    return std::optional{cached->second};
   return read_row<run_summary>(rows::summary(mem_.state.workflow_id, run.first, run.second));
 }
 

@@ -10,6 +10,8 @@
 #include "runtime/engine/workflow/queue_stop.hpp"
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -379,6 +381,11 @@ struct workflow_memory {
   std::optional<schedule_state> schedule;
   /// Compiled definitions of recent versions; a cache.
   std::vector<std::pair<std::int64_t, workflow_ptr>> definitions;
+  /// Summaries of running runs as they were last written; a cache.
+  std::map<std::pair<std::int64_t, std::int64_t>, run_summary> running_summaries;
+  /// The day whose counts were last written, and those counts; a cache.
+  std::int64_t counted_day = 0;
+  std::shared_ptr<const struct run_day> day_counts;
   /// A client or a parent has asked for a run since it was loaded, so more may follow soon.
   bool in_demand = false;
 };
