@@ -76,7 +76,10 @@ template <class T>
 class [[nodiscard]] result {
 public:
   // NOLINTNEXTLINE(google-explicit-constructor): a value is a result
-  result(T value) : content_(std::in_place_index<0>, std::move(value)) {}
+  result(T&& value) : content_(std::in_place_index<0>, std::move(value)) {}
+
+  // NOLINTNEXTLINE(google-explicit-constructor): a value is a result
+  result(const T& value) : content_(std::in_place_index<0>, value) {}
 
   // NOLINTNEXTLINE(google-explicit-constructor): an error is a result
   result(::tutti::error why) : content_(std::in_place_index<1>, std::move(why)) {}

@@ -7,6 +7,8 @@
 namespace tutti::engine {
 
 ordered_map<std::string> connections_of(const step_memory& memory) {
+  if (!memory.params)
+    return {};
   auto names = model::step_types::named_connections(memory.definition().type, memory.params.get());
   // A name that is no literal has failed the evaluation of the params.
   if (!names)

@@ -155,14 +155,17 @@ result<external_work> earlier_external_work(const entity_id& step, const row_rea
 }
 
 std::string job_name(const entity_id& step) {
-  return step.workflow_id + '/' + std::to_string(step.instance_id) + '/'
-         + std::to_string(step.run_id) + '/' + step.step_id;
+  auto name = step.workflow_id;
+  name.append("/").append(std::to_string(step.instance_id));
+  name.append("/").append(std::to_string(step.run_id));
+  name.append("/").append(step.step_id);
+  return name;
 }
 
 std::optional<entity_id> parse_job_name(std::string_view name) {
   if (std::count(name.begin(), name.end(), '/') != 3 || name.find('\0') != std::string_view::npos)
     return std::nullopt;
-  std::array<std::string, 3> parts;
+  std::array<std::string_view, 3> parts;
   for (auto& part : parts) {
     part = name.substr(0, name.find('/'));
     name.remove_prefix(part.size() + 1);
@@ -171,7 +174,7 @@ std::optional<entity_id> parse_job_name(std::string_view name) {
   const auto run_id = params::parse_long(parts[2]).value_or(0);
   if (parts[0].empty() || instance_id < 1 || run_id < 1 || name.empty())
     return std::nullopt;
-  return step_entity(std::move(parts[0]), instance_id, run_id, std::string{name});
+  return step_entity(std::string{parts[0]}, instance_id, run_id, std::string{name});
 }
 
 std::string worker_log_key(const entity_id& step, std::int64_t attempt, std::int64_t end) {

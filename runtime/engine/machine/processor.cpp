@@ -4,7 +4,7 @@ namespace tutti::engine {
 
 namespace {
 
-void add_row_change(outcome& out, row_change change) {
+void add_row_change(outcome& out, row_change&& change) {
   constexpr std::size_t usual_rows = 6;
   invariant(!change.key.empty(), "a key begins with its table");
   out.rows.reserve(usual_rows);
@@ -22,6 +22,10 @@ void processor::erase_row(std::string key) {
 }
 
 void processor::send(entity_id to, message_ptr what) {
+  add_send(std::move(to), std::move(what));
+}
+
+void processor::add_send(entity_id&& to, message_ptr what) {
   invariant(what != nullptr, "an envelope holds a message");
   out_.sends.push_back({std::move(to), std::move(what)});
 }

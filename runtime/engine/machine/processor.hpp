@@ -30,7 +30,7 @@ public:
   /// Runs after the handler. A derived class checks its invariants and writes its state here.
   status finish() { return unit{}; }
 
-  outcome take() { return std::move(out_); }
+  outcome&& take() { return std::move(out_); }
 
 protected:
   /// Does not see what this decision has written.
@@ -49,8 +49,12 @@ protected:
   void erase_row(std::string key);
 
   template <class Message>
-  void send(entity_id to, Message what) {
-    send(std::move(to), make_message(std::move(what)));
+    requires requires {
+      std::remove_cvref_t<Message>::traits;
+    }
+
+  void send(entity_id to, Message&& what) {
+    add_send(std::move(to), make_message(std::forward<Message>(what)));
   }
 
   void send(entity_id to, message_ptr what);
@@ -73,6 +77,9 @@ protected:
 
   const surroundings& ctx_;
   outcome out_;
+
+private:
+  void add_send(entity_id&& to, message_ptr what);
 };
 
 /// `processor::send` for a rule that a processor calls with its outcome.

@@ -110,7 +110,7 @@ std::string timer(time_ms due, timer_kind kind, const entity_id& entity) {
   key_builder b{'T'};
   b.number(due);
   b.key += static_cast<char>(kind);
-  return b.entity(entity).key;
+  return std::move(b).entity(entity).key;
 }
 
 std::string outbox(shard_no to, std::uint64_t seq) {

@@ -48,7 +48,7 @@ void run_processor::start_ready(std::size_t at) {
   send_start(at, std::move(request));
 }
 
-void run_processor::send_start(std::size_t at, start_step request) {
+void run_processor::send_start(std::size_t at, start_step&& request) {
   auto& step = mem_.steps[at];
   invariant(!step.started, "a run starts a step once");
   step.started = true;

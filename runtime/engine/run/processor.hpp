@@ -58,7 +58,7 @@ private:
   void act_on_loaded_steps();
   void start_all_ready();
   void start_ready(std::size_t at);
-  void send_start(std::size_t at, start_step request);
+  void send_start(std::size_t at, start_step&& request);
   void remember_params(const step_ended& x);
 
   // -- stop.cpp -----------------------------------------------------------------------------------

@@ -162,7 +162,7 @@ void step_attempt::end_as_asked_for_good() {
   processor_->end_by(terminate_run{*memory().state.ending});
 }
 
-void step_attempt::emit(effect what) {
+void step_attempt::emit(effect&& what) {
   processor_->out_.effects.push_back(std::move(what));
 }
 

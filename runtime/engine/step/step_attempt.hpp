@@ -87,7 +87,7 @@ public:
   // -- the outcome of the decision ----------------------------------------------------------------
 
   /// The effect leaves the shard after the commit.
-  void emit(effect what);
+  void emit(effect&& what);
 
   template <class Message>
   void send(entity_id to, Message what) {

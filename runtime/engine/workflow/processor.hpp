@@ -124,13 +124,13 @@ private:
   status start_for_parent(const start_run& x);
   result<access::role> role_of_parent(const std::string& parent_owner) const;
   status check_restart_rights(const admit_restart& x, const run_summary& previous) const;
-  status admit(run_spec spec, const model::initiator& by, arrival order);
+  status admit(run_spec&& spec, const model::initiator& by, arrival order);
   status admit_failed(run_spec spec, const model::initiator& by, const error& why);
   void answer_started(const run_spec& spec, start_status how, const model::initiator& by);
   void answer_known(const run_spec& twin, const rows::run_reference& known,
                     const model::initiator& by);
   void free_tags_above(const run_spec& queued);
-  status send_create(run_spec spec, create_run order);
+  status send_create(run_spec&& spec, create_run&& order);
 
   // trials.cpp
   status pass_to_trial(const start_run& request, std::int64_t version);

@@ -237,7 +237,7 @@ void complete(run_spec& spec, time_ms now) {
 } // namespace
 
 /// Gives a run its place by the run strategy.
-status workflow_processor::admit(run_spec spec, const model::initiator& by, arrival order) {
+status workflow_processor::admit(run_spec&& spec, const model::initiator& by, arrival order) {
   complete(spec, ctx_.now);
   if (spec.is_child)
     tell_parent_started(spec);
@@ -324,7 +324,7 @@ status workflow_processor::admit_failed(run_spec spec, const model::initiator& b
   return send_create(std::move(spec), std::move(order));
 }
 
-status workflow_processor::send_create(run_spec spec, create_run order) {
+status workflow_processor::send_create(run_spec&& spec, create_run&& order) {
   auto to = instance_entity(spec.workflow_id, spec.instance_id, spec.run_id);
   auto definition = definition_of(spec.version_id);
   if (!definition)

@@ -78,6 +78,8 @@ std::vector<engine::worker_job> broker::take_jobs(const worker_demand& who, std:
                                                   engine::slot_usage& usage,
                                                   std::int64_t free_slots) {
   std::vector<engine::worker_job> out;
+  constexpr std::int64_t usual_count_max = 16;
+  out.reserve(static_cast<std::size_t>(std::clamp<std::int64_t>(count, 0, usual_count_max)));
   for (std::size_t bytes = 0; std::ssize(out) < count && bytes < setup_.limits.batch_bytes;) {
     auto next = queue_.pop(who, wall_now_, {&usage, free_slots - std::ssize(out)});
     if (!next)
@@ -98,7 +100,7 @@ std::vector<engine::worker_job> broker::take_jobs(const worker_demand& who, std:
 /// A step whose offer has left the queue has no timer, so the broker must tell it what happened.
 engine::worker_report& broker::owe(const worker_demand& who, const job_ticket& ticket,
                                    report_status what) {
-  const auto [at, is_new] = owed_.emplace(ticket, owed_report{});
+  const auto [at, is_new] = owed_.try_emplace(ticket);
   auto& owed = at->second;
   if (!is_new)
     owed_schedule_.erase(owed.due);
