@@ -140,6 +140,8 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
       break;
   }
   auto* order = std::get_if<engine::start_step>(letter.what.get());
+  if (order && order->fresh && order->run && keep_memory)
+    return memory{engine::step_memory{letter.to, order->run, {}, {}, order->upstream, {}}};
   auto step = engine::load_step(letter.to, order ? order->run : nullptr, rows);
   if (step && order && keep_memory)
     step->upstream = order->upstream;
@@ -152,7 +154,11 @@ result<engine::outcome> engine_world::judge(memory& mem, const letter_of& mail) 
                               &options_,   &rows,
                               mail.client, language_.get()};
   around.protocol = protocol ? &protocol : nullptr;
+  // A node has these in memory, so they count as no reads.
+  auto on_read = std::exchange(rows.on_read, nullptr);
   const auto sinks = engine::read_sink_list(rows).value();
+  rows.on_read = std::move(on_read);
+  around.has_breakpoints = rows.items.lower_bound("B") != rows.items.lower_bound("C");
   around.sinks = sinks.sinks.empty() ? nullptr : &sinks;
   return std::visit(
     [&](auto& x) -> result<engine::outcome> {
@@ -179,6 +185,7 @@ void engine_world::deliver(letter_of mail) {
   if (out) {
     if (keep_memory && !out->at_rest)
       memories_.emplace(std::move(name), std::move(*mem));
+    on_decision(mail.letter, *out);
     apply(mail.letter.to, std::move(*out), mail.client);
     return;
   }
@@ -191,7 +198,9 @@ void engine_world::deliver(letter_of mail) {
 void engine_world::apply(const engine::entity_id& by, engine::outcome out, std::uint64_t client) {
   auto& shard = shards_[engine::shard_of(by, options_.shards)];
   engine::event_log_writer event_log;
+  auto on_read = std::exchange(shard.on_read, nullptr);
   event_log.load(shard).value();
+  shard.on_read = std::move(on_read);
   event_log.extend(by.kind, out);
   auto& rows = shard.items;
   std::size_t bytes = 0;

@@ -44,14 +44,20 @@ namespace tutti::test {
 class map_rows : public engine::row_reader {
 public:
   std::map<std::string, std::string, std::less<>> items;
+  /// Gets `get` or `scan`, and the first key.
+  std::function<void(std::string_view kind, std::string_view key)> on_read;
 
   result<std::optional<std::string>> get(std::string_view key) const override {
+    if (on_read)
+      on_read("get", key);
     auto i = items.find(key);
     return i == items.end() ? std::optional<std::string>{} : std::optional{i->second};
   }
 
   status scan(std::string_view from, std::string_view to,
               const std::function<bool(std::string_view, std::string_view)>& visit) const override {
+    if (on_read)
+      on_read("scan", from);
     for (auto i = items.lower_bound(from); i != items.end() && i->first < to; ++i)
       if (!visit(i->first, i->second))
         break;
@@ -61,6 +67,8 @@ public:
   status
   scan_back(std::string_view from, std::string_view to,
             const std::function<bool(std::string_view, std::string_view)>& visit) const override {
+    if (on_read)
+      on_read("scan", from);
     for (auto i = items.lower_bound(to); i != items.begin();) {
       --i;
       if (i->first < from || !visit(i->first, i->second))
@@ -182,6 +190,9 @@ protected:
     engine::entity_id entity;
     engine::timer_fired what;
   };
+
+  /// A decision is about to be applied.
+  virtual void on_decision(const engine::envelope& /*cause*/, const engine::outcome&) {}
 
   /// A row is about to change; `old` is null if it is new.
   virtual void on_row(const engine::row_change&, const std::string* /*old*/) {}
