@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import importlib.machinery
 import mmap
 import os
 import signal
@@ -24,6 +25,8 @@ _PR_SET_CHILD_SUBREAPER = 36
 _KEYCTL_JOIN_SESSION_KEYRING = 1
 _MARK = b"TUTTI_PARAMS"
 
+# A fork copies each page on which it uses an object, so its code avoids layers such as the enums of `signal`.
+_signal = sys.modules["_signal"]
 _libc = ctypes.CDLL(None)
 _libc.getenv.restype = ctypes.c_void_p
 _libc.prctl.argtypes = [ctypes.c_int, *[ctypes.c_ulong] * 4]
@@ -57,12 +60,22 @@ class Template:
     def capture(self, directories: dict[str, int]) -> None:
         """Called after the imports. Each job gets the `directories` that they have created, with these modes."""
         self._directories = directories
-        self._sigterm_handler = signal.getsignal(signal.SIGTERM) or signal.SIG_DFL
+        self._sigterm_handler = _signal.getsignal(signal.SIGTERM) or _signal.SIG_DFL
         entries = os.environ["PYTHONPATH"].split(":") if os.environ.get("PYTHONPATH") else []
         self._relative_paths = {os.path.abspath(entry): entry for entry in entries if not os.path.isabs(entry)}
         self.inputs.record_files([*self._package_paths, *paths.bundle_directories(os.environ.get("TUTTI_BUNDLE"))])
         # A job has the same user, and must not be able to change the parent of the next job.
         _libc.prctl(_PR_SET_DUMPABLE, 0, 0, 0, 0)
+
+    def rehearse(self) -> None:
+        """Runs the parts of a child's code that have no effects."""
+        directory = self._package_paths[-1]
+        self.inputs.conflict([*paths.bundle_directories(directory), *paths.listed_directories(directory)], [_MARK])
+        paths.read_bytes(os.devnull)
+        self.generators.reseed()
+        shutdown.flush_streams()
+        sys.path_importer_cache.pop(directory, None)
+        importlib.machinery.PathFinder.find_spec("tutti", [directory])
 
     def become_job(self, descriptors: list[int], session_channel: socket.socket | None, memory_bytes_max: int) -> NoReturn:
         code = 1
@@ -85,11 +98,11 @@ class Template:
 
     def _leave_parent(self) -> None:
         os.setsid()
-        _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
+        _libc.prctl(_PR_SET_PDEATHSIG, _signal.SIGKILL, 0, 0, 0)
         if os.getppid() != self._parent_pid:
             os._exit(1)
         _libc.prctl(_PR_SET_DUMPABLE, 1, 0, 0, 0)
-        signal.signal(signal.SIGTERM, self._sigterm_handler)
+        _signal.signal(_signal.SIGTERM, self._sigterm_handler)
 
     def _enter(self, descriptors: list[int]) -> tuple[dict[bytes, bytes], list[str]]:
         """Takes the job's streams and directory. Returns the variables and the modules that the parent lacks."""
@@ -148,7 +161,8 @@ class Template:
 
     def _adapt(self, variables: dict[bytes, bytes]) -> None:
         for name, value in variables.items():
-            os.environb[name] = value
+            os.putenv(name, value)
+        vars(os.environb)["_data"].update(variables)
         mark = variables[_MARK]
         if len(mark) < self._mark_size:
             ctypes.memmove(self._mark_address, mark + b"\0", len(mark) + 1)

@@ -72,7 +72,9 @@ class ImportInputs:
         for module in list(sys.modules.values()):
             if (path := _file_of(module)) and not path.startswith(skipped):
                 files = self._installed_files if "-packages/" in path or path.startswith(standard) else self._loose_files
-                files[path] = _change_time(path)
+                changed = _change_time(path)
+                # A file that was replaced during the imports may have been read before.
+                files[path] = -1 if self._started < changed / 1e9 < time.time() else changed
 
     def have_changed(self) -> bool:
         """An installer also changes a directory of `sys.path`, so the many installed files need not be checked for each job."""

@@ -7,14 +7,15 @@ import json
 import os
 import sys
 
+from .paths import read_bytes
+
 
 def run(entry: str) -> int:
     """Calls `entry`, which is `module:function`, with the job's parameters. Returns the exit code."""
     module, _, name = entry.partition(":")
     try:
-        with open(os.environ["TUTTI_PARAMS"], "rb") as file:
-            params = json.load(file)
-        getattr(importlib.import_module(module), name)(params)
+        params = json.loads(read_bytes(os.environ["TUTTI_PARAMS"]).decode(errors="surrogatepass"))
+        getattr(sys.modules.get(module) or importlib.import_module(module), name)(params)
     except SystemExit as request:
         if request.code is None or isinstance(request.code, int):
             return (request.code or 0) & 0xFF

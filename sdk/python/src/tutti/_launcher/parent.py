@@ -18,14 +18,15 @@ description, so no parameter or secret is ever in the memory of the parent.
 from __future__ import annotations
 
 import contextlib
-import gc
 import importlib
 import os
 import signal
 import socket
+import sys
 from types import FrameType
 
 from . import child, shutdown
+from .memory import prepare_for_forks
 from .preload import created_directories, empty_directory, import_modules, reported_directory
 from .session import resident_bytes
 
@@ -40,9 +41,8 @@ def serve(template: child.Template, entry: str, preload: list[str], attempt_dire
             _import_modules(entry, preload)
         template.capture(created_directories(import_directory) if import_directory else {})
     os.chdir("/")
+    prepare_for_forks([template.rehearse, getattr(sys.modules.get(entry.partition(":")[0]), "rehearse", None)])
     parent = _Parent(channel, template, null)
-    # A collection in a child would otherwise write to, and so copy, the pages of all these objects.
-    gc.freeze()
     channel.send(b"ready")
     while parent.serve_request():
         pass

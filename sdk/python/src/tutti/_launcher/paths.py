@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import io
 import os
 
 
 def bundle_directories(bundle: str | None) -> list[str]:
-    return [path for path in (bundle, f"{bundle}/src", f"{bundle}/.tutti/lib") if os.path.isdir(path)] if bundle else []
+    return [path for path in (bundle, f"{bundle}/src", f"{bundle}/.tutti/lib") if os.access(f"{path}/", os.F_OK)] if bundle else []
 
 
 def listed_directories(bundle: str | None) -> list[str]:
     """The entry point of Python steps puts these before all others."""
     if not bundle or not os.access(listing := f"{bundle}/.tutti/import-paths", os.F_OK):
         return []
-    with open(listing, "rb", buffering=0) as file:
-        return [os.path.normpath(f"{bundle}/{line}") for line in file.read().decode().splitlines()]
+    return [os.path.normpath(f"{bundle}/{line}") for line in read_bytes(listing).decode().splitlines()]
+
+
+def read_bytes(path: str) -> bytes:
+    with io.FileIO(path) as file:
+        return file.readall()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import json
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from tutti._api.context import current
@@ -80,7 +81,10 @@ class Evaluator:
         self._variables: dict[int, Any] = {}  # The current item of each inline loop.
         self._fetched: dict[str, list[dict[str, Any]]] = {}
         self._read_inputs: dict[str, _Encoded] = {}
-        self._parse_table = functools.lru_cache(maxsize=8)(Table)
+
+    @functools.cached_property
+    def _parse_table(self) -> Callable[..., Table]:
+        return functools.lru_cache(maxsize=8)(Table)
 
     def evaluate(self, plan: list[Any]) -> Any:
         return _decoded(self._lazy(plan))

@@ -15,12 +15,13 @@ class StepStopped(SystemExit):
     """Raised in the main thread by SIGTERM. `except Exception` does not catch it."""
 
 
+_signal = sys.modules["_signal"]  # The enums of `signal` make a fork copy dozens of pages.
 _handlers: list[object] = []  # The one that is installed, if any.
 
 
 def _uninstall() -> None:
-    if _handlers and _handlers.pop() is signal.getsignal(signal.SIGTERM):
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    if _handlers and _handlers.pop() is _signal.getsignal(signal.SIGTERM):
+        _signal.signal(signal.SIGTERM, _signal.SIG_DFL)
 
 
 if hasattr(os, "register_at_fork"):
@@ -38,8 +39,8 @@ def unwinding_on_sigterm() -> Iterator[None]:
             stopped_pid = os.getpid()
             raise StepStopped(128 + number)
 
-    if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
-        signal.signal(signal.SIGTERM, on_sigterm)
+    if _signal.getsignal(signal.SIGTERM) == _signal.SIG_DFL:
+        _signal.signal(signal.SIGTERM, on_sigterm)
         _handlers.append(on_sigterm)
     try:
         yield
@@ -53,7 +54,7 @@ def unwinding_on_sigterm() -> Iterator[None]:
             for stream in (sys.stdout, sys.stderr):
                 with contextlib.suppress(Exception):
                     stream.flush()
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            _signal.signal(signal.SIGTERM, _signal.SIG_DFL)
             signal.raise_signal(signal.SIGTERM)
 
 

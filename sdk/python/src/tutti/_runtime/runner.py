@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import importlib
+import io
 import json
 import os
 import sys
@@ -12,7 +13,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from tutti._api.context import set_process_context
-from tutti._runtime.context import StepContext
+from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, work_entries
 from tutti._runtime.plan import Evaluator, identity, is_input
 from tutti._runtime.process import show_log_records, unwinding_on_sigterm
@@ -28,6 +29,7 @@ from tutti.errors import EncodingError, TuttiError
 # Written by tutti._project.bundle: the directories of the bundle that hold importable modules.
 IMPORT_PATHS_FILE = ".tutti/import-paths"
 _OUTPUT_CHARS_MAX = 750_000
+_OUTPUT_ENCODER = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"))
 
 
 def warm_up() -> None:
@@ -36,14 +38,28 @@ def warm_up() -> None:
         importlib.import_module(f"tutti.{module}")
     for module in ("atexit", "base64", "encodings.idna", "hashlib", "logging", "pickle", "shutil", "tempfile"):
         importlib.import_module(module)
+    show_log_records()
+
+
+def rehearse() -> None:
+    """Runs the common code of a step without effects, in a warm parent after its imports."""
+    package, server = sys.modules["tutti"], StepServer(for_results=True)
+    package.workflow(identity)
+    StepContext({CONTEXT_PARAM: "step/1/0/0"})
+    codec = Codec(server, trust=True, for_steps=True, secrets=secrets_of_step())
+    plan = json.loads('{"args": {"value": ["input", "value", "int", "trusted"]}, "returns": "int"}')
+    with unwinding_on_sigterm():
+        function = package.step(_load("tutti._runtime.plan:identity")).function
+        _OUTPUT_ENCODER.encode(_run_planned(function, plan, {"value": 1}, server, codec))
+    _print_warnings(codec, plan, {}, work_entries())
 
 
 @functools.cache  # An interpreter that is reused has the path already.
 def _extend_import_path() -> None:
     bundle = os.environ.get("TUTTI_BUNDLE")
-    if bundle and os.path.exists(listing := os.path.join(bundle, IMPORT_PATHS_FILE)):
-        with open(listing, encoding="utf-8") as file:
-            sys.path[:0] = [os.path.normpath(os.path.join(bundle, directory)) for directory in file.read().splitlines()]
+    if bundle and os.access(listing := f"{bundle}/{IMPORT_PATHS_FILE}", os.F_OK):
+        with io.FileIO(listing) as file:
+            sys.path[:0] = [os.path.normpath(f"{bundle}/{directory}") for directory in file.readall().decode().splitlines()]
 
 
 def _load(name: str) -> Callable[..., Any]:
@@ -164,12 +180,12 @@ def _print_warnings(codec: Codec, plan: dict[str, Any], params: dict[str, Any], 
 
 
 def _write_outputs(outputs: dict[str, Param]) -> None:
-    text = json.dumps({"params": outputs}, ensure_ascii=False, separators=(",", ":"))
+    text = _OUTPUT_ENCODER.encode({"params": outputs})
     if len(text) > _OUTPUT_CHARS_MAX:
         raise EncodingError(f"the result has {len(text)} characters, but the limit is {_OUTPUT_CHARS_MAX} if a loop, a condition or another "
                             "step type reads it. Return less, such as IDs or batches of items to loop over")
-    with open(os.environ["TUTTI_OUTPUT"], "w", encoding="utf-8") as file:
-        file.write(text)
+    with open(os.environ["TUTTI_OUTPUT"], "wb") as file:
+        file.write(text.encode())
 
 
 def main(params: dict[str, Any]) -> None:

@@ -1,0 +1,39 @@
+"""Arranges the memory of a warm parent so that its forks copy fewer pages."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import gc
+import itertools
+from collections.abc import Callable
+
+_REHEARSALS = 12
+_POOL_BYTES = 16 << 10
+_SMALL_OBJECT_BYTES_MAX = 512
+_ALIGNMENT = 16
+_FILLED_BYTES_MAX = 1 << 20  # For each size.
+
+
+def prepare_for_forks(rehearsals: list[Callable[[], None] | None]) -> None:
+    # Python rewrites a function during its first calls, and caches the attributes of types. Each fork would repeat those writes.
+    for rehearse in filter(None, rehearsals):
+        with contextlib.suppress(Exception):
+            for _ in range(_REHEARSALS):
+                rehearse()
+    gc.collect()  # Also empties the free lists of built-in types.
+    # A collection in a child would otherwise write to, and so copy, the pages of all these objects.
+    gc.freeze()
+    with contextlib.suppress(AttributeError, OSError):
+        _fill_pools()
+
+
+def _fill_pools() -> None:
+    """Python puts a new object where an old one was freed, so a fork would copy a whole page for every few objects."""
+    allocate = ctypes.PyDLL(None).PyObject_Malloc
+    allocate.argtypes, allocate.restype = [ctypes.c_size_t], ctypes.c_size_t
+    for size in range(_ALIGNMENT, _SMALL_OBJECT_BYTES_MAX + 1, _ALIGNMENT):
+        blocks = map(allocate, itertools.repeat(size, _FILLED_BYTES_MAX // size))
+        for _, in_pool in itertools.groupby(blocks, lambda address: address // _POOL_BYTES):
+            if sum(size for _ in in_pool) > _POOL_BYTES - 2 * _SMALL_OBJECT_BYTES_MAX:
+                break  # An empty pool is used only when no other has space.
