@@ -23,6 +23,7 @@ from typing import Any
 from nodes import Link, Node, Seat, free_port
 
 STEPS = 10
+WORKER_STEP = {"type": "Worker", "sub_type": "bench"}
 HERE = pathlib.Path(__file__).resolve().parent
 RESTATE = HERE.parents[1] / "build/restate"
 # Yields the request lines and bodies that run one chain, and is sent the body of each answer.
@@ -127,16 +128,23 @@ def start_node(stack: contextlib.ExitStack, folder: str, programs: str) -> Node:
     node = Node(f"{programs}/tuttid", f"{folder}/data", Seat(), ["--service-listen", port])
     node.start()
     stack.callback(node.kill)
+    start_worker(stack, node, port, f"{programs}/tutti-bench-worker")
+    push_chain(node.address, WORKER_STEP)
+    return node
+
+
+def start_worker(stack: contextlib.ExitStack, node: Node, service: str, program: str) -> None:
     token = post(node.address, "/api/v3/clients?name=bench", {})["token"]
     post(node.address, "/api/v3/grants", {"subject": "user:bench", "role": "run", "scope": "step-type:bench"})
-    spawn(stack, [f"{programs}/tutti-bench-worker", port, f"{folder}/bench.pem", token])
-    steps = [{"step": {"id": f"s{i}", "type": "Worker", "sub_type": "bench",
-                       "transition": {"successors": {f"s{i + 1}": "true"} if i + 1 < STEPS else {}}}}
+    spawn(stack, [program, service, f"{node.folder}.pem", token], env={**os.environ, **node.seat.env})
+
+
+def push_chain(address: str, step: dict[str, str]) -> None:
+    steps = [{"step": {"id": f"s{i}", **step, "transition": {"successors": {f"s{i + 1}": "true"} if i + 1 < STEPS else {}}}}
              for i in range(STEPS)]
-    post(node.address, "/api/v3/workflows",
+    post(address, "/api/v3/workflows",
          {"properties": {"owner": "bench", "run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 500}},
           "workflow": {"id": "chain", "steps": steps}})
-    return node
 
 
 def install_restate() -> None:
