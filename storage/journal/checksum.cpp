@@ -1,6 +1,7 @@
 #include "storage/journal/checksum.hpp"
 
 #include <array>
+#include <cstring>
 
 namespace tutti::storage {
 
@@ -32,9 +33,31 @@ constexpr std::array<crc_table, crc_stride> make_crc_tables() {
 
 constexpr auto crc_tables = make_crc_tables();
 
+#ifdef __x86_64__
+[[gnu::target("sse4.2")]] std::uint32_t hardware_crc32c(std::string_view bytes) {
+  std::uint64_t wide = ~std::uint32_t{0};
+  for (std::uint64_t word = 0; bytes.size() >= sizeof word; bytes.remove_prefix(sizeof word)) {
+    std::memcpy(&word, bytes.data(), sizeof word);
+    wide = __builtin_ia32_crc32di(wide, word);
+  }
+  auto crc = static_cast<std::uint32_t>(wide);
+  for (const auto byte : bytes)
+    crc = __builtin_ia32_crc32qi(crc, static_cast<unsigned char>(byte));
+  return ~crc;
+}
+#endif
+
 } // namespace
 
 std::uint32_t crc32c(std::string_view bytes) {
+#ifdef __x86_64__
+  if (__builtin_cpu_supports("sse4.2"))
+    return hardware_crc32c(bytes);
+#endif
+  return portable_crc32c(bytes);
+}
+
+std::uint32_t portable_crc32c(std::string_view bytes) {
   auto crc = ~std::uint32_t{0};
   for (; bytes.size() >= crc_stride; bytes.remove_prefix(crc_stride)) {
     const auto term = [&](std::size_t at, std::uint32_t carried) {

@@ -14,6 +14,7 @@ TEST_CASE("the checksum is CRC-32C at every length") {
   auto bitwise = ~std::uint32_t{0};
   while (bytes.size() < 200) {
     CHECK(storage::crc32c(bytes) == ~bitwise);
+    CHECK(storage::portable_crc32c(bytes) == ~bitwise);
     bytes += static_cast<char>(random());
     bitwise ^= static_cast<unsigned char>(bytes.back());
     for (auto bit = 0; bit < 8; ++bit)
