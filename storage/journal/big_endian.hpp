@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cassert>
 #include <cstddef>
 #include <cstdint>
@@ -8,11 +9,21 @@
 
 namespace tutti::storage {
 
-/// Appends an unsigned number, most significant byte first: byte order is number order.
+/// Writes an unsigned number, most significant byte first: byte order is number order. Returns the
+/// position after it.
+template <class Unsigned>
+char* write_be(char* out, Unsigned value) {
+#pragma GCC unroll 8
+  for (auto shift = sizeof(Unsigned) * 8; shift > 0; shift -= 8)
+    *out++ = static_cast<char>((value >> (shift - 8)) & 0xFF);
+  return out;
+}
+
 template <class Unsigned>
 void append_be(std::string& out, Unsigned value) {
-  for (auto shift = sizeof(Unsigned) * 8; shift > 0; shift -= 8)
-    out += static_cast<char>((value >> (shift - 8)) & 0xFF);
+  std::array<char, sizeof(Unsigned)> bytes{};
+  write_be(bytes.data(), value);
+  out.append(bytes.data(), bytes.size());
 }
 
 /// @pre `bytes.size() >= at + sizeof(Unsigned)`

@@ -7,12 +7,14 @@
 
 namespace tutti::storage {
 
-/// A set of tables, given by what their keys start with.
+/// A set of tables, given by what their keys start with. No prefix is empty.
 using key_prefixes = std::vector<std::string>;
 
 inline bool has_prefix(std::string_view key, const key_prefixes& prefixes) {
-  return std::any_of(prefixes.begin(), prefixes.end(),
-                     [key](const std::string& prefix) { return key.starts_with(prefix); });
+  // The first byte rules out nearly all tables without a call.
+  return !key.empty() && std::ranges::any_of(prefixes, [key](const std::string& prefix) {
+    return prefix[0] == key[0] && key.starts_with(prefix);
+  });
 }
 
 } // namespace tutti::storage

@@ -1,31 +1,27 @@
 #include "storage/journal/shard_write.hpp"
 
-#include <memory_resource>
+#include <bit>
 #include <string_view>
-#include <unordered_set>
 #include <utility>
 
 namespace tutti::storage {
 
 void keep_last_changes(std::vector<row_op>& rows) {
-  if (rows.empty())
-    return;
-  constexpr std::size_t bytes_each = 64; // one allocation for all
-  std::pmr::monotonic_buffer_resource memory{bytes_each * rows.size()};
-  std::pmr::unordered_set<std::string_view> seen{rows.size(), &memory};
-  std::pmr::vector<bool> counts(rows.size(), true, &memory);
-  for (auto i = rows.size(); i-- > 0;)
-    if (rows[i].what != row_op::kind::erase_range)
-      counts[i] = !rows[i].key.empty() && seen.insert(rows[i].key).second;
-  auto end = rows.begin();
-  for (std::size_t i = 0; i < rows.size(); ++i) {
-    if (!counts[i])
+  // A hash table with open addressing, at most half full. An outdated change loses its key.
+  std::vector<row_op*> latest(std::bit_ceil(2 * rows.size()));
+  const auto mask = latest.size() - 1;
+  for (auto& row : rows) {
+    if (row.what == row_op::kind::erase_range || row.key.empty())
       continue;
-    if (&*end != &rows[i])
-      *end = std::move(rows[i]);
-    ++end;
+    auto slot = std::hash<std::string_view>{}(row.key) & mask;
+    while (latest[slot] && latest[slot]->key != row.key)
+      slot = (slot + 1) & mask;
+    if (auto* outdated = std::exchange(latest[slot], &row))
+      outdated->key.clear();
   }
-  rows.erase(end, rows.end());
+  std::erase_if(rows, [](const row_op& row) {
+    return row.what != row_op::kind::erase_range && row.key.empty();
+  });
 }
 
 std::size_t byte_count(const std::vector<shard_write>& parts) {

@@ -15,21 +15,6 @@ rocksdb::Slice slice(std::string_view bytes) {
   return {bytes.data(), bytes.size()};
 }
 
-/// The memtable starts each search at the last row inserted into the same table, so a large write
-/// is faster in key order. Changes of one row keep their order, and so does a write that erases a
-/// range.
-std::vector<const row_op*> in_insertion_order(const std::vector<row_op>& rows) {
-  constexpr std::size_t sorted_rows_min = 64;
-  std::vector<const row_op*> out;
-  out.reserve(rows.size());
-  for (const auto& row : rows)
-    out.push_back(&row);
-  const auto erases_range = [](const row_op& row) { return row.what == row_op::kind::erase_range; };
-  if (rows.size() >= sorted_rows_min && std::ranges::none_of(rows, erases_range))
-    std::ranges::stable_sort(out, {}, &row_op::key);
-  return out;
-}
-
 } // namespace
 
 void rocks_batch::note(const rocksdb::Status& ok) {
@@ -46,8 +31,8 @@ status rocks_batch::outcome() const {
 void rocks_batch::add(const shard_write& write, generation_no generation,
                       const shard_position& before, const shard_position& after) {
   change_log(write, before, after);
-  for (const auto* op : in_insertion_order(write.apply))
-    apply(write.shard, generation, *op);
+  for (const auto& op : write.apply)
+    apply(write.shard, generation, op);
   put_position(write.shard, before, after);
 }
 
@@ -93,7 +78,8 @@ void rocks_batch::apply(shard_id shard, generation_no generation, const row_op& 
   const auto to = state_end(shard, generation, op.value);
   if (from >= to)
     return;
-  // The range must begin at a key that ends in a zero byte: see `table_prefix` in rocks_tuning.cpp.
+  // Earlier releases may replay this log. Their insert hints corrupt the memtable unless a range
+  // starts at a key that ends in a zero byte.
   note(batch_.Delete(at_.state, from));
   erase_range(at_.state, from + '\0', to);
 }
@@ -106,17 +92,20 @@ void rocks_batch::erase_range(rocksdb::ColumnFamilyHandle* family, const std::st
 
 void rocks_batch::put_row(shard_id shard, generation_no generation, std::string_view key,
                           std::string_view value) {
-  auto prefix = state_key(shard, generation);
-  const std::array<rocksdb::Slice, 2> name{slice(prefix), slice(key)};
-  auto content = slice(value);
-  note(
-    batch_.Put(at_.state, rocksdb::SliceParts{name.data(), 2}, rocksdb::SliceParts{&content, 1}));
+  note(batch_.Put(at_.state, stored_key(shard, generation, key), slice(value)));
+}
+
+rocksdb::Slice rocks_batch::stored_key(shard_id shard, generation_no generation,
+                                       std::string_view key) {
+  const auto size = state_prefix_size + key.size();
+  if (key_buffer_.size() < size)
+    key_buffer_.resize(size);
+  write_state_key(key_buffer_.data(), shard, generation, key);
+  return {key_buffer_.data(), size};
 }
 
 void rocks_batch::erase_row(shard_id shard, generation_no generation, std::string_view key) {
-  const auto prefix = state_key(shard, generation);
-  const std::array<rocksdb::Slice, 2> name{slice(prefix), slice(key)};
-  const rocksdb::SliceParts whole{name.data(), 2};
+  const auto whole = stored_key(shard, generation, key);
   const auto once = has_prefix(key, at_.write_once_tables);
   note(once ? batch_.SingleDelete(at_.state, whole) : batch_.Delete(at_.state, whole));
 }

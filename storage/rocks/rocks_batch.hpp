@@ -56,11 +56,15 @@ private:
   void erase_range(rocksdb::ColumnFamilyHandle* family, const std::string& from,
                    const std::string& to);
 
+  /// Valid until the next call.
+  rocksdb::Slice stored_key(shard_id shard, generation_no generation, std::string_view key);
+
   void note(const rocksdb::Status& ok);
 
   const rocks_db& at_;
   rocksdb::WriteBatch batch_;
   rocksdb::Status failed_;
+  std::string key_buffer_;
 };
 
 } // namespace tutti::storage

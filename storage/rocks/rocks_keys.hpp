@@ -48,12 +48,15 @@ enum class shard_tag : char {
 inline constexpr std::size_t state_prefix_size = 6;
 inline constexpr std::size_t entry_head_size = 12;
 
+/// @pre `out` has `state_prefix_size + key.size()` bytes
+inline void write_state_key(char* out, shard_id shard, generation_no generation,
+                            std::string_view key) {
+  key.copy(write_be(write_be(out, shard), generation), key.size());
+}
+
 inline std::string state_key(shard_id shard, generation_no generation, std::string_view key = {}) {
-  std::string out;
-  out.reserve(state_prefix_size + key.size());
-  append_be(out, shard);
-  append_be(out, generation);
-  out += key;
+  std::string out(state_prefix_size + key.size(), '\0');
+  write_state_key(out.data(), shard, generation, key);
   return out;
 }
 
@@ -78,8 +81,9 @@ inline std::string meta_key(shard_id shard, shard_tag tag) {
 
 template <class... Unsigned>
 std::string be_string(Unsigned... values) {
-  std::string out;
-  (append_be(out, values), ...);
+  std::string out((sizeof(Unsigned) + ...), '\0');
+  auto* end = out.data();
+  ((end = write_be(end, values)), ...);
   return out;
 }
 

@@ -67,3 +67,24 @@ TEST_CASE("of several changes of a row the last one is kept, in its place") {
   keep_last_changes(none);
   CHECK(none.empty());
 }
+
+TEST_CASE("the changes that are kept are those that a plain search finds") {
+  std::mt19937 random{1};
+  for (std::size_t count = 0; count < 200; ++count) {
+    std::vector<row_op> rows(count);
+    for (auto& row : rows)
+      row = {static_cast<row_op::kind>(random() % 3), std::string(random() % count, 'k'),
+             std::to_string(random())};
+    std::vector<row_op> expected;
+    for (const auto& row : rows) {
+      const auto is_range = row.what == row_op::kind::erase_range;
+      std::erase_if(expected, [&](const row_op& earlier) {
+        return !is_range && earlier.what != row_op::kind::erase_range && earlier.key == row.key;
+      });
+      if (is_range || !row.key.empty())
+        expected.push_back(row);
+    }
+    keep_last_changes(rows);
+    CHECK(rows == expected);
+  }
+}
