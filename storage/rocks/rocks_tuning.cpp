@@ -1,12 +1,12 @@
 #include "storage/rocks/rocks_tuning.hpp"
 
+#include "storage/rocks/partitioned_memtable.hpp"
 #include "storage/rocks/rocks_keys.hpp"
 #include "storage/rocks/rocks_logger.hpp"
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
-#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/table_properties.h>
 
@@ -63,25 +63,6 @@ private:
   bool found_ = false;
 };
 
-/// The next row of a shard's table mostly lands beside the last one, so the memtable begins its
-/// search there.
-///
-/// RocksDB 7 shares these hints between the skip lists of rows and of range tombstones, which
-/// corrupts both. So a range must begin at a key without a hint: a short one, or one that ends in a
-/// zero byte (see `rocks_batch::apply`).
-class table_prefix final : public rocksdb::SliceTransform {
-public:
-  const char* Name() const override { return "tutti-table-prefix"; }
-
-  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
-    return {key.data(), state_prefix_size + 1};
-  }
-
-  bool InDomain(const rocksdb::Slice& key) const override {
-    return key.size() > state_prefix_size && key[key.size() - 1] != '\0';
-  }
-};
-
 /// Lets a burst of work go before compactions, which then merge more tables at a time. RocksDB's
 /// own setting for this is the lowest priority, at which busy step processes would stall the
 /// writes.
@@ -109,7 +90,7 @@ rocksdb::DBOptions database_options(const rocks_options& options) {
   out.track_and_verify_wals_in_manifest = true;
   out.manual_wal_flush = false;
   out.enable_pipelined_write = false;
-  // There is one writer, and hints for inserts work only without this.
+  // There is one writer, which the memtables rely on.
   out.allow_concurrent_memtable_write = false;
   out.recycle_log_file_num = 0;
   // Erasing a row of a write-once table a second time does no harm, and must not stop the store.
@@ -149,13 +130,13 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
 
   rocksdb::ColumnFamilyOptions meta;
   meta.write_buffer_size = options.write_buffer_bytes / 12;
-  meta.memtable_insert_with_hint_prefix_extractor.reset(
-    rocksdb::NewCappedPrefixTransform(meta_key(0, shard_tag::applied).size()));
+  meta.memtable_factory = make_partitioned_memtable_factory();
   meta.compression = rocksdb::kNoCompression;
   meta.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
 
   rocksdb::ColumnFamilyOptions log;
   log.write_buffer_size = options.write_buffer_bytes / 3;
+  log.memtable_factory = meta.memtable_factory;
   log.compression = best_compression();
   log.level_compaction_dynamic_level_bytes = true;
   // A compaction needs room for its output before its input goes: it should fit into the reserve.
@@ -165,9 +146,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocks_options
   log.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
 
   auto state = log;
-  state.memtable_insert_with_hint_prefix_extractor = std::make_shared<table_prefix>();
-  // Most rows that are looked for are not there: breakpoints of a workflow, a request id that is
-  // new.
+  // Most rows that are looked for are not there, such as a new request ID.
   state.memtable_prefix_bloom_size_ratio = memtable_filter_share;
   state.memtable_whole_key_filtering = true;
   state.table_factory.reset(rocksdb::NewBlockBasedTableFactory(filtered));
