@@ -25,6 +25,7 @@ public:
     auto low = random_();
     high = (high & 0xFFFFFFFFFFFF0FFFULL) | 0x4000ULL;
     low = (low & 0x3FFFFFFFFFFFFFFFULL) | 0x8000000000000000ULL;
+#pragma GCC unroll 36
     for (auto i = 0, nibble = 0; i < 36; ++i) {
       if (i == 8 || i == 13 || i == 18 || i == 23)
         continue;

@@ -54,7 +54,7 @@ struct mind {
     auto failed = own.take_failure();
     read_failed = failed.has_value();
     if (failed)
-      return error{failed->code == ec::corrupt ? ec::corrupt : ec::io, std::move(failed->message)};
+      todo = error{failed->code == ec::corrupt ? ec::corrupt : ec::io, std::move(failed->message)};
     return todo;
   }
 
@@ -72,6 +72,9 @@ private:
                                   const params::expression_evaluator* language) {
     try {
       const auto now = deps.now();
+      if constexpr (requires { &Kind::create_if_new; })
+        if (!memory)
+          Kind::create_if_new(memory, id, *x.what);
       if (!memory) {
         auto loaded = Kind::load(id, *x.what, own);
         if (!loaded)
@@ -85,15 +88,20 @@ private:
         around.steady_now = deps.steady_now();
       const auto sinks = deps.sinks->get();
       around.sinks = sinks.get();
-      result<outcome> todo = Kind::ask(*memory, *x.what, around);
-      decide_ms += deps.now() - now;
-      return todo;
+      around.has_breakpoints = *deps.has_breakpoints;
+      return timed_decision(*x.what, around);
     } catch (const std::bad_alloc&) {
       return error{ec::overloaded, "this node is out of memory"};
     } catch (const std::exception& what) {
       return error{ec::internal, "entity " + engine::to_string(id) + " failed on "
                                    + std::string{name_of(*x.what)} + ": " + what.what()};
     }
+  }
+
+  result<outcome> timed_decision(const message& what, const surroundings& around) {
+    result<outcome> todo = Kind::ask(*memory, what, around);
+    decide_ms += deps.now() - around.now;
+    return todo;
   }
 
   /// Nothing is left of the entity, or nothing is there yet.
@@ -255,7 +263,7 @@ private:
     handle_held();
   }
 
-  void conclude(const wire::deliver& x, result<outcome> todo) {
+  void conclude(const wire::deliver& x, result<outcome>&& todo) {
     // A run catches up with its rows before it looks at the message. If that is dropped with the
     // outcome, its memory must not say that it was done.
     if (todo && todo->not_yet && !(todo->rows.empty() && todo->sends.empty()))
@@ -305,8 +313,7 @@ private:
   }
 
   void say_decided(const wire::deliver& x, outcome&& todo) {
-    auto answer = answer_to(x);
-    answer.todo = std::move(todo);
+    auto answer = answer_to(x, std::move(todo));
     if (auto fits = measure(*x.what, answer); !fits) {
       on_failure(x, fits.error());
       return;
@@ -363,15 +370,15 @@ private:
     send(keeper_, std::move(answer));
   }
 
-  wire::commit answer_to(const wire::deliver& x) {
-    wire::commit out;
-    out.epoch = epoch_;
-    out.slot = slot_;
-    out.number = x.number;
-    out.client = x.client;
-    if (mind_)
-      out.decide_ms = std::exchange(mind_->decide_ms, 0);
-    return out;
+  wire::commit answer_to(const wire::deliver& x, outcome&& todo = {}) {
+    return {.epoch = epoch_,
+            .slot = slot_,
+            .number = x.number,
+            .client = x.client,
+            .todo = std::move(todo),
+            .stored_sends = {},
+            .failure = {},
+            .decide_ms = mind_ ? std::exchange(mind_->decide_ms, 0) : 0};
   }
 
   std::uint64_t epoch_;

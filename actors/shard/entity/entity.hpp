@@ -8,6 +8,7 @@
 
 #include <caf/actor_system.hpp>
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -41,6 +42,8 @@ struct entity_deps {
   /// Absent on a node alone.
   std::function<engine::steady_time()> steady_now{};
   std::shared_ptr<shard_sinks> sinks = std::make_shared<shard_sinks>();
+  /// False only while the shard has no row of breakpoints. Its coordinator sets it.
+  std::shared_ptr<std::atomic<bool>> has_breakpoints = std::make_shared<std::atomic<bool>>(true);
 };
 
 /// Spawns the actor of an entity: the thin skin around its core. It loads its memory from rows

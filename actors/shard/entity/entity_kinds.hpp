@@ -99,16 +99,21 @@ struct instance_kind : plain_rules {
 struct step_kind : plain_rules {
   using memory = engine::step_memory;
 
+  /// A new step has no rows to load. Its memory is large, so it is built in place.
+  static void create_if_new(std::optional<memory>& mem, const engine::entity_id& id,
+                            const engine::message& first) {
+    auto* order = std::get_if<engine::start_step>(&first);
+    if (!order || !order->run || !order->fresh)
+      return;
+    mem.emplace();
+    mem->id = id;
+    mem->run = order->run;
+    mem->upstream = order->upstream;
+  }
+
   static result<memory> load(const engine::entity_id& id, const engine::message& first,
                              const engine::row_reader& rows) {
     auto* order = std::get_if<engine::start_step>(&first);
-    if (order && order->run && order->fresh) {
-      memory mem;
-      mem.id = id;
-      mem.run = order->run;
-      mem.upstream = order->upstream;
-      return mem;
-    }
     auto loaded = engine::load_step(id, order ? order->run : nullptr, rows);
     // A worker may name any step, also one that has not begun or is not in the definition.
     if (std::holds_alternative<engine::worker_report>(first)

@@ -300,11 +300,12 @@ private:
                  wire::overdue{});
   }
 
-  void finish(std::unordered_map<std::uint64_t, waiting>::iterator i, result<engine::answer> what) {
-    auto one = std::move(i->second);
+  void finish(std::unordered_map<std::uint64_t, waiting>::iterator i,
+              result<engine::answer>&& what) {
+    const auto node = waiting_.extract(i);
+    const auto& one = node.mapped();
     late_.erase(one.late);
     --count_of(one.kind);
-    waiting_.erase(i);
     if (!one.done_reply)
       one.done(std::move(what));
     else if (!what)

@@ -171,12 +171,13 @@ private:
 
   void on_lead(const wire::lead& x);
   void recover();
+  void look_for_breakpoints();
   void stop_serving(const error& why);
 
   // -- deliveries -------------------------------------------------------------------------------
 
   void on_request(wire::request& x);
-  void deliver(envelope letter, origin from, std::uint64_t client, std::string timer_key);
+  void deliver(envelope&& letter, origin from, std::uint64_t client, std::string timer_key);
   void hand(std::uint64_t number, tracked& what);
   slot& slot_of(const entity_id& id);
   bool may_leave(const slot& who) const;
@@ -205,7 +206,7 @@ private:
   void settle(std::uint64_t number);
   void take(slot& who, wire::commit& x);
   void take_timers(const entity_id& who, const std::vector<engine::timer_change>& timers);
-  void post(envelope letter, std::string stored);
+  void post(envelope&& letter, std::string&& stored);
   void answer(std::uint64_t client, engine::outcome& todo);
   void refuse(std::uint64_t client, error why, bool not_taken = false);
 
@@ -225,6 +226,7 @@ private:
   // -- batches ----------------------------------------------------------------------------------
 
   void want_flush();
+  void flush_after_mail();
   void on_flush(const wire::flush& x);
   void propose_soon();
   void propose();

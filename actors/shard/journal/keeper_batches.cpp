@@ -79,7 +79,7 @@ void shard_keeper::on_commit(wire::commit& x) {
     settle(x.number);
     take(who, x);
   }
-  want_flush();
+  flush_after_mail();
 }
 
 void shard_keeper::on_deciding_slowly(const wire::deciding_slowly& x) {
@@ -125,9 +125,16 @@ void shard_keeper::take(slot& who, wire::commit& x) {
     change_log_.extend(who.id.kind, todo.rows);
     if (event_log_.extend(who.id.kind, todo))
       deps_.entity.sinks->set(event_log_.sinks());
-    for (auto& row : todo.rows)
-      open_.rows.push_back(row.value ? storage::put_row(std::move(row.key), std::move(*row.value))
-                                     : storage::erase_row(std::move(row.key)));
+    if (who.id.kind == engine::entity_kind::breakpoints)
+      *deps_.entity.has_breakpoints = true;
+    for (auto& row : todo.rows) {
+      auto& op = open_.rows.emplace_back();
+      op.key = std::move(row.key);
+      if (row.value)
+        op.value = std::move(*row.value);
+      else
+        op.what = storage::row_op::kind::erase;
+    }
   }
   // What was handled may come from rows that are not applied yet, even if nothing came of it: an
   // entity that left before they are would be made anew without knowing.
@@ -168,7 +175,7 @@ void shard_keeper::take_timers(const entity_id& who,
 
 /// Inside the shard at once, to other shards through the outbox. `stored` is its stored form if
 /// that is made and counted already, else empty.
-void shard_keeper::post(envelope letter, std::string stored) {
+void shard_keeper::post(envelope&& letter, std::string&& stored) {
   auto to = engine::shard_of(letter.to, deps_.entity.options->shards);
   if (to == deps_.shard) {
     deliver(std::move(letter), origin::letter, 0, {});
@@ -215,6 +222,14 @@ void shard_keeper::want_flush() {
     return;
   flush_sent_ = true;
   send(this, wire::flush{epoch_});
+}
+
+/// Like `want_flush`, but saves the message if it would be the next one. Call it last in a handler.
+void shard_keeper::flush_after_mail() {
+  if (!flush_sent_ && in_flight_.size() < deps_.limits.window && mailbox().empty())
+    on_flush({epoch_});
+  else
+    want_flush();
 }
 
 void shard_keeper::on_flush(const wire::flush& x) {

@@ -21,7 +21,7 @@ void shard_keeper::on_letters(const wire::letters& x) {
       make_room(engine::encode_envelope(item.letter).size() + message_row_overhead);
     if (book_.accept(x.from, item.seq, last_batch_ + 1)) {
       repeated = false;
-      deliver(item.letter, origin::letter, 0, {});
+      deliver(envelope{item.letter}, origin::letter, 0, {});
     }
   }
   if (!repeated)

@@ -49,21 +49,27 @@ public:
     set_error_handler([](caf::error&) {
       // An error answer to a plain send is no reason to end.
     });
+    // CAF tries them in order, so the frequent ones come first.
     return {
-      [this](const wire::campaign& x, const wire::shard_keeper_actor& from) {
-        keepers_[x.shard] = from;
-        if (x.failed_term != 0)
-          groups_->cannot_serve(x.shard, x.failed_term, x.failure);
-        else
-          groups_->join(x.shard);
-        want_flush();
-      },
       [this](wire::proposal& x, const wire::shard_keeper_actor&) {
         groups_->propose(std::move(x));
         want_flush();
       },
       [this](const wire::raft_mail& x) {
         groups_->step(x);
+        want_flush();
+      },
+      [this](const wire::flush&) { on_flush(); },
+      [this](const wire::disk_done& x) {
+        take(x);
+        on_flush();
+      },
+      [this](const wire::campaign& x, const wire::shard_keeper_actor& from) {
+        keepers_[x.shard] = from;
+        if (x.failed_term != 0)
+          groups_->cannot_serve(x.shard, x.failed_term, x.failure);
+        else
+          groups_->join(x.shard);
         want_flush();
       },
       [this](const wire::picture_sent& x) {
@@ -93,11 +99,6 @@ public:
         want_flush();
       },
       [this](const wire::inspect_log& x) { x.done(report()); },
-      [this](const wire::flush&) { on_flush(); },
-      [this](const wire::disk_done& x) {
-        take(x);
-        on_flush();
-      },
       [this](const wire::raft_tick&) { on_tick(); },
       [this](const wire::recheck&) { on_recheck(); },
     };

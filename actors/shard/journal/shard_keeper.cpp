@@ -2,6 +2,7 @@
 #include "runtime/base/log.hpp"
 #include "runtime/engine/census/state.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/rows/tables.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -43,6 +44,7 @@ void shard_keeper::recover() {
       return;
     }
   deps_.entity.sinks->set(event_log_.sinks());
+  look_for_breakpoints();
   serving_ = true;
   why_not_.clear();
   log::debug("shard-led", {{"shard", std::to_string(deps_.shard)},
@@ -64,6 +66,17 @@ void shard_keeper::recover() {
     deliver({engine::census_entity(deps_.shard), engine::make_message(engine::resume_entity{})},
             origin::request, 0, {});
   admit_due();
+}
+
+/// After a failed read, each step reads the row of its workflow itself.
+void shard_keeper::look_for_breakpoints() {
+  auto found = false;
+  const auto [from, to] = rows::table(rows::table_named("breakpoints"));
+  const auto ok = deps_.entity.rows->scan(from, to, [&](std::string_view, std::string_view) {
+    found = true;
+    return false;
+  });
+  *deps_.entity.has_breakpoints = found || !ok;
 }
 
 /// Memory that ran ahead of the log dies here, and with it every actor of the shard.
@@ -120,7 +133,7 @@ void shard_keeper::stop_serving(const error& why) {
 
 // -- deliveries -----------------------------------------------------------------------------------
 
-void shard_keeper::deliver(envelope letter, origin from, std::uint64_t client,
+void shard_keeper::deliver(envelope&& letter, origin from, std::uint64_t client,
                            std::string timer_key) {
   if (!recovery_.empty())
     recover_entity(letter.to);

@@ -596,3 +596,31 @@ TEST_CASE("below the reserve of the disk new work is refused, and running work e
   x.pass(3000);
   CHECK(x.run_status() == "SUCCEEDED");
 }
+
+TEST_CASE("steps read breakpoints only in a shard that may have some") {
+  keeper_world x;
+  x.lead();
+  auto reads = 0;
+  x.rows->fails = [&](std::string_view key) {
+    reads += key.starts_with('B') ? 1 : 0;
+    return false;
+  };
+  x.start(value_behind_sleep);
+  CHECK(reads == 0);
+  x.rows->fails = nullptr;
+  engine::change_breakpoint add;
+  add.step_id = "c";
+  REQUIRE(x.replies[x.ask(engine::workflow_entity("w"), engine::make_message(add))].good);
+  SUBCASE("in the same term") {}
+  SUBCASE("in a new term") {
+    *x.deps.entity.has_breakpoints = false;
+    x.lead();
+  }
+  SUBCASE("in a new term whose search for them fails") {
+    x.rows->fail('B', 1);
+    x.lead();
+  }
+  x.pass(3000);
+  CHECK(x.run_status() == "IN_PROGRESS");
+  CHECK(x.row_count('b') == 1);
+}
