@@ -43,7 +43,7 @@ void resolve_instances(route_table& table, const deps_ptr& deps) {
     // Clients call these after each start. Their views look for the reason only after a miss.
     const auto explains_itself = one.pattern.ends_with("/status")
                                  || one.pattern.ends_with("/{workflowRun}");
-    return [deps, explains_itself, serve = one.serve](request asked, responder answer) {
+    return [deps, explains_itself, serve = one.serve](request&& asked, responder answer) {
       auto ok = resolve_latest_instance(*deps, asked);
       if (ok && !explains_itself)
         ok = refuse_expired_instance(*deps, asked);

@@ -287,7 +287,7 @@ result<std::unique_ptr<service_port>> service_port::start(service_port_deps deps
 }
 
 http::handler identify_services(client_registry clients, http::handler serve) {
-  return [clients = std::move(clients), serve = std::move(serve)](http::request asked,
+  return [clients = std::move(clients), serve = std::move(serve)](http::request&& asked,
                                                                   const http::responder& to) {
     auto who = clients.identify(asked.caller.credential);
     if (!who)

@@ -4,6 +4,7 @@
 #include "runtime/engine/job/worker.hpp"
 #include "runtime/model/artifact.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/json/append.hpp"
 #include "runtime/model/names/worker_type.hpp"
 
 #include <boost/json.hpp>
@@ -174,38 +175,39 @@ result<jobs::step_report> read_step_report(const json::value& x) {
   return out;
 }
 
-void append_poll_member(std::string& to, std::string_view name, std::int64_t number) {
-  to.append(",\"").append(name).append("\":").append(std::to_string(number));
+/// `label` is all that precedes the value.
+void append_poll_member(std::string& to, std::string_view label, std::int64_t number) {
+  model::append_json(to.append(label), number);
 }
 
-void append_poll_member(std::string& to, std::string_view name, std::string_view text) {
-  to.append(",\"").append(name).append("\":").append(model::to_text(json::value(text)));
+void append_poll_member(std::string& to, std::string_view label, std::string_view text) {
+  model::append_text(to.append(label), text);
 }
 
 /// Begins the next object of a list.
 void open_ticket(std::string& to, const engine::entity_id& step, std::int64_t fence) {
-  to.append(to.back() == '[' ? "" : ",")
-    .append("{\"job\":")
-    .append(model::to_text(json::value(engine::job_name(step))));
-  append_poll_member(to, "fence", fence);
+  if (to.back() != '[')
+    to += ',';
+  append_poll_member(to, R"({"job":)", engine::job_name(step));
+  append_poll_member(to, R"(,"fence":)", fence);
 }
 
 void append_handed_job(std::string& to, const actors::handed_job& x, std::int64_t lease_ms) {
   const auto& job = x.job;
   open_ticket(to, job.step, job.fence);
-  append_poll_member(to, "lease_ms", lease_ms);
-  append_poll_member(to, "workflow_id", job.step.workflow_id);
-  append_poll_member(to, "workflow_instance_id", job.step.instance_id);
-  append_poll_member(to, "workflow_run_id", job.step.run_id);
-  append_poll_member(to, "step_id", job.step.step_id);
-  append_poll_member(to, "step_attempt_id", job.attempt);
+  append_poll_member(to, R"(,"lease_ms":)", lease_ms);
+  append_poll_member(to, R"(,"workflow_id":)", job.step.workflow_id);
+  append_poll_member(to, R"(,"workflow_instance_id":)", job.step.instance_id);
+  append_poll_member(to, R"(,"workflow_run_id":)", job.step.run_id);
+  append_poll_member(to, R"(,"step_id":)", job.step.step_id);
+  append_poll_member(to, R"(,"step_attempt_id":)", job.attempt);
   const auto& source = job.credentials;
-  append_poll_member(to, "owner", source.owner);
-  append_poll_member(to, "defining_workflow_id", source.workflow_id);
-  append_poll_member(to, "defining_instance_id",
+  append_poll_member(to, R"(,"owner":)", source.owner);
+  append_poll_member(to, R"(,"defining_workflow_id":)", source.workflow_id);
+  append_poll_member(to, R"(,"defining_instance_id":)",
                      source.instance_id != 0 ? source.instance_id : job.step.instance_id);
   if (!job.external_id.empty())
-    append_poll_member(to, "external_id", job.external_id);
+    append_poll_member(to, R"(,"external_id":)", job.external_id);
   if (!x.secrets.empty()) {
     json::object secrets;
     for (const auto& [name, value] : x.secrets)
@@ -254,9 +256,10 @@ std::string poll_text(const actors::poll_response& x, std::int64_t lease_ms) {
   for (const auto& [ticket, receipt] : x.receipts) {
     open_ticket(out, ticket.step, ticket.fence);
     const auto verdict = std::min(receipt.verdict, engine::report_verdict::retry);
-    append_poll_member(out, "verdict", report_verdict_names[static_cast<std::size_t>(verdict)]);
+    append_poll_member(out, R"(,"verdict":)",
+                       report_verdict_names[static_cast<std::size_t>(verdict)]);
     if (!receipt.message.empty())
-      append_poll_member(out, "message", receipt.message);
+      append_poll_member(out, R"(,"message":)", receipt.message);
     out += '}';
   }
   out += "],\"stop\":[";

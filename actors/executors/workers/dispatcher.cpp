@@ -20,7 +20,7 @@ struct receipt_batch {
   std::function<void(poll_dispatcher::task)> post;
 };
 
-engine::worker_receipt receipt_in(result<engine::answer> got) {
+engine::worker_receipt receipt_in(result<engine::answer>&& got) {
   if (auto* receipt = got ? std::get_if<engine::worker_receipt>(&*got) : nullptr)
     return std::move(*receipt);
   return {report_verdict::retry, got ? "the step gave no receipt" : got.error().message};
@@ -73,6 +73,9 @@ void poll_dispatcher::begin(std::uint64_t number, poll_request request,
   if (draining_)
     cancel(number);
   std::vector<std::size_t> positions;
+  positions.reserve(request.reports.size());
+  x.sent.reserve(request.reports.size());
+  x.response.receipts.reserve(request.reports.size());
   for (auto& report : request.reports) {
     const auto goes_on = rules_.screen(x.demand, report);
     jobs::job_ticket ticket{std::move(report.step), report.what.fence};
@@ -107,7 +110,7 @@ void poll_dispatcher::send_reports(std::uint64_t number,
     const auto at = positions[i];
     deps_.ask(
       x.response.receipts[at].first.step, x.sent[at],
-      [batch, finish, i, at](result<engine::answer> got) {
+      [batch, finish, i, at](result<engine::answer>&& got) {
         batch->receipts[i] = {at, receipt_in(std::move(got))};
         if (--batch->missing == 0)
           batch->post(finish);
@@ -179,7 +182,7 @@ void poll_dispatcher::on_answer(jobs::poll_answer answer) {
   x.response.handed.reserve(answer.jobs.size());
   for (auto& job : answer.jobs) {
     if (!deps_.credentials || !deps_.credentials->is_needed(job.credentials)) {
-      x.response.handed.push_back({std::move(job)});
+      x.response.handed.emplace_back().job = std::move(job);
       continue;
     }
     ++x.lookups;

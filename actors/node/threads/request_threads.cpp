@@ -12,7 +12,7 @@ namespace tutti::actors {
 http::handler on_request_threads(http::handler serve, call_pool& pool, bool in_cluster) {
   // Calls in the pool may outlive the server.
   auto shared = std::make_shared<const http::handler>(std::move(serve));
-  return [shared, &pool, in_cluster](http::request asked, http::responder answer) {
+  return [shared, &pool, in_cluster](http::request&& asked, http::responder answer) {
     if ((!in_cluster && http::is_quick(asked))
         || http::class_of(asked) == http::request_class::health)
       return (*shared)(std::move(asked), std::move(answer));

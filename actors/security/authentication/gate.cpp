@@ -98,7 +98,7 @@ bool gate::still_valid(const identity& caller) const {
 
 http::handler gate::in_front_of(http::handler api) {
   return [self = shared_from_this(), next = std::make_shared<const http::handler>(std::move(api))](
-           http::request asked, http::responder answer) {
+           http::request&& asked, http::responder answer) {
     // On an open node a token only stands in for the header `user`.
     if ((!self->login_required() && (asked.has_user || asked.authorization.empty()))
         || http::class_of(asked) == http::request_class::health)
