@@ -34,11 +34,12 @@ SYSTEMS: dict[str, Callable[[Site, list[Workflow], argparse.Namespace], System]]
     "tutti": lambda site, workflows, args: Tutti(site, workflows, args.bin),
     "tutti-reuse": lambda site, workflows, args: Tutti(site, workflows, args.bin, reuse=True),
     "airflow": lambda site, workflows, _: Airflow(site, workflows),
-    "prefect": lambda site, workflows, args: Prefect(site, workflows, args.prefect_database),
-    "prefect-served": lambda site, workflows, args: ServedPrefect(site, workflows, args.prefect_database),
+    "prefect": lambda site, workflows, _: Prefect(site, workflows, tuned=True),
+    "prefect-served": lambda site, workflows, _: ServedPrefect(site, workflows),
+    "prefect-default": lambda site, workflows, _: Prefect(site, workflows, tuned=False),
     "metaflow": lambda site, workflows, _: Metaflow(site, workflows),
 }
-SIZES = {"mixed": 18, "chain": 20, "fan_out": 200}
+SIZES = {"mixed": 12, "chain": 20, "fan_out": 200}
 MIXED_WARM_UP = 3
 SERVER_MEMORY_MB_MAX = 300
 
@@ -58,7 +59,8 @@ def rounds_of(system: str, workload: str, args: argparse.Namespace) -> dict[int,
 
 def measure_system(name: str, args: argparse.Namespace) -> Medians:
     plan = {workload: rounds_of(name, workload, args) for workload in args.workloads}
-    if name == "metaflow" and plan.pop("mixed", None):
+    if name == "metaflow" and "mixed" in plan:
+        del plan["mixed"]
         print("metaflow has no mixed workload; skipped", file=sys.stderr)
     workflows = list({workflow.name: workflow for rounds in plan.values() for batch in rounds.values() for workflow in batch}.values())
     expected = workloads.expected_results(workflows, install.python_environment("python"))
@@ -118,11 +120,11 @@ def run_large(args: argparse.Namespace) -> int:
     return int(peak_mb > SERVER_MEMORY_MB_MAX)
 
 
-def install_systems(systems: list[str], prefect_database: str) -> None:
+def install_systems(systems: list[str]) -> None:
     install.python_environment("python")
     if "airflow" in systems:
         install.python_environment("airflow")
-    if "airflow" in systems or (prefect_database == "postgresql" and any(name.startswith("prefect") for name in systems)):
+    if {"airflow", "prefect", "prefect-served"} & set(systems):
         install.postgresql()
 
 
@@ -138,13 +140,13 @@ def restart_without_network() -> None:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", type=lambda path: pathlib.Path(path).resolve(), default=ROOT / "build/release/bin")
-    parser.add_argument("--systems", default=",".join(name for name in SYSTEMS if name != "metaflow"), help="default: %(default)s; also metaflow")
+    parser.add_argument("--systems", default="tutti,tutti-reuse,airflow,prefect,prefect-served",
+                        help="default: %(default)s; also prefect-default and metaflow")
     parser.add_argument("--workloads", default=",".join(SIZES), help="default: %(default)s")
     for name, size in SIZES.items():
         parser.add_argument(f"--{name.replace('_', '-')}", type=int, default=size, metavar="WORKFLOWS" if name == "mixed" else "STEPS",
                             help="default: %(default)s")
     parser.add_argument("--rounds", type=int, default=3, help="of the chain and the fan-out; default: %(default)s")
-    parser.add_argument("--prefect-database", choices=["sqlite", "postgresql"], default="sqlite", help="default: %(default)s")
     parser.add_argument("--env", action="append", default=[], type=lambda pair: pair.split("=", 1), metavar="NAME=VALUE",
                         help="set a variable for the systems, to try another setting")
     parser.add_argument("--large", type=int, metavar="STEPS",
@@ -166,7 +168,7 @@ def parse_arguments() -> argparse.Namespace:
 def main() -> int:
     args = parse_arguments()
     if not args.isolated:
-        install_systems(args.systems, args.prefect_database)
+        install_systems(args.systems)
         restart_without_network()
     adopt_orphans()
     for stop in (signal.SIGTERM, signal.SIGHUP):

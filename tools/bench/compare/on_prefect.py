@@ -25,6 +25,8 @@ SETTINGS = {
     "PREFECT_TELEMETRY_ENABLE_RESOURCE_METRICS": "false",
     "PREFECT_RUNNER_POLL_FREQUENCY": "1",
 }
+# By default, the server writes each state of each task in a transaction of its own.
+BATCHING = {"PREFECT_SERVER_SERVICES_TASK_RUN_RECORDER_BATCH_SIZE": "100", "PREFECT_SERVER_SERVICES_TASK_RUN_RECORDER_FLUSH_INTERVAL": "0.25"}
 IMPORT_FLOWS = """
 import concurrent.futures, importlib, prefect, sys
 flows = {name: getattr(importlib.import_module(name), name) for name in sys.argv[1:]}
@@ -39,13 +41,13 @@ SERVE_FLOWS = f"prefect.serve(*(flow.to_deployment(name) for name, flow in flows
 
 
 class Server:
-    def __init__(self, site: Site, database: str) -> None:
+    def __init__(self, site: Site, *, tuned: bool) -> None:
         port = free_port()
         self.site, self.url, self.task_count = site, f"http://127.0.0.1:{port}/api", 0
         self.python = install.python_environment("python")
         site.variables |= SETTINGS | {"PREFECT_HOME": str(site.directory), "PREFECT_API_URL": self.url}
-        if database == "postgresql":
-            site.variables["PREFECT_SERVER_DATABASE_CONNECTION_URL"] = postgresql.start(site, "asyncpg")
+        if tuned:
+            site.variables |= BATCHING | {"PREFECT_SERVER_DATABASE_CONNECTION_URL": postgresql.start(site, "asyncpg")}
         site.start(self.python, "-m", "prefect", "server", "start", "--host", "127.0.0.1", "--port", str(port))
         site.wait_for("Prefect's server", lambda: request(f"{self.url}/health"))
 
@@ -57,8 +59,8 @@ class Server:
 
 
 class Prefect:
-    def __init__(self, site: Site, workflows: list[Workflow], database: str) -> None:
-        self.server = Server(site, database)
+    def __init__(self, site: Site, workflows: list[Workflow], *, tuned: bool) -> None:
+        self.server = Server(site, tuned=tuned)
         self.results: dict[str, str] = {}
         names = [site.write(f"{workflow.name}.py", workflow.source(SYNTAX)).stem for workflow in workflows]
         self.caller = site.start(self.server.python, "-c", IMPORT_FLOWS + CALL_FLOWS, *names, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
@@ -75,8 +77,8 @@ class Prefect:
 
 
 class ServedPrefect:
-    def __init__(self, site: Site, workflows: list[Workflow], database: str) -> None:
-        self.site, self.server = site, Server(site, database)
+    def __init__(self, site: Site, workflows: list[Workflow]) -> None:
+        self.site, self.server = site, Server(site, tuned=True)
         names = [site.write(f"{workflow.name}.py", workflow.source(SERVED_SYNTAX)).stem for workflow in workflows]
         site.start(self.server.python, "-c", IMPORT_FLOWS + SERVE_FLOWS, *names)
         url = f"{self.server.url}/deployments"

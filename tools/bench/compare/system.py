@@ -62,7 +62,7 @@ class Site:
         return result
 
     def wait_for(self, what: str, check: Callable[[], Any], interval_s: float = 0.5) -> Any:
-        """Returns the first true result. A server that does not listen yet is polled again."""
+        """Returns the first true result. A server that does not listen yet or is busy is polled again."""
         deadline = time.monotonic() + TIMEOUT_S
         while time.monotonic() < deadline:
             for daemon in self.daemons:
@@ -72,7 +72,7 @@ class Site:
                 if result := check():
                     return result
             except OSError as error:
-                if not isinstance(getattr(error, "reason", error), ConnectionError):
+                if not isinstance(getattr(error, "reason", error), ConnectionError) and getattr(error, "code", 0) != 503:
                     raise
             time.sleep(interval_s)
         sys.exit(f"timed out after {TIMEOUT_S} s while waiting for {what}")
@@ -94,6 +94,8 @@ def new_site(overrides: dict[str, str]) -> Iterator[Site]:
             stack.callback(processes.kill_descendants)
             yield Site(directory, stack, variables, overrides)
     except BaseException:
+        with contextlib.suppress(FileNotFoundError):
+            print((directory / "output.log").read_text(errors="replace")[-3000:], file=sys.stderr)
         print(f"The workflows and output.log are in {directory}", file=sys.stderr)
         raise
     shutil.rmtree(directory, ignore_errors=True)
