@@ -24,6 +24,12 @@ std::string settings_of_warm_parents(const config::node_options& options,
                               options.sandbox_write, options.sandbox_hide, options.sandbox_cgroup,
                               options.python, runner.python.warm_directory, runner.step_binary})
     text.append("\n").append(setting);
+  // A sandbox hides the files that these options name.
+  std::error_code missing;
+  for (const auto& option : config::node_table())
+    if (option.what == config::kind::path)
+      text.append("\n").append(
+        std::filesystem::weakly_canonical(option.print(options), missing).native());
   for (const auto& [name, value] : runner.base_env)
     text.append("\n").append(name).append("=").append(value);
   return text;
