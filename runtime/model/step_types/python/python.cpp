@@ -54,8 +54,13 @@ std::string literal_function(const step& definition) {
   return function != nullptr && function->find('$') == std::string::npos ? *function : "";
 }
 
-status check_reuse(const value* reuse, const value* warm) {
-  if (reuse != nullptr && *reuse == value{true} && warm != nullptr && *warm == value{false})
+status check_reuse(const step& definition, const value* reuse, const value* warm) {
+  if (reuse == nullptr || *reuse != value{true})
+    return unit{};
+  if (definition.params && definition.params->contains("kubernetes"))
+    return bad_request("python.reuse does not apply to a pod, which runs only one step; remove "
+                       "python.reuse or kubernetes");
+  if (warm != nullptr && *warm == value{false})
     return bad_request("python.reuse requires a warm start; remove python.reuse or python.warm");
   return unit{};
 }
@@ -68,7 +73,7 @@ const value* literal_setting(const step& definition, std::string_view name) {
 }
 
 status validate(const step& definition) {
-  if (auto checked = check_reuse(literal_setting(definition, "reuse"),
+  if (auto checked = check_reuse(definition, literal_setting(definition, "reuse"),
                                  literal_setting(definition, "warm"));
       !checked)
     return checked;
@@ -90,7 +95,7 @@ result<process_command> make_command(const command_inputs& inputs) {
                          + "\", which is not the name of a module");
   const auto* warm = inputs.settings.find("warm");
   const auto* reuse = inputs.settings.find("reuse");
-  if (auto checked = check_reuse(reuse, warm); !checked)
+  if (auto checked = check_reuse(inputs.definition, reuse, warm); !checked)
     return checked.error();
   return process_command{
     .python = python_launch{.entry = "tutti._runtime.runner:main",
