@@ -32,24 +32,26 @@ TEST_CASE("a warm parent has only modules of its job, and libraries in the job's
     module_list job{"pandas", "numpy", "gevent", "os", "xml.dom"};
     std::ranges::shuffle(job, random);
     job.resize(random() % 6);
-    const auto parent = choose_parent_modules(job, existing);
+    const auto parent = choose_parent_modules(job, {}, existing);
     for (const auto& module : parent)
       REQUIRE(std::ranges::count(job, module) == 1);
     auto first = libraries_in(job);
     REQUIRE(first.empty() == libraries_in(parent).empty());
     first.resize(libraries_in(parent).size());
     REQUIRE(first == libraries_in(parent));
-    existing.push_back(random() % 4 == 0 ? larger_parent_modules(job, parent) : parent);
+    existing.push_back(random() % 4 == 0 ? larger_parent_modules(job, parent, existing) : parent);
   }
 }
 
 TEST_CASE("jobs share the libraries that they import first") {
   const module_list job{"csv", "pandas", "yaml"};
   const module_list pandas{"pandas"};
-  CHECK(choose_parent_modules(job, {{"pandas", "duckdb"}, {"yaml"}}) == pandas);
-  CHECK(choose_parent_modules(job, {pandas, job, libraries_in(job)}) == job);
-  CHECK(larger_parent_modules(job, pandas) == libraries_in(job));
-  CHECK(larger_parent_modules(job, libraries_in(job)) == job);
+  CHECK(choose_parent_modules(job, {}, {{"pandas", "duckdb"}, {"yaml"}}) == pandas);
+  CHECK(choose_parent_modules(job, {}, {pandas, job, libraries_in(job)}) == job);
+  CHECK(choose_parent_modules(job, {pandas}, {pandas, job}) == pandas);
+  CHECK(larger_parent_modules(job, pandas, {pandas}) == libraries_in(job));
+  CHECK(larger_parent_modules({"pandas", "yaml", "six"}, pandas, {job}) == libraries_in(job));
+  CHECK(larger_parent_modules(job, libraries_in(job), {}) == job);
 }
 
 TEST_CASE("slow or frequent imports get a parent, and rare fast ones do not") {

@@ -43,6 +43,9 @@ public:
 
   bool has(const std::string& key) const;
 
+  /// Of the parents without a session whose keys start with `family`.
+  std::vector<module_list> modules_of(const std::string& family) const;
+
   /// Prefers the claim's session. Takes the parent of another one only for lack of capacity.
   std::optional<idle_parent> take(const warm_claim& claim);
 

@@ -26,6 +26,40 @@ bool is_library_module(const std::string& module) {
          == std::string_view::npos;
 }
 
+std::pair<std::size_t, std::size_t> size_of_parent(const module_list& parent) {
+  return {libraries_in(parent).size(), parent.size()};
+}
+
+const module_list* largest_fitting_parent(const module_list& job,
+                                          const std::vector<module_list>& parents) {
+  const auto libraries = libraries_in(job);
+  const auto is_imported = [&](const auto& module) { return std::ranges::count(job, module) != 0; };
+  const module_list* best = nullptr;
+  for (const auto& parent : parents) {
+    if (!std::ranges::all_of(parent, is_imported))
+      continue;
+    const auto own = libraries_in(parent);
+    if (own.empty() == libraries.empty() && std::ranges::mismatch(own, libraries).in1 == own.end()
+        && (best == nullptr || size_of_parent(parent) > size_of_parent(*best)))
+      best = &parent;
+  }
+  return best;
+}
+
+/// The longest common prefix with a parent if it has more than `count` libraries, or else all.
+module_list shared_libraries(module_list libraries, const std::vector<module_list>& parents,
+                             std::size_t count) {
+  std::size_t longest = 0;
+  for (const auto& parent : parents) {
+    const auto own = libraries_in(parent);
+    const auto end = std::ranges::mismatch(own, libraries).in1;
+    longest = std::max(longest, static_cast<std::size_t>(end - own.begin()));
+  }
+  if (longest > count)
+    libraries.resize(longest);
+  return libraries;
+}
+
 } // namespace
 
 module_list libraries_in(const module_list& modules) {
@@ -34,33 +68,23 @@ module_list libraries_in(const module_list& modules) {
   return libraries;
 }
 
-module_list choose_parent_modules(const module_list& job,
-                                  const std::vector<module_list>& existing) {
-  auto libraries = libraries_in(job);
-  const auto is_imported = [&](const auto& module) { return std::ranges::count(job, module) != 0; };
-  module_list best;
-  std::size_t best_shared = 0;
-  for (const auto& parent : existing) {
-    auto shared = libraries_in(parent);
-    const auto end = std::ranges::mismatch(shared, libraries).in1;
-    const auto fits = end == shared.end() && std::ranges::all_of(parent, is_imported);
-    shared.erase(end, shared.end());
-    const auto& candidate = fits ? parent : shared;
-    if (std::pair{shared.size(), candidate.size()} > std::pair{best_shared, best.size()}) {
-      best_shared = shared.size();
-      best = candidate;
-    }
-  }
-  return best_shared == 0 && !libraries.empty() ? libraries : best;
+module_list choose_parent_modules(const module_list& job, const std::vector<module_list>& idle,
+                                  const std::vector<module_list>& known) {
+  for (const auto* parents : {&idle, &known})
+    if (const auto* parent = largest_fitting_parent(job, *parents))
+      return *parent;
+  return shared_libraries(libraries_in(job), known, 0);
 }
 
-module_list larger_parent_modules(const module_list& job, const module_list& parent) {
+module_list larger_parent_modules(const module_list& job, const module_list& parent,
+                                  const std::vector<module_list>& known) {
   const auto libraries = libraries_in(job);
-  return libraries == libraries_in(parent) ? job : libraries;
+  const auto count = libraries_in(parent).size();
+  return libraries.size() == count ? job : shared_libraries(libraries, known, count);
 }
 
 bool import_costs::add(const std::string& parent_key, std::int64_t import_us, std::int64_t now_ms) {
-  constexpr std::int64_t slow_import_us = 200'000;
+  constexpr std::int64_t slow_import_us = 300'000;
   constexpr std::int64_t sum_max_us = 1'000'000;
   constexpr std::int64_t decay_us_per_ms = 2;
   constexpr std::size_t sums_max = 1024;

@@ -14,13 +14,16 @@ using module_list = std::vector<std::string>;
 /// Without the modules of the standard library whose import has no effect on others.
 module_list libraries_in(const module_list& modules);
 
-/// One of the `existing` parents, or a new one that has more of the job's libraries.
-module_list choose_parent_modules(const module_list& job, const std::vector<module_list>& existing);
+/// The largest parent that fits: an `idle` one, or else a `known` one. Otherwise a new one, which
+/// can also serve the jobs of a known parent that starts with the same libraries.
+module_list choose_parent_modules(const module_list& job, const std::vector<module_list>& idle,
+                                  const std::vector<module_list>& known);
 
 /// The parent to start if jobs spend too much time on the modules that `parent` lacks.
-module_list larger_parent_modules(const module_list& job, const module_list& parent);
+module_list larger_parent_modules(const module_list& job, const module_list& parent,
+                                  const std::vector<module_list>& known);
 
-/// Sums the import time that each parent which does not exist yet would have saved.
+/// Sums the import time that a further parent of each key would have saved.
 class import_costs {
 public:
   /// Whether starting that parent pays: one import is slow, or fast ones are frequent.

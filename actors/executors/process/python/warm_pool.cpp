@@ -64,7 +64,8 @@ warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
   if (const auto* waiting = idle_.find_session(made.session))
     warm.parent_modules = waiting->claim.parent_modules;
   else if (warm.parent_modules.empty())
-    warm.parent_modules = choose_parent_modules(job.preload, recipes_.modules_of(family));
+    warm.parent_modules = choose_parent_modules(job.preload, idle_.modules_of(family),
+                                                recipes_.modules_of(family));
   made.parent_modules = warm.parent_modules;
   made.key = recipe_key(family, warm.parent_modules);
   auto* recipe = recipes_.find(made.key);
@@ -120,17 +121,24 @@ void warm_pool::plan_larger_parent(const warm_claim& claim, std::int64_t import_
   if (smaller == nullptr)
     return;
   const auto now = warm_clock_ms();
-  auto modules = larger_parent_modules(claim.job_modules, claim.parent_modules);
+  auto modules = larger_parent_modules(claim.job_modules, claim.parent_modules,
+                                       recipes_.modules_of(smaller->family));
   const auto key = recipe_key(smaller->family, modules);
-  if (recipes_.find(key) != nullptr || !import_costs_.add(key, import_us, now))
+  if (key == claim.key || (startup_ && key == startup_key_)
+      || !import_costs_.add(key, import_us, now))
     return;
+  tidy_ms_ = now;
+  // Its parents were busy, so the jobs need one more.
+  if (auto* known = recipes_.find(key)) {
+    known->start_ms = known->used_ms = now;
+    return;
+  }
   auto& larger = recipes_.add(key, {.family = smaller->family,
                                     .order = smaller->order,
                                     .used_ms = now,
                                     .start_ms = now,
                                     .is_planned = true});
   larger.order.warm->parent_modules = std::move(modules);
-  tidy_ms_ = now;
 }
 
 void warm_pool::tidy() {
@@ -174,10 +182,11 @@ void warm_pool::finish_startup() {
   auto startup = *std::exchange(startup_, std::nullopt);
   (void)remove_tree(startup.directory);
   if (const auto* recipe = recipes_.find(startup_key_); recipe && startup.state)
-    return add_idle({.process = std::move(startup.process),
-                     .claim = {.key = startup_key_},
-                     .state = *startup.state,
-                     .used_ms = recipe->used_ms});
+    return add_idle(
+      {.process = std::move(startup.process),
+       .claim = {.key = startup_key_, .parent_modules = recipe->order.warm->parent_modules},
+       .state = *startup.state,
+       .used_ms = recipe->used_ms});
   supervisors_.expect_exit(startup.process.pid);
   recipes_.remove(startup_key_);
 }
