@@ -3,7 +3,6 @@
 import datetime as dt
 import functools
 import gzip
-import itertools
 import json
 import os
 import pathlib
@@ -18,95 +17,13 @@ import harness
 import pytest
 from harness import BIN, ROOT, Node, eventually
 from isolation_harness import definition, need_cgroup, need_namespaces
+from python_harness import MODES, NUMBERS, SECRETS, WORD, Run, bundle, call, code, is_running, sandboxed, server  # noqa: F401
 
-NUMBERS = itertools.count()
-UNFINISHED = ("CREATED", "IN_PROGRESS")
-WORD = "horse-battery-staple"
-SECRETS = {"WORD": {"secret": "db"}, "FILE": {"secret": "db", "as": "file"}}
-MODES = pytest.mark.parametrize("mode", ["node", "sandboxed"])
-
-
-@pytest.fixture(scope="module")
-def code():
-    """A directory with warm_jobs.py that every user can read. It is in /tmp, which a warm sandbox replaces for each job."""
-    with tempfile.TemporaryDirectory(dir="/tmp") as name:
-        os.chmod(name, 0o777)
-        os.chmod(shutil.copy(pathlib.Path(__file__).with_name("warm_jobs.py"), name), 0o644)
-        yield pathlib.Path(name)
-
-
-@pytest.fixture(scope="module")
-def sandboxed(tmp_path_factory, code):
-    need_namespaces()
-    started = Node(tmp_path_factory.mktemp("sandboxed"), "--run-as", "ana=41001", "--sandbox-write", code, "--podman", "none")
-    yield started
-    started.stop()
-
-
-@pytest.fixture
-def server(request, mode):
-    return request.getfixturevalue(mode)
-
-
-@pytest.fixture
-def call(code):
-    """`call("echo", {"x": 1}, timeout=5)` is a job that calls that function of warm_jobs.py."""
-    def job(function, args=None, python=None, **keys):
-        settings = {"function": f"warm_jobs:{function}", **({"args": args} if args else {}), **(python or {})}
-        return {"python": settings, "env": {"PYTHONPATH": str(code)}, "retry": {"errors": 0, "platform": 0},
-                "failure_mode": "IGNORE_FAILURE"} | keys
-
-    return job
-
-
-class Run:
-    """Starts a workflow whose jobs s0, s1, ... run one after another."""
-
-    def __init__(self, node, *jobs, name=None):
-        self.node = node
-        self.name = name or f"p{next(NUMBERS)}"
-        node.ok("PUT", "/secrets?name=db", {"value": WORD})
-        steps = [{"id": f"s{index}", "label": f"s{index}", **job} for index, job in enumerate(jobs)]
-        for step, following in itertools.pairwise(steps):
-            step["transition"] = [following["id"]]
-        node.push(definition(self.name, [{"job": step} for step in steps]))
-        started = node.ok("POST", f"/workflows/{self.name}/versions/active/actions/start", {"initiator": {"type": "manual"}})
-        self.instance = started["workflow_instance_id"]
-        self.path = f"/workflows/{self.name}/instances/{self.instance}/runs/1"
-
-    def wait(self):
-        eventually(lambda: self.node.get(self.path + "/status?wait_ms=5000")["status"] not in UNFINISHED, 120)
-        return self
-
-    def attempt(self, index=0):
-        return self.node.get(f"{self.path}/steps/s{index}/attempts/latest")
-
-    def status(self, index=0):
-        return self.attempt(index)["runtime_state"]["status"]
-
-    def timeline(self, index=0):
-        return "\n".join(event.get("message", "") for event in self.attempt(index)["timeline"])
-
-    def log(self, index=0, stream="stdout"):
-        response = self.node.call("GET", f"{self.path}/steps/s{index}/attempts/latest/logs?stream={stream}")
-        return response.json["text"] if response.status == 200 else ""
-
-    def shown(self, index=0):
-        """What the job has printed; waits for it."""
-        eventually(lambda: self.log(index).endswith("\n") or self.node.get(self.path + "/status")["status"] not in UNFINISHED)
-        assert self.log(index), self.timeline(index) + self.log(index, "stderr")
-        return json.loads(self.log(index))
-
-
-def is_running(pid):
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
-    except OSError:
-        return False
+# ruff: noqa: F811
 
 
 @MODES
-def test_jobs_of_a_workflow_share_a_parent_and_look_like_cold_jobs(server, call):
+def test_jobs_of_an_owner_share_a_parent_and_look_like_cold_jobs(server, call):
     args = {"n": 3, "names": ["a", "b"], "where": "${workflow_id}"}
     preload = {"preload": ["colorsys", "no_such_module"]}
     run = Run(server, call("echo", args, preload), call("echo", args, preload), call("echo", args, preload | {"warm": False})).wait()
@@ -115,7 +32,7 @@ def test_jobs_of_a_workflow_share_a_parent_and_look_like_cold_jobs(server, call)
     assert second == first | {"label": "s1", "step_id": "s1"}
     assert (first["is_warm"], first["preloaded"], first["home"]) == (True, True, True)
     assert cold == first | {"label": "s2", "step_id": "s2", "is_warm": False, "preloaded": False, "parent": cold["parent"]}
-    assert Run(server, call("echo", args, preload)).shown()["parent"] != first["parent"]
+    assert Run(server, call("echo", args, preload)).wait().shown()["parent"] == first["parent"]
 
 
 REMEMBERS = "import os\nDIRECTORY = os.getcwd()\nREAL_DIRECTORY = os.readlink('/proc/self/cwd')\nopen('litter', 'w').close()\n"
@@ -189,6 +106,9 @@ def test_a_server_that_is_not_root_also_reuses_a_sandbox(monkeypatch, call, code
             node = Node(pathlib.Path(name), "--sandbox", "on", "--sandbox-read", code, "--podman", "none")
         try:
             check_that_nothing_is_inherited(node, call, is_sandboxed=True)
+            jobs = [call("evaluate", {"expression": "os.listdir('/step/bundle')"}, bundle=bundle(node, {file: ""})) for file in "ab"]
+            first, second = map(Run(node, *jobs).wait().shown, (0, 1))
+            assert (first["value"], second["value"], first["parent"]) == (["a"], ["b"], second["parent"])
         finally:
             node.stop()
 
@@ -303,7 +223,7 @@ def test_a_memory_limit_applies_to_each_job(sandboxed, call):
 
 def test_a_job_outlives_the_server_and_idle_parents_do_not(start_node, call, tmp_path):
     node = start_node()
-    idle = Run(node, call("echo")).wait().shown()["parent"][0]
+    idle = Run(node, call("echo"), owner="bo").wait().shown()["parent"][0]
     run = Run(node, call("echo"), call("wait", {"until": str(tmp_path / "go")}))
     busy = run.shown(1)["parent"][0]
     node.stop(signal.SIGKILL)
@@ -318,7 +238,7 @@ def test_a_job_outlives_the_server_and_idle_parents_do_not(start_node, call, tmp
 
 def test_idle_parents_are_bounded_in_number_and_time(start_node, call):
     node = start_node("--warm-processes", 1)
-    first, second = (Run(node, call("echo")).wait().shown()["parent"][0] for _ in range(2))
+    first, second = (Run(node, call("echo"), owner=owner).wait().shown()["parent"][0] for owner in ("ana", "bo"))
     eventually(lambda: not is_running(first))
     assert is_running(second)
     parent = Run(start_node("--warm-idle-timeout", "1s"), call("echo")).wait().shown()["parent"][0]

@@ -1,4 +1,4 @@
-"""The functions that test_python_steps.py runs as Python steps. Each prints what the test looks at."""
+"""The functions that python_harness.py runs as Python steps. Each prints what the test looks at."""
 
 import atexit
 import contextlib
@@ -15,6 +15,7 @@ import threading
 import time
 
 OPEN_FILES = []
+STATE = {}
 
 
 def show(**facts):
@@ -29,6 +30,13 @@ def echo(**args):
     show(step_id=tutti.current().step_id, args=args, label=os.environ["label"],  # noqa: SIM112
          preloaded="colorsys" in sys.modules, stdin=sys.stdin.read(),
          home=os.path.samefile(os.environ["HOME"], "."), descriptors=len(os.listdir("/proc/self/fd")))
+
+
+def evaluate(expression="None", statements=""):
+    """`calls` counts the steps that this interpreter has run."""
+    STATE["calls"] = STATE.get("calls", 0) + 1
+    exec(statements, globals())
+    show(calls=STATE["calls"], pid=os.getpid(), value=eval(expression))
 
 
 def dates():

@@ -1,0 +1,107 @@
+"""With `reuse`, the steps of a run share an interpreter, and nothing else."""
+
+import json
+
+import pytest
+from harness import eventually
+from isolation_harness import definition, need_cgroup
+from python_harness import MODES, SECRETS, Run, bundle, call, code, is_running, sandboxed, server  # noqa: F401
+
+# ruff: noqa: F811
+
+REUSE = {"reuse": True}
+
+
+@pytest.fixture
+def step(call):
+    return lambda statements="pass", expression="None", **keys: call("evaluate", {"statements": statements, "expression": expression}, REUSE, **keys)
+
+
+def calls(run, *indexes):
+    return [run.shown(index)["calls"] for index in indexes]
+
+
+@MODES
+def test_each_attempt_has_the_process_state_of_a_new_interpreter(server, step):
+    files = {"flow.py": "import os\nos.environ['AT_IMPORT'] = 'x'\n", "late.py": ""}
+    keys = {"bundle": bundle(server, files), "secrets": SECRETS}
+    leave = step("import flow; [path.touch() for path in places()]; os.environ.update(TRACE='x', LANG='x'); os.umask(0o777); os.chdir('/')",
+                 only_first="x", **keys)
+    look = step("import flow, late, tutti; print(os.environ['WORD'], open(os.environ['FILE']).read(), file=sys.stderr)",
+                "[sorted(os.environ), os.environ['LANG'], os.umask(0o22), [path.exists() for path in places()],"
+                " os.path.samefile('.', os.environ['HOME']),"
+                " tutti.current().step_id == os.environ['label'], sys.path, subprocess.getoutput('printenv TRACE AT_IMPORT')]", **keys)
+    cold = look | {"python": look["python"] | {"reuse": False, "warm": False}}
+    run = Run(server, leave, look, cold).wait()
+    assert calls(run, 0, 1, 2) == [1, 2, 1]
+    assert run.shown(1)["value"] == run.shown(2)["value"]
+    assert run.log(1, "stderr") == "*** ***\n"
+
+
+def test_other_runs_other_secrets_and_steps_without_reuse_get_other_interpreters(node, step, call):
+    run = Run(node, step(secrets=SECRETS), step(), call("evaluate"), step(secrets=SECRETS), step()).wait()
+    assert calls(run, 0, 1, 2, 3, 4) == [1, 1, 1, 2, 2]
+    eventually(lambda: not any(is_running(run.shown(index)["pid"]) for index in (3, 4)), 20)
+
+
+def test_the_iterations_of_nested_loops_belong_to_their_run(node, step):
+    inner = {"foreach": {"id": "inner", "concurrency": 1, "loop_params": {"j": [1, 2]}, "jobs": [{"job": {"id": "a", **step()}}]}}
+    jobs = [{"job": {"id": "first", "transition": ["outer"], **step()}},
+            {"foreach": {"id": "outer", "concurrency": 1, "loop_params": {"i": [1, 2]}, "jobs": [inner]}}]
+    for instance in (1, 2):
+        node.run(definition("loops", jobs))
+        assert json.loads(node.tutti("logs", f"loops/{instance}/outer[2]/inner[2]/a", "-o", "text").stdout)["calls"] == 5
+
+
+@MODES
+def test_the_interpreter_of_a_run_exits_before_its_parent_serves_another(server, start_node, step, code, mode):
+    node = start_node(*server.options, "--warm-processes", 1)
+    litter = "os.path.isdir('/step') and open('/dev/shm/trace', 'w')"
+    first = Run(node, step(f"atexit.register(lambda: (open('{code}/exited-{mode}', 'w'), {litter}))"),
+                {"type": "Shell", "command": "false", "retry": {"errors": 0}}, step()).wait().shown()
+    second = Run(node, step(expression=f"[os.path.exists('{code}/exited-{mode}'), any(path.exists() for path in places())]")).wait().shown()
+    assert (second["parent"], second["calls"], second["value"]) == (first["parent"], 1, [True, False])
+
+
+@pytest.mark.parametrize(("statements", "logged"), [
+    ("1 / 0", "ZeroDivisionError"), ("os._exit(3)", ""), ("subprocess.Popen(['sleep', '600'])", "has left a process"),
+    ("threading.Thread(target=threading.main_thread().join).start()", "has left a thread"), ("sys.stderr = open('.log', 'w')", "redirected")])
+def test_a_failure_or_a_leftover_discards_the_interpreter(node, step, statements, logged):
+    run = Run(node, step(), step(statements), step(), step()).wait()
+    assert calls(run, 0, 2, 3) == [1, 1, 2]
+    assert logged in run.log(1, "stderr")
+
+
+def test_an_interpreter_that_dies_between_steps_is_replaced(node, step, tmp_path):
+    kill = {"type": "Shell", "working_dir": str(tmp_path),
+            "command": "xargs kill -9 <pid; until xargs -I@ grep -q zombie /proc/@/status <pid; do sleep 0.02; done"}
+    run = Run(node, step(f"file = open('{tmp_path}/pid', 'w'); file.write(str(os.getpid()))"), kill, step()).wait()
+    assert (run.status(1), calls(run, 0, 2)) == ("SUCCEEDED", [1, 1])
+
+
+@MODES
+def test_a_stop_unwinds_the_step_that_is_running(server, step):
+    run = Run(server, step(), step("try:\n show(**STATE); time.sleep(600)\nfinally:\n print('cleaned', file=sys.stderr)"), step())
+    assert calls(run, 1) == [2]
+    server.tutti("stop", run.name, 1)
+    assert (run.wait().status(1), run.log(1, "stderr")) == ("STOPPED", "cleaned\n")
+
+
+def test_a_timeout_ends_the_interpreter(node, step):
+    run = Run(node, step(), step("time.sleep(600)", timeout="1s")).wait()
+    assert run.status(1) == "TIMED_OUT"
+    eventually(lambda: not is_running(run.shown(0)["pid"]))
+
+
+def test_a_memory_limit_includes_what_earlier_steps_have_kept(sandboxed, step):
+    need_cgroup("memory")
+    run = Run(sandboxed, *[step("STATE[len(STATE)] = b'x' * (60 << 20)", sandbox={"memory_mb": 110})] * 3).wait()
+    assert "killed for memory" in run.timeline(1)
+    assert calls(run, 0, 2) == [1, 1]
+
+
+def test_reuse_is_never_ignored_silently(node, start_node, step, call):
+    for job in (call("echo", python=REUSE | {"warm": False}), step(type="Python", kubernetes={"image": "python"})):
+        assert "remove python.reuse" in node.tutti("push", node.file(definition("cold", [{"job": {"id": "a", **job}}])), code=None).stderr
+    assert "reuse has no effect" in Run(start_node("--warm-processes", 0), step()).wait().log(0, "stderr")
+    assert "warm-memory" in Run(start_node("--warm-memory", "1MB"), step(), step()).wait().log(0, "stderr")

@@ -1,0 +1,142 @@
+"""Workflows share warm parents, and each still gets the result of a new interpreter."""
+
+import pytest
+from harness import ROOT, eventually
+from python_harness import MODES, NUMBERS, SECRETS, Run, bundle, call, code, is_running, metric, sandboxed, server  # noqa: F401
+
+# ruff: noqa: F811
+
+LIBRARIES = {
+    "base": "import os\nVALUE = [os.environ.get('MODE'), os.getenv('flavor')]\ntry:\n    import extra\n    VALUE.append(extra.VALUE)\n"
+            "except ImportError:\n    pass\n",
+    "patcher": "import base\nbase.VALUE.append('patched')\nVALUE = 1\n",
+    "setter": "import os\nVALUE = os.environ['MODE'] = 'set'\n",
+    "user": "import inner\nVALUE = inner.VALUE\n",
+    "inner": "VALUE = 'installed'\n",
+}
+SHADOWS = [{"inner.py": "VALUE = 'own'"}, {"src/extra/__init__.py": "VALUE = 'own'"}, {"base.py": "VALUE = ['own']"}, {"inner/data.txt": ""},
+           {".tutti/import-paths": "lib\n", "lib/user.py": "VALUE = 'own'"}]
+
+
+def compare_with_cold(server, call, code, cases):
+    """Returns the parents of the cases that have started warm."""
+    for name, text in LIBRARIES.items():
+        if not (code / f"{name}.py").exists():
+            (code / f"{name}.py").write_text(text)
+    parents = []
+    for number, (libraries, files, params) in enumerate(cases):
+        flow = f"import os, {', '.join(libraries)}\nVALUE = [{number}, os.getenv('MODE'), {', '.join(f'{name}.VALUE' for name in libraries)}]\n"
+        keys = {"bundle": bundle(server, files | {"flow.py": flow}), **params}
+        args = {"expression": "__import__('flow').VALUE"}
+        run = Run(server, *(call("evaluate", args, {"preload": libraries, "warm": warm}, **keys) for warm in (True, False))).wait()
+        assert run.shown(0)["value"] == run.shown(1)["value"], (libraries, files, params)
+        if run.shown(0)["is_warm"]:
+            parents.append(tuple(run.shown(0)["parent"]))
+        else:
+            assert "starts a new interpreter, because" in run.log(0, "stderr")
+    return parents
+
+
+def test_the_libraries_of_one_workflow_do_not_change_the_result_of_another(node, call, code):
+    lists = [["base", "patcher"], ["base"], ["base", "setter"], ["setter", "base"], ["base", "user"]]
+    parents = compare_with_cold(node, call, code, [(libraries, {}, {}) for libraries in lists])
+    assert (len(parents), len(set(parents))) == (5, 3)
+
+
+def test_bundles_and_parameters_affect_imports_as_in_a_new_interpreter(node, call, code):
+    cases = [(["user", "base"], files, {}) for files in SHADOWS] + [(["user", "base"], {}, {"flavor": "x"})]
+    assert len(compare_with_cold(node, call, code, cases)) == 2
+
+
+@MODES
+def test_a_job_sees_only_its_own_bundle(server, call, mode):
+    expression = "[sorted(os.listdir(top)), bool(os.statvfs(top).f_flag & os.ST_RDONLY)] if os.path.exists(top) else None"
+    args = {"statements": "top = os.getenv('TUTTI_BUNDLE', '/step/bundle')", "expression": expression}
+    job = call("evaluate", args)
+    job["env"] |= {"XDG_CACHE_HOME": "/nowhere"}  # Otherwise only the steps with a bundle get a cache directory.
+    keys = [{"bundle": bundle(server, {"a": ""})}, {"bundle": bundle(server, {"b": ""})}, {}]
+    shown = [Run(server, job | one).wait().shown() for one in keys]
+    assert [one["value"] for one in shown] == [[["a"], mode == "sandboxed"], [["b"], mode == "sandboxed"], None]
+    assert shown[0]["parent"] == shown[1]["parent"] == shown[2]["parent"]
+
+
+def test_owners_share_no_parent(node, call):
+    assert Run(node, call("echo")).wait().shown()["parent"] != Run(node, call("echo"), owner="bo").wait().shown()["parent"]
+
+
+@pytest.mark.parametrize("change", ["edit", "upgrade", "install"])
+def test_the_next_job_gets_a_library_that_has_changed(node, call, tmp_path, change):
+    directory = tmp_path / ("code" if change == "edit" else "site-packages")
+    (directory / "changing").mkdir(parents=True)
+    (directory / "changing/__init__.py").write_text("try:\n    from optional import VALUE\nexcept ImportError:\n    VALUE = 1\n")
+    job = call("evaluate", {"expression": "__import__('changing').VALUE"}, {"preload": ["changing"]})
+    job["env"]["PYTHONPATH"] += f":{directory}"
+    assert Run(node, job).wait().shown()["value"] == 1
+    (directory / ("optional.py" if change == "install" else "changing/__init__.py")).write_text("VALUE = 2")
+    if change == "upgrade":
+        (directory / "changing-2.dist-info").mkdir()
+    run = Run(node, job, job).wait()
+    assert [(run.shown(index)["value"], run.shown(index)["is_warm"]) for index in (0, 1)] == [(2, False), (2, True)]
+
+
+@pytest.mark.parametrize(("library", "repeats"), [
+    ("import random, numpy.random as np\n"
+     "ALL = [random, random.Random(), np, np.default_rng(), np.RandomState(), random.Random(1), np.default_rng(1)]",
+     [False] * 5 + [True] * 2),
+    ("import random\nrandom.seed(1)\nALL = [random]", [True]),
+    ("import numpy.random as np\nnp.seed(1)\nALL = [np]", [True])], ids=["own", "global", "numpy"])
+def test_only_generators_with_a_seed_repeat_their_numbers(node, call, code, library, repeats):
+    name = f"generators{next(NUMBERS)}"
+    (code / f"{name}.py").write_text(library)
+    job = call("evaluate", {"expression": f"[one.random() for one in __import__('{name}').ALL]"}, {"preload": [name]},
+               interpreter=str(ROOT / "build/python/bin/python"))
+    run = Run(node, job, job).wait()
+    assert [a == b for a, b in zip(run.shown(0)["value"], run.shown(1)["value"], strict=True)] == repeats
+    assert run.shown(1)["is_warm"] == (len(repeats) > 1)
+
+
+def test_a_library_that_reads_the_date_is_imported_again(node, call, code, tmp_path):
+    (code / "dated.py").write_text("import datetime, os, time\nreal = time.time\n"
+                                   f"time.time = lambda: real() + 86400 * os.path.exists('{tmp_path}/tomorrow')\nDAY = datetime.date.today()\n")
+    job = call("evaluate", {"expression": "str(__import__('dated').DAY)"}, {"preload": ["dated"]})
+    today = Run(node, job).wait().shown()["value"]
+    (tmp_path / "tomorrow").touch()
+    assert Run(node, job).wait().shown()["value"] > today
+
+
+def test_a_slow_import_gets_a_parent_of_its_own(start_node, call, code):
+    (code / "heavy.py").write_text("import os, time\nPID, end = os.getpid(), time.process_time() + 0.35\n"
+                                   "while time.process_time() < end:\n    pass\n")
+    node = start_node()
+    job = call("evaluate", {"expression": "sys.modules['heavy'].PID == os.getppid()"}, {"preload": ["absent", "heavy"]})
+    assert not Run(node, call("echo", python={"preload": ["absent"]}), job).wait().shown(1)["value"]
+    eventually(lambda: metric(node, "tutti_warm_interpreters") == 2)
+    assert Run(node, job).wait().shown()["value"]
+
+
+def test_idle_parents_stay_within_their_memory(start_node, call, code):
+    (code / "large.py").write_text("DATA = b'x' * (60 << 20)")
+    node = start_node("--warm-memory", "140MB")
+    first, second = (Run(node, call("echo", python={"preload": ["large"]}), owner=owner).wait().shown()["parent"][0] for owner in ("ana", "bo"))
+    eventually(lambda: not is_running(first))
+    assert is_running(second)
+    eventually(lambda: 60 << 20 < metric(node, "tutti_warm_memory_bytes") < 140 << 20)
+
+
+@MODES
+def test_a_restarted_node_starts_its_parents_before_their_jobs(server, start_node, call, code):
+    (code / "loud.py").write_text("import sys\nprint('imported', file=sys.stderr)")
+    node = start_node(*server.options)
+    job = call("echo", python={"preload": ["loud"]}, bundle=bundle(node, {"a": ""}), secrets=SECRETS, color="crimson")
+    assert Run(node, job).wait().log(0, "stderr") == "imported\n"
+    node.stop()
+    (recipe,) = (node.data / "warm").iterdir()
+    assert not any(word in recipe.read_text() for word in ("crimson", "horse"))
+    recipe.with_name("damaged").write_text(recipe.read_text()[:-9])
+    node = start_node(*server.options, folder=node.folder)
+    eventually(lambda: metric(node, "tutti_warm_interpreters") == 1)
+    run = Run(node, job).wait()
+    assert (run.shown()["is_warm"], run.shown()["home"], run.log(0, "stderr")) == (True, True, "")
+    node.stop()
+    start_node(*server.options, "--sandbox-hide", code / "loud.py", folder=node.folder)
+    assert not list((node.data / "warm").iterdir())
