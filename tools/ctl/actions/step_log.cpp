@@ -1,6 +1,7 @@
 #include "tools/ctl/actions/step_log.hpp"
 
 #include "tools/ctl/api/follow.hpp"
+#include "tools/ctl/api/request_pacer.hpp"
 #include "tools/ctl/exit_code.hpp"
 #include "tools/ctl/output/progress.hpp"
 #include "tools/ctl/output/statuses.hpp"
@@ -9,7 +10,6 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
-#include <thread>
 #include <utility>
 
 namespace tutti::ctl {
@@ -19,7 +19,6 @@ namespace {
 using steady = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds patience{60};
-constexpr std::chrono::milliseconds retry_pause{500};
 constexpr std::int64_t piece_max = 65'536;
 constexpr std::int64_t wait_ms = 500;
 
@@ -171,12 +170,12 @@ status follow_logs(const server_link& link, const run_name& run,
       deadline = steady::now() + patience;
     return ok;
   };
+  request_pacer pacer{std::chrono::milliseconds{wait_ms}};
   for (std::size_t turn = 0;
        !std::ranges::all_of(printers, complete) && std::ranges::none_of(printers, broken); ++turn) {
     auto& awaited = printers[turn % printers.size()];
-    const auto start = steady::now();
     auto done = awaited.read_piece(link, run, turn > 0);
-    const auto is_quiet = turn > 0 && awaited.lines.empty();
+    const auto is_quiet = awaited.lines.empty();
     for (auto& x : printers)
       x.has_more = !x.complete;
     if (done)
@@ -185,7 +184,7 @@ status follow_logs(const server_link& link, const run_name& run,
       return done;
     // A server that does not wait must not be asked in a tight loop.
     if (!done || (is_quiet && !std::ranges::all_of(printers, complete)))
-      std::this_thread::sleep_until(start + (done ? std::chrono::milliseconds{50} : retry_pause));
+      pacer.wait_for_turn();
   }
   return unit{};
 }
