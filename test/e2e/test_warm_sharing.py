@@ -95,13 +95,36 @@ def test_only_generators_with_a_seed_repeat_their_numbers(node, call, code, libr
     assert run.shown(1)["is_warm"] == (len(repeats) > 1)
 
 
-def test_a_library_that_reads_the_date_is_imported_again(node, call, code, tmp_path):
-    (code / "dated.py").write_text("import datetime, os, time\nreal = time.time\n"
-                                   f"time.time = lambda: real() + 86400 * os.path.exists('{tmp_path}/tomorrow')\nDAY = datetime.date.today()\n")
-    job = call("evaluate", {"expression": "str(__import__('dated').DAY)"}, {"preload": ["dated"]})
-    today = Run(node, job).wait().shown()["value"]
+@pytest.mark.parametrize(("expression", "reads_date"), [
+    ("datetime.date.today()", True), ("start()", True), ("time.strftime('%F')", True), ("time.gmtime().tm_mday", True),
+    ("time.strftime('%F', time.gmtime(0))", False)])
+def test_a_library_that_reads_the_date_is_imported_again(node, call, code, tmp_path, expression, reads_date):
+    name = f"dated{next(NUMBERS)}"
+    (code / f"{name}.py").write_text("import datetime, os, time\nreal = time.time\nstart = lambda: datetime.datetime.now()\n"
+                                     f"time.time = lambda: real() + 86400 * os.path.exists('{tmp_path}/tomorrow')\nDAY = {expression}\n")
+    job = call("echo", python={"preload": [name]})
+    assert Run(node, job).wait().shown()["is_warm"]
     (tmp_path / "tomorrow").touch()
-    assert Run(node, job).wait().shown()["value"] > today
+    assert Run(node, job).wait().shown()["is_warm"] != reads_date
+
+
+@MODES
+@pytest.mark.parametrize("opener", ["open", "pathlib.Path.open"])
+def test_a_library_is_imported_again_when_a_file_that_it_has_read_changes(server, call, code, opener):
+    name = f"configured{next(NUMBERS)}"
+    (settings := code / f"{name}-settings").write_text("old")
+    (code / f"{name}.py").write_text(f"import pathlib\nVALUE = {opener}(pathlib.Path('{settings}')).read()\nopen('own', 'w').close()\nopen('own')\n")
+    job = call("evaluate", {"expression": f"__import__('{name}').VALUE"}, {"preload": [name]})
+    assert Run(server, job, job).wait().shown(1)["is_warm"]
+    settings.write_text("new")
+    assert Run(server, job).wait().shown()["value"] == "new"
+
+
+def test_a_class_can_keep_the_built_in_functions_that_a_parent_observes(node, call, code):
+    (code / "accessor.py").write_text("import os, time\nclass Accessor:\n    getcwd, open, gmtime = os.getcwd, open, time.gmtime\n")
+    args = {"statements": "import accessor, pickle; kept = accessor.Accessor()",
+            "expression": "[kept.getcwd() == os.getcwd(), kept.open(os.devnull).read(), pickle.loads(pickle.dumps(kept.gmtime))(0).tm_year]"}
+    assert Run(node, call("evaluate", args, {"preload": ["accessor"]})).wait().shown()["value"] == [True, "", 1970]
 
 
 def test_a_slow_import_gets_a_parent_of_its_own(start_node, call, code):

@@ -2,25 +2,25 @@
 
 from __future__ import annotations
 
+import builtins
 import contextlib
+import io
 import os
 import sys
 import time
 from collections.abc import Iterable, Iterator
-from importlib.machinery import SourceFileLoader
-from types import CodeType
 from typing import Any
 
-from .preload import replaced
+from .clock import ClockReads
+from .paths import file_of, is_installed
+from .preload import observed, replaced
 
 # Python, the C library and numerical libraries read these without `os.environ`.
 _NATIVE_PREFIXES = (b"PYTHON", b"LD_", b"LC_", b"MALLOC_", b"OMP_", b"MKL_", b"OPENBLAS_", b"NPY_", b"ARROW_", b"POLARS_", b"CUDA_", b"OPENSSL_")
 _NATIVE_NAMES = (b"TZ", b"LANG")
 _METADATA_SUFFIXES = (".dist-info", ".egg-info")
-_CLOCK_NAMES = frozenset({"now", "utcnow", "today"})
-_CLOCK_AGE_SECONDS_MAX = 300
+_VOLATILE_DIRECTORIES = ("/proc/", "/sys/", "/dev/")
 _FULL_CHECK_INTERVAL_SECONDS = 10
-_CO_OPTIMIZED = 1
 
 
 class ImportInputs:
@@ -29,7 +29,9 @@ class ImportInputs:
         self._unshadowed = {*cold_modules, *sys.builtin_module_names}
         self._names: set[str] = set()
         self._variables = set(_NATIVE_NAMES)
-        self._reads_clock = False
+        self._clock = ClockReads()
+        self._data_files: dict[str, int] = {}
+        self._written_files: set[str] = set()
         self._started = time.time()
         self._checked = time.monotonic()
         self._listings: dict[str, set[str]] = {}
@@ -43,42 +45,49 @@ class ImportInputs:
 
     @contextlib.contextmanager
     def recording(self) -> Iterator[None]:
-        get_variable, get_code = type(os.environ).__getitem__, SourceFileLoader.get_code
+        get_variable = type(os.environ).__getitem__
 
         def read_variable(variables: Any, name: Any) -> Any:
             self._variables.add(variables.encodekey(name))
             return get_variable(variables, name)
 
-        def read_code(loader: SourceFileLoader, name: str) -> CodeType | None:
-            code = get_code(loader, name)
-            self._reads_clock = self._reads_clock or (code is not None and _may_read_clock(code))
-            return code
-
         sys.meta_path.insert(0, self)
-        with replaced(type(os.environ), "__getitem__", read_variable), replaced(SourceFileLoader, "get_code", read_code):
+        with (replaced(type(os.environ), "__getitem__", read_variable), observed(builtins, "open", self._record_open),
+              observed(io, "open", self._record_open), self._clock.recording()):
             yield
         sys.meta_path[:] = [finder for finder in sys.meta_path if finder is not self]
         self._names = {name for name in (*self._names, *sys.modules) if "." not in name} - self._unshadowed
 
+    def _record_open(self, file: Any, mode: str = "r", *args: Any, **kwargs: Any) -> None:
+        path = os.path.abspath(os.fsdecode(file))
+        # A file that the imports write is no input, and may not outlast the first job.
+        if mode.strip("bt") != "r" or (changed := _change_time(path)) / 1e9 > self._started:
+            self._written_files.add(path)
+        elif not path.startswith(_VOLATILE_DIRECTORIES):
+            self._data_files.setdefault(path, changed)
+
     def record_files(self, immutable: Iterable[str]) -> None:
         """The files below the `immutable` directories belong to the server."""
         skipped = tuple(f"{path}/" for path in immutable)
-        standard = os.path.dirname(os.__file__)
         for path in sys.path:
             if not f"{path}/".startswith(skipped):
                 self._directories[path] = _change_time(path)
                 self._listings[path] = self._relevant_entries(path)
         self._loose_files[sys.executable] = _change_time(sys.executable)
+        for path, changed in self._data_files.items():
+            # A missing file that exists by now is a cache.
+            if path not in self._written_files and not path.startswith(skipped) and (changed or not _change_time(path)):
+                (self._installed_files if is_installed(path) else self._loose_files)[path] = changed
         for module in list(sys.modules.values()):
-            if (path := _file_of(module)) and not path.startswith(skipped):
-                files = self._installed_files if "-packages/" in path or path.startswith(standard) else self._loose_files
+            if (path := file_of(module)) and not path.startswith(skipped):
+                files = self._installed_files if is_installed(path) else self._loose_files
                 changed = _change_time(path)
                 # A file that was replaced during the imports may have been read before.
                 files[path] = -1 if self._started < changed / 1e9 < time.time() else changed
 
     def have_changed(self) -> bool:
         """An installer also changes a directory of `sys.path`, so the many installed files need not be checked for each job."""
-        if self._reads_clock and not _is_recent(self._started):
+        if self._clock.are_outdated():
             return True
         changed = {path: now for path, before in self._directories.items() if (now := _change_time(path)) != before}
         if changed or time.monotonic() - self._checked > _FULL_CHECK_INTERVAL_SECONDS:
@@ -115,15 +124,7 @@ def _affects_imports(directory: str, entry: str) -> bool:
     if "." in entry:
         return entry.endswith((".py", ".pyc", ".so"))
     # A directory without `__init__` is imported only if no regular module has its name.
-    return os.path.isdir(path) and (not _file_of(sys.modules.get(entry)) or any(name.startswith("__init__.") for name in os.listdir(path)))
-
-
-def _file_of(module: object) -> str:
-    try:
-        path = object.__getattribute__(module, "__dict__").get("__file__")  # Does not load a lazy module.
-    except (AttributeError, TypeError):
-        return ""
-    return path if isinstance(path, str) else ""
+    return os.path.isdir(path) and (not file_of(sys.modules.get(entry)) or any(name.startswith("__init__.") for name in os.listdir(path)))
 
 
 def _change_time(path: str) -> int:
@@ -135,17 +136,3 @@ def _change_time(path: str) -> int:
 
 def _any_changed(files: dict[str, int]) -> bool:
     return any(_change_time(path) != before for path, before in files.items())
-
-
-def _may_read_clock(code: CodeType) -> bool:
-    """Whether the body of a module or of its classes has something like `date.today()`."""
-    inner = [constant for constant in code.co_consts if type(constant) is CodeType]
-    if (used := _CLOCK_NAMES.intersection(code.co_names)) and used - {function.co_name for function in inner}:
-        return True
-    return any(_may_read_clock(body) for body in inner if not body.co_flags & _CO_OPTIMIZED)
-
-
-def _is_recent(start: float) -> bool:
-    """The date and the hour of every time zone change at a quarter of an hour."""
-    now = time.time()
-    return now - start < _CLOCK_AGE_SECONDS_MAX and now // 900 == start // 900

@@ -1,4 +1,4 @@
-"""The directories of a bundle that Python imports from."""
+"""The directories that Python imports from."""
 
 from __future__ import annotations
 
@@ -15,6 +15,18 @@ def listed_directories(bundle: str | None) -> list[str]:
     if not bundle or not os.access(listing := f"{bundle}/.tutti/import-paths", os.F_OK):
         return []
     return [os.path.normpath(f"{bundle}/{line}") for line in read_bytes(listing).decode().splitlines()]
+
+
+def is_installed(path: str) -> bool:
+    return "-packages/" in path or path.startswith(os.path.dirname(os.__file__))
+
+
+def file_of(module: object) -> str:
+    try:
+        path = object.__getattribute__(module, "__dict__").get("__file__")  # Does not load a lazy module.
+    except (AttributeError, TypeError):
+        return ""
+    return path if isinstance(path, str) else ""
 
 
 def read_bytes(path: str) -> bytes:

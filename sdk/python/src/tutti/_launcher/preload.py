@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 
 _DIRECTORIES_MAX = 256
 
@@ -27,6 +29,39 @@ def replaced(owner: object, name: str, substitute: object) -> Iterator[None]:
     finally:
         if getattr(owner, name) is substitute:
             setattr(owner, name, original)
+
+
+class _Observed:
+    """A module may keep this substitute. Like a built-in function, it can be pickled, and does not become a method in a class."""
+
+    def __init__(self, function: Callable[..., Any], observer: Callable[..., None]) -> None:
+        functools.update_wrapper(self, function)
+        self._function = function
+        self.observer: Callable[..., None] | None = observer
+
+    def __call__(self, *args: Any, **kwargs: Any) -> Any:
+        if self.observer:
+            with contextlib.suppress(Exception):  # The function reports invalid arguments.
+                self.observer(*args, **kwargs)
+        return self._function(*args, **kwargs)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return functools.partial, (self._function,)
+
+    def __eq__(self, other: object) -> bool:
+        return self._function == other
+
+    def __hash__(self) -> int:
+        return hash(self._function)
+
+
+@contextlib.contextmanager
+def observed(owner: object, name: str, observer: Callable[..., None]) -> Iterator[None]:
+    """Passes the arguments of each call of a built-in function to `observer` first."""
+    substitute = _Observed(getattr(owner, name), observer)
+    with replaced(owner, name, substitute):
+        yield
+    substitute.observer = None
 
 
 @contextlib.contextmanager
@@ -55,7 +90,8 @@ def reported_directory(path: str) -> Iterator[None]:
         current = real_getcwd()
         return path if current == directory else current
 
-    with replaced(os, "getcwd", getcwd):
+    # The `pathlib` of Python 3.10 stores the function in a class.
+    with replaced(os, "getcwd", staticmethod(getcwd)):
         yield
     directory = None  # A module may have kept the function.
 
