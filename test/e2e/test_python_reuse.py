@@ -38,6 +38,46 @@ def test_each_attempt_has_the_process_state_of_a_new_interpreter(server, step):
     assert run.log(1, "stderr") == "*** ***\n"
 
 
+VISIT = "old = os.getcwd(); os.chdir('/usr'); os.chdir(old)"
+IN_WORK_DIR = "os.path.realpath({}).replace(os.path.realpath(os.environ['TUTTI_WORK_DIR']), '')"
+
+
+@pytest.mark.parametrize(("module", "first", "expression", "is_reused"), [
+    ("REGION = os.getenv('region')", "pass", "flow.REGION", False),
+    ("os.environ.setdefault('region', 'default')", "pass", "os.environ['region']", False),
+    ("OUT = os.path.abspath('out')", "pass", IN_WORK_DIR.format("flow.OUT"), False),
+    ("import visitor; dict(os.environ); os.getenv('same')", "pass", IN_WORK_DIR.format("'.'"), True),
+    ("os.mkdir('out'); os.chdir('out')", "pass", IN_WORK_DIR.format("'.'"), True),
+    ("", "os.environ['TZ'] = 'JST-9'; time.tzset()", "time.localtime(0).tm_hour", True),
+    ("", "signal.signal(15, print)", "signal.getsignal(15).__name__", True),
+    ("signal.signal(15, print); os.environ['TZ'] = 'JST-9'; time.tzset()", "pass", "[signal.getsignal(15).__name__, time.tzname]", True),
+    ("", "flow.generate(1)", "flow.generate(2)", False)],
+    ids=["parameter", "default", "path", "visit", "subdirectory", "zone", "handler", "setup", "generated"])
+def test_a_later_step_gets_the_values_of_a_new_interpreter(node, step, module, first, expression, is_reused):
+    generate = ("def generate(n):\n    with open('made.py', 'w') as file:\n        file.write(f'N = {n}')\n"
+                "    sys.path.append(os.getcwd())\n    return __import__('made').N\n")
+    files = {"flow.py": f"import os, signal, sys, time\n{module}\n{generate}",
+             ".tutti/import-paths": "site-packages", "site-packages/visitor.py": f"import os; {VISIT}"}
+    keys = {"bundle": bundle(node, files), "same": "x"}
+    look = step("import flow", expression, region="own", **keys)
+    run = Run(node, step(f"import flow; {first}", **keys), look, look | {"python": look["python"] | {"reuse": False, "warm": False}}).wait()
+    assert run.shown(1)["value"] == run.shown(2)["value"]
+    assert calls(run, 1) == [1 + is_reused]
+    assert ("interpreter, because" in run.log(0, "stderr") + run.log(1, "stderr")) != is_reused
+
+
+@MODES
+def test_an_output_file_that_is_left_open_is_complete(server, step):
+    write = step("file = gzip.open('rows.gz', 'wt'); file.write('rows')", output_files=["rows.gz"])
+    read = step(expression="gzip.open('rows.gz', 'rt').read()", input_files={"rows.gz": "s0/rows.gz"})
+    assert Run(server, write, read).wait().shown(1)["value"] == "rows"
+
+
+def test_exit_handlers_run_when_a_later_step_needs_a_new_interpreter(node, step, tmp_path):
+    run = Run(node, step(f"atexit.register(os.mkdir, '{tmp_path}/exited'); atexit.register(print, 'bye')"), step(OMP_NUM_THREADS=1)).wait()
+    assert (calls(run, 1), (tmp_path / "exited").exists()) == ([1], True)
+
+
 def test_other_runs_other_secrets_and_steps_without_reuse_get_other_interpreters(node, step, call):
     run = Run(node, step(secrets=SECRETS), step(), call("evaluate"), step(secrets=SECRETS), step()).wait()
     assert calls(run, 0, 1, 2, 3, 4) == [1, 1, 1, 2, 2]

@@ -6,7 +6,9 @@ import control_flow
 import features
 import handlers
 import pytest
+import reusing
 import routes
+from executor_harness import Executor, executor_port, make_token
 from harness import PATIENCE, Cluster
 from isolation_harness import need_namespaces
 from login_harness import LoginNode
@@ -42,6 +44,23 @@ def test_a_user_with_roles_runs_steps_in_sandboxes(tmp_path, capsys):
             tutti.Client(node.url).get_run("loops")
         with pytest.raises(errors.NotAuthenticated):
             tutti.serve(handlers.enrich, server=node.url)
+    finally:
+        node.stop()
+
+
+def test_an_executor_reuses_an_interpreter_with_the_token_of_each_attempt(tmp_path):
+    need_namespaces()
+    node = LoginNode(tmp_path, "--shards", 2, *executor_port())
+    try:
+        executor = Executor(tmp_path / "executor", [node], make_token(node), "--python", f"{sys.base_prefix}/bin/python3",
+                            "--sandbox", "on", "--sandbox-read", sys.base_prefix)
+        try:
+            executor.wait_until_listed(node)
+            with tutti.Client(node.url, token=node.admin_token) as client:
+                first, second = (client.start(reusing.growing).result(PATIENCE) for _ in range(2))
+            assert (first == first[:1 << 20] * 3, second == second[:1 << 20] * 3, first == second) == (True, True, False)
+        finally:
+            executor.stop()
     finally:
         node.stop()
 

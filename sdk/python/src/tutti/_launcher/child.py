@@ -84,11 +84,11 @@ class Template:
             session = Session(session_channel, memory_bytes_max) if session_channel else None
             if session:
                 _libc.prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
-            self._start(*self._enter(descriptors))
+            self._start(session, descriptors)
             code = job.run(self._entry)
             while code == 0 and session and (descriptors := session.next_job()):
                 code = 1
-                self._continue(session, *self._enter(descriptors))
+                self._continue(session, descriptors)
                 code = job.run(self._entry)
             shutdown.finalize()
         except BaseException as error:
@@ -104,17 +104,9 @@ class Template:
         _libc.prctl(_PR_SET_DUMPABLE, 1, 0, 0, 0)
         _signal.signal(_signal.SIGTERM, self._sigterm_handler)
 
-    def _enter(self, descriptors: list[int]) -> tuple[dict[bytes, bytes], list[str]]:
-        """Takes the job's streams and directory. Returns the variables and the modules that the parent lacks."""
-        description, *streams = descriptors
-        for target, stream in enumerate(streams, start=1):
-            os.dup2(stream, target)
+    def _read_job(self, description: int) -> tuple[bytes, bytes, dict[bytes, bytes], list[str]]:
+        """Returns the directory, the number of `keyctl`, and the variables and modules that the parent lacks."""
         directory, keyctl, *entries = os.pread(description, os.fstat(description).st_size, 0).split(b"\0")
-        for descriptor in descriptors:
-            os.close(descriptor)
-        if keyctl:
-            _libc.syscall(int(keyctl), _KEYCTL_JOIN_SESSION_KEYRING, 0)
-        os.chdir(directory)
         variables, modules = {}, []
         for entry in entries:
             name, _, value = entry.partition(b"=")
@@ -122,13 +114,18 @@ class Template:
                 modules.append(value.decode())
             elif name not in self._variables:
                 variables[name] = value
-        return variables, modules
+        return directory, keyctl, variables, modules
 
-    def _start(self, variables: dict[bytes, bytes], modules: list[str]) -> None:
+    def _start(self, session: Session | None, descriptors: list[int]) -> None:
+        directory, keyctl, variables, modules = self._read_job(descriptors[0])
+        _enter(descriptors, directory, keyctl)
         bundle = os.fsdecode(variables.get(b"TUTTI_BUNDLE", b""))
         added, listed = paths.bundle_directories(bundle), paths.listed_directories(bundle or os.environ.get("TUTTI_BUNDLE"))
-        self._restart_if_unfit({*added, *listed}.difference(sys.path), variables)
+        if cause := self._conflict({*added, *listed}.difference(sys.path), variables):
+            self._restart(cause, variables)
         self._adapt(variables)
+        if session:
+            session.start_job(variables)
         position = sys.path.index(self._package_paths[0]) if self._package_paths[0] in sys.path else 0
         sys.path[position:position] = added
         self.generators.reseed()
@@ -141,23 +138,28 @@ class Template:
             self.import_us[:] = ((time.process_time_ns() - start) // 1000).to_bytes(8, "little")
         self.import_us.close()
 
-    def _continue(self, session: Session, variables: dict[bytes, bytes], modules: list[str]) -> None:
-        self._restart_if_unfit(set(), variables)
+    def _continue(self, session: Session, descriptors: list[int]) -> None:
+        directory, keyctl, variables, modules = self._read_job(descriptors[0])
+        if cause := self._conflict(set(), variables) or session.imports.conflict(variables):
+            shutdown.finalize()  # For the earlier jobs, so without the log and the directory of this one.
+        _enter(descriptors, directory, keyctl)
+        if cause:
+            self._restart(cause, variables)
         self._adapt(variables)
-        session.repeat_import_effects()
+        session.start_job(variables)
         import_modules([name for name in modules if name not in sys.modules])
 
-    def _restart_if_unfit(self, directories: set[str], variables: dict[bytes, bytes]) -> None:
-        """Replaces this process by a new interpreter, if that could import something else than the parent has."""
+    def _conflict(self, directories: set[str], variables: dict[bytes, bytes]) -> str:
+        """Why a new interpreter could import something else than the parent has; empty if it cannot."""
         if self.is_stale:
-            cause = "the preloaded libraries are out of date"
-        elif self.generators.has_global_seed:
-            cause = "a preloaded library seeds a global random generator"
-        else:
-            cause = self.inputs.conflict(directories, variables.keys() - {b"HOME"})
-        if cause:
-            os.write(2, f"note: the step starts a new interpreter, because {cause}\n".encode(errors="replace"))
-            os.execve(sys.executable, self._cold_command, self._variables | variables)
+            return "the preloaded libraries are out of date"
+        if self.generators.has_global_seed:
+            return "a preloaded library seeds a global random generator"
+        return self.inputs.conflict(directories, variables.keys() - {b"HOME"})
+
+    def _restart(self, cause: str, variables: dict[bytes, bytes]) -> NoReturn:
+        os.write(2, f"note: the step starts a new interpreter, because {cause}\n".encode(errors="replace"))
+        os.execve(sys.executable, self._cold_command, self._variables | variables)
 
     def _adapt(self, variables: dict[bytes, bytes]) -> None:
         for name, value in variables.items():
@@ -176,3 +178,14 @@ class Template:
             self._relative_paths = {os.path.abspath(entry): entry for entry in earlier.values()}
             for path in earlier:
                 sys.path_importer_cache.pop(path, None)
+
+
+def _enter(descriptors: list[int], directory: bytes, keyctl: bytes) -> None:
+    """Takes the job's streams and directory."""
+    for target, stream in enumerate(descriptors[1:], start=1):
+        os.dup2(stream, target)
+    for descriptor in descriptors:
+        os.close(descriptor)
+    if keyctl:
+        _libc.syscall(int(keyctl), _KEYCTL_JOIN_SESSION_KEYRING, 0)
+    os.chdir(directory)

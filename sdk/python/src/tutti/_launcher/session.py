@@ -7,16 +7,21 @@ like any other, or sends `CPU_US PEAK_KB MEMORY_BYTES`, with the CPU time of all
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import resource
 import signal
 import socket
+import stat
 import sys
-from collections.abc import Callable
-from types import FrameType
+import time
 from typing import Any
 
 from . import shutdown
+from .effects import ImportEffects
+from .paths import file_of
+
+_signal = sys.modules["_signal"]
 
 
 def resident_bytes() -> int:
@@ -33,35 +38,18 @@ class Session:
         self._variables = dict(vars(os.environb)["_data"])
         self._umask = os.umask(0)
         os.umask(self._umask)
-        self._import_effects: list[tuple[Callable[..., object], tuple[Any, ...]]] = []
-        self._watch("putenv", lambda name, value: os.environb.__setitem__(os.fsencode(name), os.fsencode(value)))
-        self._watch("unsetenv", lambda name: os.environb.pop(os.fsencode(name), None))
-        self._watch("chdir", os.chdir)
-        self._watch("umask", os.umask)
+        self._sigterm_handler = _signal.getsignal(signal.SIGTERM)
+        self._time_zone = time.tzname
+        self._job_directories: list[str] = []
+        self._checked_module = next(reversed(sys.modules))
+        self._module_count = len(sys.modules)
+        self.imports = ImportEffects()
         os.register_at_fork(after_in_child=channel.close)
         sys._tutti_session = True  # type: ignore[attr-defined]  # For tutti._runtime.runner.
 
-    def _watch(self, name: str, repeat: Callable[..., object]) -> None:
-        function = getattr(os, name)
-
-        def watched(*args: Any, **kwargs: Any) -> Any:
-            result = function(*args, **kwargs)
-            frame: FrameType | None = sys._getframe()
-            while frame and not frame.f_code.co_filename.startswith("<frozen importlib"):
-                frame = frame.f_back
-            if frame:
-                self._import_effects.append((repeat, (*args, *kwargs.values())))
-            return result
-
-        watched.__module__, watched.__qualname__ = "os", name  # For pickle.
-        setattr(os, name, watched)
-
-    def repeat_import_effects(self) -> None:
-        """A module that calls `load_dotenv()` or `os.chdir` is imported once, but would do so in each new interpreter."""
-        for repeat, args in self._import_effects:
-            # A module may have visited the directory of an earlier job, and returned from it.
-            with contextlib.suppress(FileNotFoundError):
-                repeat(*args)
+    def start_job(self, variables: dict[bytes, bytes]) -> None:
+        self._job_directories = [os.fsdecode(variables[name]) for name in (b"TUTTI_WORK_DIR", b"TUTTI_ATTACHMENTS")]
+        self.imports.start_job(variables)
 
     def next_job(self) -> list[int]:
         """Reports a job that has succeeded. Returns the descriptors of the next one, or none if the fork is to exit."""
@@ -92,6 +80,10 @@ class Session:
             return "this step has closed a standard stream"
         if not (_writes_to_log(sys.stdout) and _writes_to_log(sys.stderr)):
             return "this step has redirected a standard stream"
+        if name := self._first_job_file(self._new_module_files()):
+            return f"this step has imported {name} from its working directory"
+        if name := self._first_job_file(_flush_open_files(), skip_hidden=True):
+            return f"this step has left {name} open for writing"
         try:
             while os.waitpid(-1, os.WNOHANG)[0]:
                 pass
@@ -99,11 +91,26 @@ class Session:
             return ""
         return "this step has left a process"
 
+    def _new_module_files(self) -> list[str]:
+        if len(sys.modules) == self._module_count:
+            return []
+        names = list(sys.modules)
+        self._module_count = len(names)
+        checked, self._checked_module = self._checked_module, names[-1]
+        files = [file_of(sys.modules.get(name)) for name in itertools.takewhile(checked.__ne__, reversed(names))]
+        return [os.path.abspath(file) for file in files if file]
+
+    def _first_job_file(self, paths: list[str], *, skip_hidden: bool = False) -> str:
+        """The working directory is also the home directory, so hidden files belong to libraries."""
+        for directory in {*self._job_directories, *map(os.path.realpath, self._job_directories)} if paths else ():
+            for path in paths:
+                if path.startswith(f"{directory}/") and not (skip_hidden and path.startswith(f"{directory}/.")):
+                    return os.path.basename(path)
+        return ""
+
     def _leave_job(self) -> None:
         signal.alarm(0)
-        # The standard streams, the channel, and the listing itself.
-        if len(os.listdir("/proc/self/fd")) > 5:
-            shutdown.flush_files()
+        _signal.signal(signal.SIGTERM, self._sigterm_handler)
         shutdown.flush_streams()
         null = os.open(os.devnull, os.O_WRONLY)
         os.dup2(null, 1)
@@ -115,6 +122,24 @@ class Session:
         for name in current.keys() - self._variables.keys():
             del os.environb[name]
         os.environb.update(self._variables.items() - current.items())
+        if time.tzname is not self._time_zone:
+            time.tzset()
+            self._time_zone = time.tzname
+
+
+def _flush_open_files() -> list[str]:
+    """Returns the paths of those that stay open for writing."""
+    descriptors = os.listdir("/proc/self/fd")
+    # The standard streams, the channel, and the listing itself.
+    if len(descriptors) <= 5:
+        return []
+    shutdown.flush_files()
+    paths = []
+    for descriptor in descriptors:
+        with contextlib.suppress(OSError):
+            if os.lstat(link := f"/proc/self/fd/{descriptor}").st_mode & stat.S_IWUSR:
+                paths.append(os.readlink(link))
+    return paths
 
 
 def _writes_to_log(stream: Any) -> bool:
