@@ -29,12 +29,15 @@ status run_processor::on(const note_run& x) {
 
 /// The run may still be on its way from its workflow, so an unknown one is waited for as well.
 status run_processor::on(const await_end&) {
-  if (over())
+  if (over()) {
     out_.answer = ended_answer();
-  else if (mem_.waiters.size() >= waiters_max)
-    return refuse({ec::overloaded, "too many clients are waiting for run " + to_string(mem_.id)});
-  else
-    mem_.waiters.push_back(ctx_.client);
+    return unit{};
+  }
+  // Requests expire without notice, so a long run collects them. A client that is dropped while it
+  // still waits finds the end in the rows.
+  if (mem_.waiters.size() >= waiters_max)
+    mem_.waiters.erase(mem_.waiters.begin());
+  mem_.waiters.push_back(ctx_.client);
   return unit{};
 }
 

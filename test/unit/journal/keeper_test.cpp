@@ -624,3 +624,16 @@ TEST_CASE("steps read breakpoints only in a shard that may have some") {
   CHECK(x.run_status() == "IN_PROGRESS");
   CHECK(x.row_count('b') == 1);
 }
+
+TEST_CASE("a run reports its end to the newest waiting clients, however many came before") {
+  keeper_world x;
+  x.lead();
+  x.start(value_behind_sleep);
+  std::vector<std::uint64_t> clients(1001);
+  for (auto& client : clients)
+    client = x.ask(engine::instance_entity("w", 1, 1), engine::make_message(engine::await_end{}));
+  x.pass(3000);
+  CHECK(!x.replies.contains(clients.front()));
+  CHECK(x.replies[clients[1]].good);
+  CHECK(x.replies[clients.back()].good);
+}
