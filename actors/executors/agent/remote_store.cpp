@@ -92,7 +92,7 @@ result<model::blob_ref> remote_store::upload(const model::blob_scope& scope, std
       return piece.error();
     hasher.add(*piece);
   }
-  const model::blob_ref ref{scope.workflow_id, scope.instance_id, hasher.finish(), size};
+  model::blob_ref ref{scope.workflow_id, scope.instance_id, hasher.finish(), size};
   const auto upload_id = fmt::format("{:x}-{}", session_, source_id);
   for (std::int64_t offset = 0;;) {
     auto piece = source(offset);

@@ -64,7 +64,7 @@ jwt_key::jwt_key(void* owned) : key_(static_cast<cjose_jwk_t*>(owned), cjose_jwk
 
 result<jwt_key> jwt_key::generate() {
   auto* made = cjose_jwk_create_EC_random(CJOSE_JWK_EC_P_256, nullptr);
-  const jwt_key key{made};
+  jwt_key key{made};
   const auto name = random_hex(8);
   if (!made || !cjose_jwk_set_kid(made, name.c_str(), name.size(), nullptr))
     return error{ec::internal, "cannot make a signing key"};
@@ -75,7 +75,7 @@ result<jwt_key> jwt_key::from_jwk(std::string_view json) {
   auto* read = cjose_jwk_import(json.data(), json.size(), nullptr);
   if (!read)
     return bad_request("the key is not a JWK");
-  const jwt_key key{read};
+  jwt_key key{read};
   const auto type = cjose_jwk_get_kty(read, nullptr);
   if (type != CJOSE_JWK_KTY_EC
       && (type != CJOSE_JWK_KTY_RSA || cjose_jwk_get_keysize(read, nullptr) < rsa_bits_min))

@@ -89,7 +89,8 @@ status workflow_processor::count_run_days() {
           {.instance = run.first, .state = (*previous)->counted_as});
     } else if (keeps_records()) {
       const auto* record = keys_.find(summary.key);
-      key_changes[summary.day].unkeyed += record && record->key.names_same_work() ? 0 : 1;
+      const bool unkeyed = !record || !record->key.names_same_work();
+      key_changes[summary.day].unkeyed += static_cast<int>(unkeyed);
     }
     changes[summary.day].push_back({.instance = run.first, .state = state, .added = true});
     summary.counted_as = state;

@@ -89,7 +89,7 @@ status check_may_move(const std::string& from, const std::string& to, const std:
 
 result<worker::cgroup_limit> find_cgroup_parent(const std::string& controller,
                                                 const std::string& given, const std::string& root) {
-  const auto own = own_cgroup(controller, root);
+  auto own = own_cgroup(controller, root);
   if (given.empty() && !own.v2) {
     if (auto allowed = check_may_make_groups(own.parent); !allowed)
       return allowed.error();
