@@ -102,6 +102,7 @@ def main() -> None:
     processes.adopt_orphans()
     ratio = measure(args, args.runs) / measure(args, 1)
     print(f"ratio: {ratio:.2f} (the goal is at most {RATIO_MAX})")
+    sys.exit(0 if ratio <= RATIO_MAX else 1)
 
 
 if __name__ == "__main__":
