@@ -27,6 +27,7 @@ enum class resource : std::uint8_t {
   step_type = 5, ///< `run` takes its jobs as a worker
   metrics = 6,
   connection = 7, ///< `view` lists it, `run` gives it to steps, `edit` pushes and deletes it
+  project = 8,    ///< all names under its prefix, and its environments
 };
 
 struct right {

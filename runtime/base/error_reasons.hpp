@@ -33,6 +33,7 @@ inline constexpr std::string_view run_expired = "run_expired";
 inline constexpr std::string_view template_not_found = "template_not_found";
 inline constexpr std::string_view secret_not_found = "secret_not_found";
 inline constexpr std::string_view connection_not_found = "connection_not_found";
+inline constexpr std::string_view project_not_found = "project_not_found";
 inline constexpr std::string_view invalid_definition = "invalid_definition";
 inline constexpr std::string_view unknown_step_type = "unknown_step_type";
 inline constexpr std::string_view owner_required = "owner_required";

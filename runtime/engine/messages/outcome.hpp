@@ -26,6 +26,12 @@ struct workflow_facts;
 
 } // namespace tutti::access
 
+namespace tutti::model {
+
+struct project;
+
+} // namespace tutti::model
+
 namespace tutti::params {
 
 struct operator_defaults;
@@ -487,6 +493,9 @@ struct engine_options : workflow_limits {
     role_on_workflow{};
   /// `ec::forbidden` unless grants give the user a right that is not on a workflow.
   std::function<status(const std::string& user, const access::right&)> require_of_user{};
+  /// Finds a project or an environment by its full name, and returns null if there is none. Fails
+  /// while the records cannot be read. A null function finds none.
+  std::function<result<std::shared_ptr<const model::project>>(std::string_view)> find_project{};
 
   bool checks_rights() const { return login_required && login_required(); }
 };

@@ -1,0 +1,68 @@
+#include "actors/security/projects/project_store.hpp"
+
+#include "actors/shard/records/record_store.hpp"
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
+#include "runtime/model/stored.hpp"
+
+namespace tutti::actors {
+
+result<std::optional<model::project>> find_project(record_store& records,
+                                                   std::string_view full_name) {
+  const auto stored = records.get(projects_table, full_name);
+  if (!stored)
+    return stored.error();
+  if (!*stored)
+    return std::optional<model::project>{};
+  auto project = model::decode<model::project>((*stored)->value);
+  if (!project)
+    return project.error();
+  return std::optional{std::move(*project)};
+}
+
+result<model::project> require_project(record_store& records, std::string_view full_name) {
+  auto found = find_project(records, full_name);
+  if (!found)
+    return found.error();
+  if (*found)
+    return std::move(**found);
+  const std::string name{full_name};
+  const auto message = model::environment_part_of(name).empty()
+                         ? "unknown project [" + name
+                             + "]; a cluster admin can create it with 'tutti project create'"
+                         : "unknown environment [" + name
+                             + "]; list the environments with 'tutti env list'";
+  return with_reason({ec::not_found, message}, error_reason::project_not_found, {{"name", name}});
+}
+
+result<std::optional<model::project>> find_owning_project(record_store& records,
+                                                          std::string_view object_name) {
+  if (const auto name = model::project_of_name(object_name))
+    return find_project(records, *name);
+  return std::optional<model::project>{};
+}
+
+result<std::vector<model::project>> environments_of(record_store& records, std::string_view base) {
+  const auto all = records.table(projects_table);
+  if (!all)
+    return all.error();
+  const auto prefix = std::string{base} + "@";
+  std::vector<model::project> out;
+  for (auto at = (*all)->lower_bound(prefix); at != (*all)->end() && at->first.starts_with(prefix);
+       ++at) {
+    auto environment = model::decode<model::project>(at->second.value);
+    if (!environment)
+      return environment.error();
+    out.push_back(std::move(*environment));
+  }
+  return out;
+}
+
+result<model::project_limits> limits_of_project(record_store& records, std::string_view full_name) {
+  const auto found = find_project(records, model::base_project_of(full_name));
+  if (!found)
+    return found.error();
+  return *found ? (*found)->limits : model::project_limits{};
+}
+
+} // namespace tutti::actors

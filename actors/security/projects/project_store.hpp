@@ -1,0 +1,34 @@
+#pragma once
+
+#include "runtime/model/projects/project.hpp"
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+/// Reads the projects and environments of the cluster. It checks no permissions. Reads come from
+/// memory, but may wait for another node.
+namespace tutti::actors {
+
+class record_store;
+
+/// The key is the full name, and the value an encoded `model::project`.
+inline constexpr char projects_table[] = "projects";
+
+result<std::optional<model::project>> find_project(record_store& records,
+                                                   std::string_view full_name);
+
+/// Fails with `ec::not_found` if there is none.
+result<model::project> require_project(record_store& records, std::string_view full_name);
+
+/// The project or environment under whose prefix the name of an object is.
+result<std::optional<model::project>> find_owning_project(record_store& records,
+                                                          std::string_view object_name);
+
+/// Sorted by name.
+result<std::vector<model::project>> environments_of(record_store& records, std::string_view base);
+
+/// Those of the base for an environment. Empty if there is no such project.
+result<model::project_limits> limits_of_project(record_store& records, std::string_view full_name);
+
+} // namespace tutti::actors

@@ -1,0 +1,72 @@
+#include "runtime/model/projects/project.hpp"
+
+namespace tutti::model {
+
+namespace {
+
+/// Takes the place of `@`, which the names of objects cannot contain.
+constexpr std::string_view project_stem_separator = "--";
+
+} // namespace
+
+bool is_project_name_part(std::string_view part) {
+  return !part.empty() && part.size() <= project_name_max && part.front() != '-'
+         && part.back() != '-' && part.find(project_stem_separator) == std::string_view::npos
+         && part.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-")
+              == std::string_view::npos;
+}
+
+status check_project_name(std::string_view name) {
+  if (name.starts_with("maestro_"))
+    return bad_request("project names that start with maestro_ are reserved");
+  if (is_project_name_part(name))
+    return unit{};
+  return bad_request("invalid project name [" + std::string{name.substr(0, 2 * project_name_max)}
+                     + "]: use up to " + std::to_string(project_name_max)
+                     + " lowercase letters, digits and '_', with single '-' between them");
+}
+
+bool is_full_project_name(std::string_view name) {
+  const auto base = base_project_of(name);
+  return is_project_name_part(base)
+         && (base == name || is_project_name_part(environment_part_of(name)));
+}
+
+std::string_view base_project_of(std::string_view full_name) {
+  return full_name.substr(0, full_name.find('@'));
+}
+
+std::string_view environment_part_of(std::string_view full_name) {
+  const auto at = full_name.find('@');
+  return at == std::string_view::npos ? std::string_view{} : full_name.substr(at + 1);
+}
+
+std::string project_owner(std::string_view full_name) {
+  return std::string{project_owner_prefix}.append(full_name);
+}
+
+std::optional<std::string_view> project_of_owner(std::string_view owner) {
+  if (!owner.starts_with(project_owner_prefix))
+    return std::nullopt;
+  owner.remove_prefix(project_owner_prefix.size());
+  return is_full_project_name(owner) ? std::optional{owner} : std::nullopt;
+}
+
+std::string project_stem(std::string_view full_name) {
+  std::string stem{base_project_of(full_name)};
+  if (const auto environment = environment_part_of(full_name); !environment.empty())
+    stem.append(project_stem_separator).append(environment);
+  return stem;
+}
+
+std::optional<std::string> project_of_name(std::string_view object_name) {
+  const auto end = object_name.find_first_of("./@");
+  if (end == std::string_view::npos || object_name[end] == '@')
+    return std::nullopt;
+  std::string name{object_name.substr(0, end)};
+  if (const auto at = name.find(project_stem_separator); at != std::string::npos)
+    name.replace(at, project_stem_separator.size(), 1, '@');
+  return is_full_project_name(name) ? std::optional{std::move(name)} : std::nullopt;
+}
+
+} // namespace tutti::model
