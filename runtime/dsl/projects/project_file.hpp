@@ -1,0 +1,31 @@
+#pragma once
+
+#include "runtime/base/error.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// The file that makes a directory a project, and the kinds of files in that directory.
+namespace tutti::dsl {
+
+inline constexpr std::string_view project_file_name = "tutti.yaml";
+
+struct project_file {
+  std::string name{};
+  /// Patterns as in `.gitignore`: files that define nothing, and Python files with Airflow DAGs.
+  std::vector<std::string> exclude{};
+  std::vector<std::string> airflow{};
+  std::string source_url{}; ///< with `{commit}` and `{path}`; may be empty
+  /// The directory with the connections of environments, ending in a slash; may be empty.
+  std::string environment_connections{};
+};
+
+/// Fails like `read_workflow`, with all mistakes and their positions.
+result<project_file> read_project_file(std::string_view text);
+
+/// What a YAML or JSON document defines, going by its root keys: `workflow`, `template`, `source`,
+/// `signal`, `connection`, `sink` or `project`. Empty for any other document. Fails on bad syntax.
+result<std::string_view> document_kind_in(std::string_view text);
+
+} // namespace tutti::dsl
