@@ -6,6 +6,7 @@
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"
 #include "runtime/model/retention.hpp"
+#include "runtime/model/rules/trigger_rule.hpp"
 #include "runtime/model/secret.hpp"
 #include "runtime/model/signal_definition.hpp"
 #include "runtime/model/time_trigger.hpp"
@@ -231,6 +232,10 @@ struct step {
   std::optional<parsable_long> wait_timeout{};
   /// The step requires that the previous instance has completed it.
   std::optional<bool> depends_on_past{};
+  std::optional<model::trigger_rule> trigger_rule{};
+  std::optional<step_lifecycle> lifecycle{};
+  /// Upstream steps that must have succeeded, whatever the trigger rule.
+  std::optional<std::vector<std::string>> requires_success{};
 
   bool operator==(const step&) const = default;
 
@@ -252,6 +257,8 @@ struct step {
       field(370, "hook_for", &self::hook_for), field(371, "if", &self::run_if),
       field(372, "wait_timeout", &self::wait_timeout),
       field(373, "depends_on_past", &self::depends_on_past),
+      field(760, "trigger_rule", &self::trigger_rule), field(761, "lifecycle", &self::lifecycle),
+      field(762, "requires_success", &self::requires_success),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));
@@ -278,6 +285,7 @@ struct workflow {
   std::vector<step> steps;
   /// Its runs are trials: they send no signals or events, and their children are trials too.
   std::optional<bool> trial{};
+  std::optional<result_source> result_from{};
 
   bool operator==(const workflow&) const = default;
 
@@ -290,6 +298,7 @@ struct workflow {
                       field(13, "signal_triggers", &self::signal_triggers),
                       field(8, "criticality", &self::criticality),
                       field(370, "trial", &self::trial),
+                      field(760, "result_from", &self::result_from),
                       field(9, "instance_step_concurrency", &self::instance_step_concurrency),
                       field(10, "params", &self::params),
                       field(11, "steps", &self::steps, emit::not_empty));

@@ -62,6 +62,7 @@ struct iterations_ended {
   /// The first of them that has failed, and its `run_ended::cause`.
   std::int64_t cause_iteration = 0;
   std::string cause{};
+  std::vector<outcome_group> outcomes{}; ///< see `run_ended::outcomes`
 
   template <class self = iterations_ended>
   static constexpr auto fields() {
@@ -73,7 +74,7 @@ struct iterations_ended {
                       field(70, "with_errors", &self::with_errors),
                       field(71, "first_dropped", &self::first_dropped),
                       field(120, "cause_iteration", &self::cause_iteration),
-                      field(121, "cause", &self::cause));
+                      field(121, "cause", &self::cause), field(760, "outcomes", &self::outcomes));
   }
 };
 

@@ -94,6 +94,7 @@ struct run_ended {
   std::string job_failure{};
   std::optional<bool> hooks_failed{}; ///< absent if no hook has run
   std::string cause{};                ///< of a failed iteration: `FAILED at step load: ...`
+  outcome_set outcomes = 0;           ///< of the leaves of an iteration with trigger rules or skips
 
   template <class self = run_ended>
   static constexpr auto fields() {
@@ -104,7 +105,8 @@ struct run_ended {
       field(5, "end_time", &self::end_time), field(6, "leaves", &self::leaves),
       field(7, "values", &self::values), field(70, "with_errors", &self::with_errors),
       field(60, "failed_job", &self::failed_job), field(61, "job_failure", &self::job_failure),
-      field(120, "hooks_failed", &self::hooks_failed), field(121, "cause", &self::cause));
+      field(120, "hooks_failed", &self::hooks_failed), field(121, "cause", &self::cause),
+      field(760, "outcomes", &self::outcomes));
   }
 };
 

@@ -5,6 +5,7 @@
 #include "runtime/engine/messages/intervals.hpp"
 #include "runtime/engine/messages/leaf_counts.hpp"
 #include "runtime/engine/messages/run_signals.hpp"
+#include "runtime/engine/messages/step_outcome.hpp"
 #include "runtime/model/artifact.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/instance.hpp"
@@ -152,6 +153,7 @@ struct carried_step {
   model::step_status status = model::step_status::not_created;
   std::int64_t start_time = 0;
   std::int64_t end_time = 0;
+  std::optional<outcome_details> details{};
 
   bool operator==(const carried_step&) const = default;
 
@@ -160,7 +162,7 @@ struct carried_step {
     using model::field;
     return field_list(field(1, "step_id", &Self::step_id), field(2, "run_id", &Self::run_id),
                       field(3, "status", &Self::status), field(4, "start_time", &Self::start_time),
-                      field(5, "end_time", &Self::end_time));
+                      field(5, "end_time", &Self::end_time), field(760, "details", &Self::details));
   }
 };
 

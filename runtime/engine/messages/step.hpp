@@ -46,13 +46,14 @@ struct start_step {
   /// Nothing of this step is on disk yet, so there is nothing to read.
   bool fresh = false;
   std::optional<step_again> again;
-  model::param_map hook_params; ///< what a hook is told about its run
+  model::param_map hook_params;    ///< what a hook is told about its run
+  std::optional<step_skip> skip{}; ///< only if not `satisfied`
 
   template <class self = start_step>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "satisfied", &self::satisfied), field(2, "ending", &self::ending),
-                      field(3, "again", &self::again),
+                      field(3, "again", &self::again), field(760, "skip", &self::skip),
                       field(70, "hook_params", &self::hook_params));
   }
 };
@@ -89,6 +90,7 @@ struct step_ended {
   std::string failure;       ///< why it is not complete
   std::string cause{};       ///< the job's own error line, if `failure` contains one
   std::string failure_log{}; ///< as in `step_state`
+  std::optional<outcome_details> details{};
 
   template <class self = step_ended>
   static constexpr auto fields() {
@@ -100,7 +102,24 @@ struct step_ended {
                       field(8, "failure_mode", &self::failure_mode),
                       field(9, "ignore_failure_mode", &self::ignore_failure_mode),
                       field(370, "failure_log", &self::failure_log),
-                      field(70, "failure", &self::failure), field(180, "cause", &self::cause));
+                      field(760, "details", &self::details), field(70, "failure", &self::failure),
+                      field(180, "cause", &self::cause));
+  }
+};
+
+/// The iterations of a running foreach have a new outcome, which may start a downstream step.
+struct loop_progressed {
+  static constexpr message_traits traits{.name = "loop_progressed", .protocol = 5};
+
+  std::string step_id{};
+  std::int64_t attempt = 0;
+  outcome_set iterations = 0;
+
+  template <class self = loop_progressed>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_id", &self::step_id), field(2, "attempt", &self::attempt),
+                      field(3, "iterations", &self::iterations));
   }
 };
 

@@ -77,6 +77,8 @@ struct foreach_state {
   std::optional<retry_queue> retries; ///< stays when it is empty
   /// `leaves` still counts the iterations from `total + 1` to `ancestor_iterations`.
   bool dropping = false;
+  /// Of the iterations that have reported them. For the others, the status is the outcome.
+  std::vector<outcome_group> outcomes{};
 
   bool operator==(const foreach_state&) const = default;
 
@@ -96,6 +98,7 @@ struct foreach_state {
                       field(31, "last_run", &self::last_run),
                       field(70, "with_errors", &self::with_errors),
                       field(71, "failures_max", &self::failures_max),
+                      field(760, "outcomes", &self::outcomes),
                       field(60, "retries", &self::retries), field(72, "dropping", &self::dropping));
   }
 };
@@ -401,6 +404,7 @@ struct step_state {
   /// Not empty: its process has finished, and this keeps the results from being stored.
   std::string storage_obstacle{};
   std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
+  std::optional<step_skip> skip{};
 
   bool operator==(const step_state&) const;
 
@@ -434,7 +438,7 @@ struct step_state {
       field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
       field(120, "cause_below", &self::cause_below), field(370, "awaits_past", &self::awaits_past),
-      field(371, "failure_log", &self::failure_log),
+      field(371, "failure_log", &self::failure_log), field(760, "skip", &self::skip),
       field(650, "awaited_instance", &self::awaited_instance),
       field(590, "storage_obstacle", &self::storage_obstacle),
       field(591, "timeouts_extended_until", &self::timeouts_extended_until),

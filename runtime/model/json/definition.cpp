@@ -102,7 +102,8 @@ step_type type_of(step_kind kind) {
 }
 
 /// All kinds but templates have these too.
-constexpr std::string_view start_condition_members[] = {"if", "wait_timeout", "depends_on_past"};
+constexpr std::string_view start_condition_members[] = {
+  "if", "wait_timeout", "depends_on_past", "trigger_rule", "lifecycle", "requires_success"};
 
 bool has_member(step_kind kind, std::string_view name) {
   return contains(members_of(kind), name)
