@@ -11,7 +11,8 @@ if (!executablePath) throw new Error('The browser tests need chromium on the PAT
 export default defineConfig({
   testDir: 'tests',
   workers: 1,
-  reporter: 'list',
+  // Short output, so that a truncated log still shows the failures.
+  reporter: 'dot',
   timeout: 180_000,
   expect: { timeout: 30_000 },
   use: {

@@ -220,6 +220,32 @@ test('limits, breakpoints, sources, sinks, templates and backups can be managed'
   }
 });
 
+test('a record can be deleted right after it was saved, however slow its list is', async ({
+  page,
+}) => {
+  const node = await Node.launch('--shards', '1');
+  try {
+    await page.goto(`${node.url}/admin/sources`);
+    await button(page, 'New source').click();
+    await submit(page, 'Save', {
+      'Definition in YAML': `source: {signal: landed, files: {path: ${node.folder}/in}}`,
+    });
+    await press(page, 'landed', 'Edit');
+    let release = () => {};
+    const released = new Promise<void>((resolve) => (release = resolve));
+    await page.route(/\/sources\?first=/, (route) => released.then(() => route.continue()));
+    await submit(page, 'Save');
+    await expect(page.getByRole('dialog')).toBeHidden();
+    await expect(row(page, 'landed').getByRole('button', { name: 'Delete…' })).toBeDisabled();
+    release();
+    await press(page, 'landed', 'Delete…');
+    await submit(page, 'Delete');
+    await expect(row(page, 'landed')).toBeHidden();
+  } finally {
+    await node.stop();
+  }
+});
+
 test('backups that have stopped are not shown as off', async ({ page }) => {
   const stopped = { node: 3, message: 'node 3 took the backups' };
   await page.route('**/backups/status', (route) =>

@@ -7,6 +7,7 @@ import {
   type FetchQueryOptions,
   type QueryFilters,
   type QueryKey,
+  type UseQueryResult,
 } from '@tanstack/react-query';
 import { useEffect, useRef } from 'react';
 import type { QueryOf, Result, Route } from './routes';
@@ -45,8 +46,18 @@ function renewMatching(filters: QueryFilters) {
   void queryClient.invalidateQueries(filters);
 }
 
+const changeTime = createStore(0);
+
 /** Reads all answers again after a change. */
-export const renewAll = () => renewMatching({});
+export function renewAll() {
+  renewMatching({});
+  changeTime.set(Date.now());
+}
+
+/** Whether a query still shows the state from before the user's last change. */
+export function useIsRenewing({ isFetching, dataUpdatedAt }: UseQueryResult) {
+  return useStore(changeTime) >= dataUpdatedAt && isFetching;
+}
 
 /**
  * Reads the answers whose routes begin with `prefix` once more when `ended` becomes true. The clock

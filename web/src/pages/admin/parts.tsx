@@ -1,6 +1,7 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import type { Permission } from '../../api/permissions';
+import { useIsRenewing } from '../../api/queries';
 import type { Paged } from '../../api/types';
 import type { Kind } from '../../lib/status';
 import { ActionButton } from '../../ui/actions';
@@ -27,6 +28,8 @@ interface ListProps<T> {
 }
 
 export function RecordList<T>({ label, query, empty, rowKey, columns, actions }: ListProps<T>) {
+  // An action would send the old version of its row, and conflict with the user's own change.
+  const isRenewing = useIsRenewing(query);
   const table = (rows: T[]) => (
     <table className="records">
       <thead>
@@ -47,7 +50,14 @@ export function RecordList<T>({ label, query, empty, rowKey, columns, actions }:
             ))}
             {actions && (
               <td className="actions">
-                <div className="row">{actions(row)}</div>
+                <div
+                  className="row"
+                  role="group"
+                  aria-disabled={isRenewing}
+                  onClickCapture={(event) => isRenewing && event.stopPropagation()}
+                >
+                  {actions(row)}
+                </div>
               </td>
             )}
           </tr>
