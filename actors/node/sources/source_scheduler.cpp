@@ -249,11 +249,12 @@ void source_scheduler::expire() {
            engine::failed_check(pending.check, "the worker reported no result within the timeout"));
 }
 
-std::vector<source_scheduler::batch> source_scheduler::due_batches() const {
+std::vector<source_scheduler::batch> source_scheduler::due_batches() {
   std::vector<engine::source_check> due;
   const auto now = wall_ms();
   for (engine::shard_no shard = 0; shard < node_.shards(); ++shard) {
-    if (node_.cluster() && !node_.cluster()->is_leader_of(shard))
+    if ((node_.cluster() && !node_.cluster()->is_leader_of(shard))
+        || !shards_.may_have_sources(node_.rows(), shard))
       continue;
     // After a failed read, the next scan tries again.
     const shard_rows reader{node_.rows(), shard};

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/sources/source_checks.hpp"
+#include "actors/node/sources/source_shards.hpp"
 #include "runtime/base/masker.hpp"
 #include "runtime/engine/messages/message.hpp"
 
@@ -78,7 +79,7 @@ private:
   void expire();
   std::vector<pending_check> take_tests(const std::string& worker_type, std::size_t count);
   void start_due_checks();
-  std::vector<batch> due_batches() const;
+  std::vector<batch> due_batches();
   status add_pages(batch& next) const;
   void launch(batch next);
   status start_job(const std::string& uuid, batch& next) const;
@@ -89,6 +90,7 @@ private:
   std::shared_ptr<secret_store> secrets_;
   std::shared_ptr<shared_state> shared_ = std::make_shared<shared_state>();
   std::map<std::string, batch> jobs_; ///< by uuid; only for the thread
+  source_shards shards_;              ///< only for the thread
   std::thread thread_;
 };
 
