@@ -1,5 +1,7 @@
 #include "runtime/engine/job/python_run.hpp"
 
+#include "runtime/model/step_types/data_host.hpp"
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -36,6 +38,7 @@ void describe_python_run(const step_memory& mem, model::python_launch& launch) {
   launch.run = fmt::format("{}/{}/{}/{}", top.workflow_id, top.instance_id, top.run_id,
                            run.run_ts());
   launch.is_last_of_run = !run.loop
+                          && !launch.entry.starts_with(model::step_types::data_host_package)
                           && is_last_python_step(mem.definition(), run.workflow->workflow.steps);
 }
 

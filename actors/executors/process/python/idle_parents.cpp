@@ -79,7 +79,8 @@ std::optional<idle_parent> idle_parents::take_excess() {
     return one.state.parent_bytes + one.state.session_bytes > options_.warm_memory_bytes;
   });
   for (auto one = parents_.begin(); found == parents_.end() && one != parents_.end(); ++one)
-    if (is_spare(one))
+    // The parent that was used last stays, because the next step of its run may need it.
+    if (is_spare(one) && (!one->is_transient || one + 1 != parents_.end()))
       found = one;
   if (found == parents_.end())
     found = std::ranges::min_element(parents_, {},
@@ -127,7 +128,8 @@ bool idle_parents::is_spare(iterator parent) {
              > std::pair{parent->created_ms, parent->process.pid}
            && other.claim.key == parent->claim.key;
   };
-  return parent->claim.session.empty() && std::ranges::any_of(parents_, is_younger);
+  return parent->claim.session.empty()
+         && (parent->is_transient || std::ranges::any_of(parents_, is_younger));
 }
 
 } // namespace tutti::worker

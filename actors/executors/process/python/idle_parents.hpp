@@ -29,6 +29,8 @@ struct idle_parent {
   warm_state state{};
   std::int64_t used_ms = 0;
   std::int64_t created_ms = 0;
+  /// See `parent_recipe`.
+  bool is_transient = false;
 };
 
 /// Keeps the idle warm parents within the bounds of the options.
@@ -49,8 +51,8 @@ public:
   /// Prefers the claim's session. Takes the parent of another one only for lack of capacity.
   std::optional<idle_parent> take(const warm_claim& claim);
 
-  /// Removes a parent while there are too many, or they have too much memory: first those of
-  /// which there is another, then the least recently used, and those with a session last.
+  /// Removes a parent while there are too many, or they have too much memory: first transient ones
+  /// and duplicates, then the least recently used, and those with a session last.
   std::optional<idle_parent> take_excess();
 
   /// Removes the parents that are too old or were idle for too long, and ends idle sessions.

@@ -6,12 +6,14 @@
 #include "runtime/base/md5.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::worker {
 
 namespace {
 
 constexpr std::size_t parent_recipes_max = 256;
+constexpr std::size_t single_run_families_max = 4;
 constexpr std::int64_t recipe_save_interval_ms = 60'000;
 
 } // namespace
@@ -72,9 +74,11 @@ parent_recipe* parent_recipes::find(const std::string& key) {
 }
 
 parent_recipe& parent_recipes::add(const std::string& key, parent_recipe recipe) {
-  const auto last_use = [](const auto& entry) { return entry.second.used_ms; };
+  const auto usefulness = [](const auto& entry) {
+    return std::pair{!entry.second.is_transient, entry.second.used_ms};
+  };
   if (recipes_.size() >= parent_recipes_max)
-    remove(std::string{std::ranges::min_element(recipes_, {}, last_use)->first});
+    remove(std::string{std::ranges::min_element(recipes_, {}, usefulness)->first});
   return recipes_[key] = std::move(recipe);
 }
 
@@ -108,6 +112,18 @@ std::vector<module_list> parent_recipes::modules_of(const std::string& family) c
     if (!entry->second.is_planned)
       lists.push_back(entry->second.order.warm->parent_modules);
   return lists;
+}
+
+bool parent_recipes::has_changing_families(const std::string& run,
+                                           const std::string& family) const {
+  if (run.empty())
+    return false;
+  const auto workflow = run.substr(0, run.find('/')) + "/";
+  std::set<std::string_view> families;
+  for (const auto& [key, recipe] : recipes_)
+    if (!recipe.is_transient && recipe.family != family && recipe.only_run.starts_with(workflow))
+      families.insert(recipe.family);
+  return families.size() >= single_run_families_max;
 }
 
 std::string parent_recipes::next_due(std::int64_t now) const {

@@ -26,6 +26,10 @@ struct parent_recipe {
   bool is_planned = false;
   /// `used_ms` in its file; absent until a parent has started.
   std::optional<std::int64_t> saved_ms{};
+  /// Empty once a second run has used it.
+  std::string only_run{};
+  /// Another run is unlikely to use it, so it is neither stored nor renewed.
+  bool is_transient = false;
 };
 
 std::string recipe_key(const std::string& family, const module_list& modules);
@@ -47,7 +51,7 @@ public:
 
   parent_recipe* find(const std::string& key);
 
-  /// May remove the least recently used one.
+  /// May remove the least recently used one, preferably a transient one.
   parent_recipe& add(const std::string& key, parent_recipe recipe);
 
   /// Does nothing if the file is recent.
@@ -57,6 +61,10 @@ public:
   void remove_unused_since(std::int64_t time);
 
   std::vector<module_list> modules_of(const std::string& family) const;
+
+  /// Whether the workflow of `run` has several families that no second run has used, other than
+  /// `family`. The usual cause is an `env` with a date or an ID.
+  bool has_changing_families(const std::string& run, const std::string& family) const;
 
   /// The most recently used one whose start is due; empty if there is none.
   std::string next_due(std::int64_t now) const;

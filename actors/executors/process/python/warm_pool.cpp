@@ -70,7 +70,15 @@ warm_claim warm_pool::claim(job_spec& spec, const python_job& job) {
   made.key = recipe_key(family, warm.parent_modules);
   auto* recipe = recipes_.find(made.key);
   if (recipe == nullptr)
-    recipe = &recipes_.add(made.key, {.family = family, .order = recipe_order(spec, options_)});
+    recipe = &recipes_.add(made.key,
+                           {.family = family,
+                            .order = recipe_order(spec, options_),
+                            .only_run = job.run,
+                            .is_transient = recipes_.has_changing_families(job.run, family)});
+  if (recipe->only_run != job.run) {
+    recipe->only_run.clear();
+    recipe->is_transient = false;
+  }
   recipe->used_ms = warm_clock_ms();
   return made;
 }
@@ -100,18 +108,24 @@ void warm_pool::add_idle(idle_parent parent) {
   const auto now = warm_clock_ms();
   parent.created_ms = now - parent.state.age_ms;
   if (auto* recipe = recipes_.find(parent.claim.key)) {
-    const auto renewal = parent.created_ms + parent_renewal_age_ms;
-    recipe->start_ms
-      = recipe->start_ms == parent_recipe::never ? renewal : std::max(recipe->start_ms, renewal);
     recipe->is_planned = false;
     recipe->used_ms = parent.used_ms;
-    recipes_.save(parent.claim.key, *recipe, now);
+    parent.is_transient = recipe->is_transient;
+    if (recipe->is_transient) {
+      recipe->start_ms = parent_recipe::never;
+    } else {
+      const auto renewal = parent.created_ms + parent_renewal_age_ms;
+      recipe->start_ms
+        = recipe->start_ms == parent_recipe::never ? renewal : std::max(recipe->start_ms, renewal);
+      recipes_.save(parent.claim.key, *recipe, now);
+    }
   }
   idle_.add(std::move(parent));
   // An idle supervisor exits when its link is closed.
   while (const auto excess = idle_.take_excess()) {
     supervisors_.expect_exit(excess->process.pid);
-    if (!idle_.has(excess->claim.key))
+    // A transient recipe starts no parent, and stays to recognize a second run.
+    if (!excess->is_transient && !idle_.has(excess->claim.key))
       recipes_.remove(excess->claim.key);
   }
 }
@@ -137,7 +151,9 @@ void warm_pool::plan_larger_parent(const warm_claim& claim, std::int64_t import_
                                     .order = smaller->order,
                                     .used_ms = now,
                                     .start_ms = now,
-                                    .is_planned = true});
+                                    .is_planned = true,
+                                    .only_run = smaller->only_run,
+                                    .is_transient = smaller->is_transient});
   larger.order.warm->parent_modules = std::move(modules);
 }
 
@@ -150,7 +166,8 @@ void warm_pool::tidy() {
   for (const auto& expired : idle_.take_expired(now)) {
     supervisors_.expect_exit(expired.process.pid);
     // A younger parent, whose age has set the time of the next start, may have been lost.
-    if (auto* recipe = recipes_.find(expired.claim.key); recipe && !idle_.has(expired.claim.key))
+    if (auto* recipe = recipes_.find(expired.claim.key);
+        recipe && !recipe->is_transient && !idle_.has(expired.claim.key))
       recipe->start_ms = std::min(recipe->start_ms, now + parent_replacement_delay_ms);
   }
   recipes_.remove_unused_since(now - options_.python.warm_idle_ms);

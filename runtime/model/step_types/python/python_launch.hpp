@@ -22,7 +22,7 @@ struct python_launch {
   std::vector<std::string> job_variables{};
   /// Whether the job may run in the interpreter of an earlier job of `run`.
   bool reuse = false;
-  /// Identifies the run, together with the iterations of its loops. Empty for data steps.
+  /// Identifies the run, together with the iterations of its loops. Starts with `WORKFLOW/`.
   std::string run{};
   /// No later step of the run can reuse an interpreter. False if that is not known.
   bool is_last_of_run = false;
