@@ -1,7 +1,9 @@
 """Workflows share warm parents, and each still gets the result of a new interpreter."""
 
 import pytest
+from executor_harness import executor_port
 from harness import ROOT, eventually
+from platform_harness import running_executor
 from python_harness import MODES, NUMBERS, SECRETS, Run, bundle, call, code, is_running, metric, sandboxed, server  # noqa: F401
 
 # ruff: noqa: F811
@@ -144,6 +146,15 @@ def test_idle_parents_stay_within_their_memory(start_node, call, code):
     eventually(lambda: not is_running(first))
     assert is_running(second)
     eventually(lambda: 60 << 20 < metric(node, "tutti_warm_memory_bytes") < 140 << 20)
+
+
+def test_a_member_reports_the_parents_of_its_executors(start_node, call, tmp_path):
+    member = start_node("--shards", 1, *executor_port())
+    with running_executor(tmp_path / "executor", [member]):
+        assert Run(member, call("echo")).wait().shown()["is_warm"]
+        eventually(lambda: metric(member, "tutti_executor_warm_interpreters") == 1)
+        assert metric(member, "tutti_executor_warm_memory_bytes") > 1 << 20
+    eventually(lambda: metric(member, "tutti_executor_warm_interpreters") == 0)
 
 
 @MODES

@@ -129,6 +129,11 @@ engine::job_update job_agent::evicted_job(const std::string& uuid) const {
                           host_.wall_time());
 }
 
+void job_agent::set_warm_usage(std::uint64_t count, std::uint64_t bytes) {
+  self_.warm_count = count;
+  self_.warm_bytes = bytes;
+}
+
 void job_agent::set_problem(std::string problem) {
   const auto has_changed = problem.empty() != self_.problem.empty();
   self_.problem = std::move(problem);

@@ -66,6 +66,9 @@ public:
   /// While there is a problem, members send no jobs. Empty: there is none.
   void set_problem(std::string problem);
 
+  /// The next heartbeat reports these idle Python interpreters.
+  void set_warm_usage(std::uint64_t count, std::uint64_t bytes);
+
   /// Sends a heartbeat and repeats reports. Returns the time until the next call.
   std::int64_t tick();
 

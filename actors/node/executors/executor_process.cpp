@@ -285,6 +285,8 @@ void executor_process::watch_pod_contact() {
 }
 
 void executor_process::watch_health() {
+  const auto warm = runner_->idle_interpreters();
+  agent_->set_warm_usage(warm.count, static_cast<std::uint64_t>(warm.bytes));
   check_health();
   link_.hub().after(health_check_interval, [this] { watch_health(); });
 }

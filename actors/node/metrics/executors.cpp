@@ -14,11 +14,15 @@ void add_executors(exposition& out, pool_handle& pool, engine::time_ms now) {
   std::uint64_t unhealthy = 0;
   std::uint64_t slots = 0;
   std::uint64_t used = 0;
+  std::uint64_t warm_count = 0;
+  std::uint64_t warm_bytes = 0;
   for (const auto& executor : cluster->executors) {
     unhealthy += executor.problem.empty() ? 0 : 1;
     draining += executor.draining && executor.problem.empty() ? 1 : 0;
     slots += executor.draining ? 0 : executor.slots;
     used += executor.running;
+    warm_count += executor.warm_count;
+    warm_bytes += executor.warm_bytes;
   }
   const auto count = out.gauge("tutti_executors", "Connected executors of the cluster.");
   count.add(cluster->executors.size() - draining - unhealthy, {{"state", "active"}});
@@ -28,6 +32,12 @@ void add_executors(exposition& out, pool_handle& pool, engine::time_ms now) {
     .add(cluster->lost.size());
   out.gauge("tutti_executor_slots", "Process slots of all active executors.").add(slots);
   out.gauge("tutti_executor_slots_used", "Steps on all executors.").add(used);
+  out.gauge("tutti_executor_warm_interpreters", "Idle warm Python interpreters of all executors.")
+    .add(warm_count);
+  out
+    .gauge("tutti_executor_warm_memory_bytes",
+           "Resident memory of the idle Python interpreters of all executors.")
+    .add(warm_bytes);
   const auto depth = out.gauge("tutti_executor_queue_depth",
                                "Steps of the cluster that wait for a process slot.");
   // An autoscaler needs a series also when nothing waits.

@@ -32,6 +32,9 @@ struct executor_info {
   std::string pod_grant{};
   /// Counts the connections of this session. 0 before protocol 5.
   std::uint64_t connection_count = 0;
+  /// Its idle warm Python interpreters. 0 before protocol 5.
+  std::uint64_t warm_count = 0;
+  std::uint64_t warm_bytes = 0;
   // The member that it is connected to fills in the rest.
   node_no node = 0;
   std::uint64_t link = 0;
@@ -51,7 +54,8 @@ struct executor_info {
       field(11, "running", &Self::running), field(680, "pod_grant", &Self::pod_grant),
       field(681, "is_pod", &Self::is_pod), field(12, "memory_used_mb", &Self::memory_used_mb),
       field(590, "problem", &Self::problem),
-      field(591, "connection_count", &Self::connection_count));
+      field(591, "connection_count", &Self::connection_count),
+      field(600, "warm_count", &Self::warm_count), field(601, "warm_bytes", &Self::warm_bytes));
   }
 };
 
