@@ -170,6 +170,7 @@ defaults:
   additionalProperties: false
   properties:
     shell: {type: string, description: "Runs scripts and commands, such as bash -eo pipefail"}
+    reuse: {type: boolean, description: "Whether the Python steps of a run share an interpreter"}
     env: {type: object}
     working_dir: {type: string}
     secrets: {type: object}

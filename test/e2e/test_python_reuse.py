@@ -38,6 +38,38 @@ def test_each_attempt_has_the_process_state_of_a_new_interpreter(server, step):
     assert run.log(1, "stderr") == "*** ***\n"
 
 
+@pytest.mark.parametrize("header", ["", "tutti: 1\n"])
+def test_a_default_applies_to_the_python_steps_that_can_reuse_an_interpreter(node, header):
+    def python(name, settings=None, **keys):
+        return {"job": {"id": name, "python": {"function": "os:getpid", **(settings or {})}, **keys}}
+
+    def reusing(steps):
+        for one in steps:
+            if "foreach" in one:
+                yield from reusing(one["foreach"]["steps"])
+            elif one["step"]["params"]["python"]["value"].get("reuse", {}).get("value"):
+                yield one["step"]["id"]
+
+    loop = {"ranges": {"i": {"to": 2}}}
+    jobs = [python("plain"), python("own", {"reuse": False}), python("cold", {"warm": False}), python("warm", {"warm": True}),
+            python("boxed", container={"image": "python"}), python("pod", kubernetes={"image": "python"}),
+            {"foreach": loop | {"id": "inherits", "jobs": [python("inner")]}},
+            {"foreach": loop | {"id": "overrides", "defaults": {"reuse": False}, "jobs": [python("fresh")]}}]
+    node.push(header + definition("defaulted", jobs, defaults=REUSE))
+    assert set(reusing(node.get("/workflows/defaulted/versions/latest")["workflow"]["steps"])) == {"plain", "warm", "inner"}
+
+
+def test_a_default_in_json_reuses_the_interpreter(node):
+    params = {"python": {"type": "STRING_MAP", "value": {"function": "os:getpid"}}}
+    steps = [{"step": {"id": "a", "type": "Python", "params": params, "transition": {"successors": {"b": "true"}}}},
+             {"step": {"id": "b", "type": "Python", "params": params}}]
+    node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": {"id": "in_json", "defaults": REUSE, "steps": steps}})
+    node.ok("POST", "/workflows/in_json/versions/active/actions/start", {"initiator": {"type": "manual"}})
+    path = "/workflows/in_json/instances/1/runs/1"
+    eventually(lambda: node.get(f"{path}/status?wait_ms=5000")["status"] == "SUCCEEDED")
+    assert len({node.get(f"{path}/steps/{name}/attempts/latest")["params"]["value"]["evaluated_result"] for name in "ab"}) == 1
+
+
 VISIT = "old = os.getcwd(); os.chdir('/usr'); os.chdir(old)"
 IN_WORK_DIR = "os.path.realpath({}).replace(os.path.realpath(os.environ['TUTTI_WORK_DIR']), '')"
 

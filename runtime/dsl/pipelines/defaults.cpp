@@ -1,6 +1,7 @@
 #include "runtime/dsl/pipelines/defaults.hpp"
 
 #include "runtime/dsl/job_keys.hpp"
+#include "runtime/dsl/scalar.hpp"
 #include "runtime/dsl/secrets.hpp"
 #include "runtime/dsl/short_forms.hpp"
 #include "runtime/model/defaults/step_defaults.hpp"
@@ -18,6 +19,8 @@ bool fits_default(const entry& item) {
     return is_retry(item.value);
   if (key == "secrets")
     return has_secret_references(item.value);
+  if (key == "reuse")
+    return item.value.kind == node_kind::scalar && resolve(item.value).kind == scalar_kind::boolean;
   const auto is_map = key == "env" || key == "sandbox" || key == "container";
   return !is_map || item.value.kind == node_kind::map;
 }
@@ -26,7 +29,8 @@ bool fits_default(const entry& item) {
 entry as_shell_job(entry item) {
   auto& entries = item.value.entries;
   std::erase_if(entries, [](const entry& x) {
-    return x.key.text == "shell" || std::ranges::count(defaults_words, x.key.text) == 0;
+    return x.key.text == "shell" || x.key.text == "reuse"
+           || std::ranges::count(defaults_words, x.key.text) == 0;
   });
   for (const auto* key : {"id", "type"}) {
     auto& added = entries.emplace_back(entry{.key = item.key, .value = item.key});
@@ -56,6 +60,8 @@ void read_defaults(const entry& item, const path& where, reading& in,
                                 .params = std::move(sample.params)};
   if (const auto* shell = item.value.find("shell"))
     defaults.shell = member_reader{*shell, path{where, "shell"}, in.out}.strict_text();
+  if (const auto* reuse = item.value.find("reuse"))
+    defaults.reuse = member_reader{*reuse, path{where, "reuse"}, in.out}.boolean();
   if (const auto applied = model::apply_defaults(defaults, steps); !applied)
     in.out.add(item.key.at, where, applied.error().message);
 }

@@ -143,6 +143,7 @@ retry_policy:
 defaults:
   properties:
     shell: {type: string, description: "Runs scripts and commands, such as bash -eo pipefail"}
+    reuse: {type: boolean, description: "Whether the Python steps of a run share an interpreter"}
     secrets: {$ref: secrets}
     retry: {$ref: retry}
     timeout: {$ref: time}

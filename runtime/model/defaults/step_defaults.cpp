@@ -29,13 +29,13 @@ void apply_retry_defaults(const retry_policy& defaults, retry_policy& own) {
   set_if_absent(own.backoff, defaults.backoff);
 }
 
-/// The entries of an `env`; nothing if it is not written as a map.
-std::optional<param_map> env_entries(const param* env) {
-  if (!env || !env->literal || env->expression)
+/// Nothing if the param is not written as a map.
+std::optional<param_map> literal_map_entries(const param* map) {
+  if (!map || !map->literal || map->expression)
     return std::nullopt;
-  if (const auto* entries = env->literal->as<param_map>())
+  if (const auto* entries = map->literal->as<param_map>())
     return *entries;
-  const auto* strings = env->literal->as<string_map>();
+  const auto* strings = map->literal->as<string_map>();
   if (!strings)
     return std::nullopt;
   param_map entries;
@@ -59,12 +59,13 @@ value env_literal(param_map entries) {
 /// A variable that the step sets, in `env` or in `secrets`, hides the default in both.
 void apply_variable_defaults(const step_defaults& defaults, step& own) {
   auto& params = *own.params;
-  const auto own_env = env_entries(params.find("env"));
+  const auto own_env = literal_map_entries(params.find("env"));
   const auto is_set = [&](const std::string& name) {
     return (own_env && own_env->contains(name)) || (own.secrets && own.secrets->contains(name));
   };
   const auto* default_env = defaults.params ? defaults.params->find("env") : nullptr;
-  if (auto merged = env_entries(default_env); merged && (own_env || !params.contains("env"))) {
+  if (auto merged = literal_map_entries(default_env);
+      merged && (own_env || !params.contains("env"))) {
     merged->erase_if([&](const auto& entry) { return is_set(entry.first); });
     for (const auto& [name, entry] : own_env.value_or(param_map{}))
       merged->append(name, entry);
@@ -97,6 +98,22 @@ void apply_default_shell(const std::string& shell, param_map& params) {
     params.append("interpreter", make_param(value{shell}));
 }
 
+/// Skips the steps that may need a new interpreter.
+void apply_default_reuse(bool reuse, param_map& params) {
+  auto* python = params.find("python");
+  if (!python || params.contains("container") || params.contains("kubernetes"))
+    return;
+  auto settings = literal_map_entries(python);
+  if (!settings || settings->contains("reuse"))
+    return;
+  if (const auto* warm = settings->find("warm");
+      warm && (!warm->literal || *warm->literal != value{true}))
+    return;
+  settings->append("reuse", make_param(value{reuse}));
+  python->type = param_type::map;
+  python->literal = value{*std::move(settings)};
+}
+
 void apply_process_defaults(const step_defaults& defaults, step& own) {
   const auto had_params = own.params.has_value();
   auto& params = had_params ? *own.params : own.params.emplace();
@@ -106,6 +123,9 @@ void apply_process_defaults(const step_defaults& defaults, step& own) {
       params.append(name, fallback);
   if (defaults.shell && own.type == step_type::shell && !own.sub_type)
     apply_default_shell(*defaults.shell, params);
+  if (defaults.reuse && step_types::find(own.type)->map == "python" && !own.sub_type
+      && !own.runs_on)
+    apply_default_reuse(*defaults.reuse, params);
   if (!had_params && params.empty())
     own.params.reset();
 }

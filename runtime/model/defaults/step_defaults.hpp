@@ -21,12 +21,14 @@ struct step_defaults {
   std::optional<secret_references> secrets{};
   std::optional<param_map> params{};
   std::optional<std::string> shell{}; ///< a program with its options
+  std::optional<bool> reuse{};        ///< `python.reuse`
 
   template <class Self = step_defaults>
   static constexpr auto fields() {
     return field_list(field(1, "retry_policy", &Self::retry_policy),
                       field(2, "timeout", &Self::timeout), field(3, "secrets", &Self::secrets),
-                      field(4, "params", &Self::params), field(5, "shell", &Self::shell));
+                      field(4, "params", &Self::params), field(5, "shell", &Self::shell),
+                      field(6, "reuse", &Self::reuse));
   }
 };
 
