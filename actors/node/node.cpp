@@ -30,6 +30,7 @@
 #include "actors/node/version.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/authorization/grants.hpp"
+#include "actors/security/projects/project_store.hpp"
 #include "actors/shard/entity/gateway.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "config/options/machine.hpp"
@@ -372,6 +373,13 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
   limits->role_on_workflow = [records = records_](const auto& user, const auto& id,
                                                   const auto& facts) {
     return http::role_of_user(*records, user, id, facts);
+  };
+  limits->find_project = [records = records_](std::string_view name)
+    -> result<std::shared_ptr<const model::project>> {
+    auto found = find_project(*records, name);
+    if (!found)
+      return found.error();
+    return *found ? std::make_shared<const model::project>(std::move(**found)) : nullptr;
   };
   limits->restricted_step_types = split_list(options_.restricted_step_types);
   limits->require_of_user = [records = records_](const auto& user, const auto& right) {

@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <algorithm>
 #include <array>
@@ -11,9 +12,9 @@ namespace tutti::access {
 namespace {
 
 constexpr std::array<std::string_view, 5> role_names{"none", "view", "run", "edit", "admin"};
-constexpr std::array<std::string_view, 8> resource_names{"cluster", "namespace", "workflow",
-                                                         "signal",  "secret",    "step-type",
-                                                         "metrics", "connection"};
+constexpr std::array<std::string_view, 9> resource_names{"cluster", "namespace",  "workflow",
+                                                         "signal",  "secret",     "step-type",
+                                                         "metrics", "connection", "project"};
 
 bool takes_name(resource x) {
   return x != resource::cluster && x != resource::metrics;
@@ -27,6 +28,10 @@ std::optional<std::string> scope_name_flaw(const right& x) {
       || std::ranges::any_of(name, [](unsigned char c) { return c < ' ' || c == 0x7F; }))
     return "the name is longer than 256 bytes, or has a control character";
   const auto star = name.find('*');
+  if (x.on == resource::project
+      && !model::is_full_project_name(
+        name.ends_with('*') && name.find('@') < star ? name.substr(0, star) + "x" : name))
+    return "expected project:NAME, project:NAME@ENVIRONMENT or project:NAME@*";
   if (star == std::string::npos)
     return x.on == resource::workflow ? model::workflow_id_flaw(name) : std::nullopt;
   if (x.on == resource::workflow || x.on == resource::name_space)
@@ -74,7 +79,7 @@ result<right> parse_right(std::string_view role_name, std::string_view scope) {
   if (kind == resource_names.end())
     return bad_request("scope: found [" + std::string{scope}
                        + "], expected cluster, namespace:PREFIX, workflow:ID, signal:NAME, "
-                         "secret:NAME, connection:NAME, step-type:NAME or metrics");
+                         "secret:NAME, connection:NAME, project:NAME, step-type:NAME or metrics");
   right out{*level, static_cast<resource>(kind - resource_names.begin())};
   if (colon != std::string_view::npos)
     out.name = trimmed(scope.substr(colon + 1));

@@ -1,12 +1,41 @@
 #include "runtime/access/rules.hpp"
 
+#include "runtime/access/project_rights.hpp"
 #include "runtime/base/shell_word.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <algorithm>
 
 namespace tutti::access {
 
 namespace {
+
+std::string subject_of_user(const std::string& user) {
+  return model::project_of_owner(user) ? user : "user:" + user;
+}
+
+/// Editors deploy `access_control` with the definition, but cannot appoint further editors.
+std::vector<demand> project_property_demands(const std::string& workflow_id,
+                                             const workflow_facts& now,
+                                             const model::properties& given) {
+  const auto next = facts_from(now.internal_id, given);
+  const auto& owner = now.internal_id != 0 ? now.owner : next.owner;
+  const std::string project{model::project_of_owner(owner).value_or("")};
+  std::vector<demand> out;
+  if (given.owner && next.owner != owner)
+    out.push_back(
+      {{role::admin, resource::cluster}, "move a workflow out of the project [" + project + "]"});
+  if (now.internal_id == 0 && model::project_of_name(workflow_id) != project)
+    out.push_back({{role::admin, resource::cluster},
+                   "create a workflow of the project [" + project + "] outside its prefix"});
+  if (given.access_control && next.control != now.control) {
+    const auto appoints = next.control.edit != now.control.edit
+                          || next.control.admin != now.control.admin;
+    out.push_back(
+      {{appoints ? role::admin : role::edit, resource::project, project}, "change access_control"});
+  }
+  return out;
+}
 
 /// A name that is computed when the step runs can be any name with its literal beginning.
 right signal_right(role level, const std::string& name) {
@@ -38,7 +67,10 @@ workflow_facts facts_from(std::int64_t internal_id, const model::properties& pro
 }
 
 std::vector<std::string> subjects_of(const identity& who) {
-  std::vector<std::string> out{"user:" + who.user};
+  std::vector<std::string> out{subject_of_user(who.user)};
+  if (const auto project = model::project_of_owner(who.user);
+      project && !model::environment_part_of(*project).empty())
+    out.push_back(model::project_owner(model::base_project_of(*project)) + "@*");
   for (const auto& group : who.groups)
     out.push_back("group:" + group);
   out.emplace_back("everyone");
@@ -51,10 +83,15 @@ bool gives(const grant& held, const right& wanted, const workflow_facts& facts) 
   const std::string_view name = held.name;
   switch (held.on) {
     case resource::cluster:
+      // The higher roles on a project include its secrets.
+      if (wanted.on == resource::project)
+        return held.level == role::admin || wanted.level == role::view;
       // Secrets, connections and the jobs that workers get, show more than running a workflow does.
       return held.level == role::admin
              || (wanted.on != resource::secret && wanted.on != resource::step_type
                  && wanted.on != resource::connection);
+    case resource::project:
+      return project_scope_covers(name, wanted, facts.owner);
     case resource::name_space:
       return (wanted.on == resource::name_space || wanted.on == resource::workflow
               || wanted.on == resource::signal)
@@ -92,6 +129,8 @@ std::vector<demand> property_demands(const identity& who, const std::string& wor
   const right administer{role::admin, resource::workflow, workflow_id};
   const auto exists = now.internal_id != 0;
   const auto next = facts_from(now.internal_id, given);
+  if (model::project_of_owner(exists ? now.owner : next.owner))
+    return project_property_demands(workflow_id, now, given);
   std::vector<demand> out;
   if (given.owner && (!exists || next.owner != now.owner)) {
     if (next.owner != who.user)
@@ -139,8 +178,9 @@ error missing_right(const std::string& user, const demand& missing,
   for (const auto& giver : givers)
     text.append(giver).append(&giver == &givers.back() ? " or " : ", ");
   return {ec::forbidden, text + "a cluster admin can grant it: tutti role grant "
-                           + std::string{to_string(wanted.level)} + " " + shell_word("user:" + user)
-                           + " --on " + shell_word(scope_text(wanted))};
+                           + std::string{to_string(wanted.level)} + " "
+                           + shell_word(subject_of_user(user)) + " --on "
+                           + shell_word(scope_text(wanted))};
 }
 
 } // namespace tutti::access

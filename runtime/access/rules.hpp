@@ -43,7 +43,7 @@ struct workflow_facts {
 
 workflow_facts facts_from(std::int64_t internal_id, const model::properties& properties);
 
-/// `user:NAME`, each `group:NAME`, and `everyone`.
+/// `user:NAME` or `project:NAME`, each `group:NAME`, and `everyone`.
 std::vector<std::string> subjects_of(const identity& who);
 
 /// A wanted name that ends in `*` stands for all names with its beginning.

@@ -1,5 +1,6 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/engine/share/project_limits.hpp"
 
 /// Tag permits (spec 05 §7).
 namespace tutti::http {
@@ -13,6 +14,9 @@ constexpr std::size_t tag_bytes_max = 1024;
 
 /// The answer has no body, whatever the engine says about the tag.
 void change(const api_deps& deps, engine::change_tag_permit order, const responder& to) {
+  if (order.request.tag.value_or("").starts_with(engine::project_tag_prefix))
+    return to(to_response(bad_request(
+      "this tag counts the slots of a project; use 'tutti project set NAME --max-slots N'")));
   deps.ask(engine::permits_entity(), engine::make_message(std::move(order)),
            [to](const result<engine::answer>& got) {
              to(got ? response{} : to_response(got.error()));

@@ -7,6 +7,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/model/projects/project.hpp"
 
 namespace tutti::http {
 
@@ -21,6 +22,11 @@ status admit_caller(const deps_ptr& deps, request& asked) {
   auto& who = asked.caller;
   asked.user = who.user;
   asked.has_user = true;
+  if (!who.step && model::project_of_owner(who.user))
+    return error{
+      ec::unauthorized,
+      "the name [" + who.user
+        + "] is reserved for the steps of a project; log in as a user with a role on the project"};
   if (who.step) {
     auto owner = absent_user(*deps->records, who.user);
     if (!owner)

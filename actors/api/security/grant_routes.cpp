@@ -6,6 +6,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/security/authorization/grants.hpp"
+#include "actors/security/projects/project_store.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 
@@ -87,6 +88,18 @@ void write_grant(const api_deps& deps, const request& asked, const actors::recor
   });
 }
 
+/// A misspelt name must not become a permission of a later project.
+status check_granted_projects(const api_deps& deps, const access::grant& grant) {
+  for (const auto& part : {grant.subject, scope_text(grant.what())}) {
+    const auto project = model::project_of_owner(model::base_project_of(part));
+    if (!project)
+      continue;
+    if (const auto found = actors::require_project(*deps.records, *project); !found)
+      return found.error();
+  }
+  return unit{};
+}
+
 void give_grant(const api_deps& deps, const request& asked, const responder& to) {
   auto x = grant_named(asked);
   const auto grants = x ? all_grants(deps) : x.error();
@@ -95,6 +108,8 @@ void give_grant(const api_deps& deps, const request& asked, const responder& to)
   if (const auto& protocol = deps.rights.cluster_protocol;
       x->on == access::resource::connection && protocol && protocol() < engine::protocol_4)
     return reply(to, engine::not_all_know());
+  if (auto ok = check_granted_projects(deps, *x); !ok)
+    return reply(to, ok.error());
   const auto key = grant_key(x->subject, x->what());
   if (!(*grants)->contains(key) && grants_on(**grants, x->what()).size() >= grants_per_scope_max)
     return reply(to, bad_request(

@@ -1,5 +1,6 @@
 #include "actors/api/security/workflow_checks.hpp"
 
+#include "actors/api/projects/ownership.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/trials/callers.hpp"
@@ -7,6 +8,7 @@
 #include "actors/http/params.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/authorization/grants.hpp"
+#include "actors/security/projects/project_store.hpp"
 #include "runtime/access/run_params.hpp"
 #include "runtime/access/step_rights.hpp"
 #include "runtime/base/text.hpp"
@@ -120,7 +122,8 @@ std::vector<access::right> used_signal_rights(const model::workflow& definition,
 
 /// What the latest version does with signals was allowed when it was pushed. A trial may also do
 /// what a push of the workflow that it tries could.
-status check_signal_rights(const request& asked, const model::workflow& definition) {
+status check_signal_rights(const request& asked, const model::workflow& definition,
+                           const std::string& owner) {
   const auto is_trial = is_trial_push(asked);
   const auto wanted = used_signal_rights(definition, is_trial);
   if (wanted.empty())
@@ -139,7 +142,8 @@ status check_signal_rights(const request& asked, const model::workflow& definiti
   }
   for (const auto& x : wanted)
     if (allowed.insert(to_string(x)).second)
-      if (auto ok = asked.rights->require({x, "push a definition that uses this signal"}); !ok)
+      if (auto ok = require_for_owner(asked, owner, x, "push a definition that uses this signal");
+          !ok)
         return ok;
   return unit{};
 }
@@ -156,7 +160,8 @@ const std::vector<std::string>& restricted_types_of(const request& asked) {
   return asked.rights->deps().rights.restricted_step_types;
 }
 
-status check_tag_right(const request& asked, const std::string& own_id, const std::string& tag) {
+status check_tag_right(const request& asked, const std::string& own_id, const std::string& owner,
+                       const std::string& tag) {
   auto wanted = access::tag_right(tag);
   if (wanted && wanted->on == access::resource::workflow) {
     const auto& deps = asked.rights->deps();
@@ -168,37 +173,56 @@ status check_tag_right(const request& asked, const std::string& own_id, const st
       return unit{};
     wanted->name = *id;
   }
-  return wanted ? asked.rights->require({*wanted, "take the permits of the tag [" + tag + "]"})
-                : unit{};
+  return wanted
+           ? require_for_owner(asked, owner, *wanted, "take the permits of the tag [" + tag + "]")
+           : unit{};
 }
 
-status check_step_rights(const request& asked, const model::workflow& definition, bool is_owner) {
+status check_step_rights(const request& asked, const model::workflow& definition,
+                         const std::string& owner) {
   const auto steps = access::all_steps(definition.steps);
-  if (auto ok = require_all(asked, access::step_type_rights(steps, restricted_types_of(asked)),
-                            "push steps of this restricted type");
-      !ok)
-    return ok;
+  for (const auto& wanted : access::step_type_rights(steps, restricted_types_of(asked)))
+    if (auto ok = require_for_owner(asked, owner, wanted, "push steps of this restricted type");
+        !ok)
+      return ok;
   for (const auto* step : steps)
     for (const auto& tag : step->tags.value_or(std::vector<model::tag>{}))
-      if (auto ok = check_tag_right(asked, definition.id, tag.name); !ok)
+      if (auto ok = check_tag_right(asked, definition.id, owner, tag.name); !ok)
         return ok;
-  return is_owner ? unit{}
-                  : require_all(asked, access::credential_rights(steps),
-                                "change steps of another owner that use it");
+  return acts_as_owner(asked, owner) ? unit{}
+                                     : require_all(asked, access::credential_rights(steps),
+                                                   "change steps of another owner that use it");
 }
 
 status check_definition_rights(const request& asked, const model::workflow& definition,
-                               const access::workflow_facts& facts) {
-  if (auto ok = check_signal_rights(asked, definition); !ok)
+                               const std::string& owner) {
+  if (auto ok = check_signal_rights(asked, definition, owner); !ok)
     return ok;
-  return check_step_rights(asked, definition,
-                           facts.internal_id == 0 || facts.owner == asked.caller.user);
+  return check_step_rights(asked, definition, owner);
+}
+
+/// Whose steps a push changes. Only a cluster admin can name another user for a new workflow.
+result<std::string> owner_for_push_checks(const request& asked,
+                                          const model::workflow_create_request& body,
+                                          const access::workflow_facts& facts) {
+  if (facts.internal_id != 0)
+    return facts.owner;
+  auto owner = access::facts_from(0, body.properties.value_or(model::properties{})).owner;
+  const auto name = model::project_of_owner(owner);
+  if (!name)
+    return asked.caller.user;
+  // Otherwise anyone could take the identity of a project that is yet to be created.
+  if (!acts_as_owner(asked, owner))
+    if (const auto project = actors::require_project(*asked.rights->deps().records, *name);
+        !project)
+      return project.error();
+  return owner;
 }
 
 /// Any value in a param can run code in a step, so it takes what a push of the step takes.
 status require_any_params(const request& asked, const std::string& id, const std::string& owner,
                           const access::step_list& steps, const std::string& purpose) {
-  if (auto ok = require_edit(asked, id, purpose); !ok || owner == asked.caller.user)
+  if (auto ok = require_edit(asked, id, purpose); !ok || acts_as_owner(asked, owner))
     return ok;
   return require_all(asked, access::param_rights(steps, restricted_types_of(asked)),
                      purpose + ", because steps of another owner use it");
@@ -207,7 +231,7 @@ status require_any_params(const request& asked, const std::string& id, const std
 bool may_set_any_params(const request& asked, const std::string& id, const std::string& owner,
                         const access::step_list& steps) {
   return may_edit_workflow(asked, id)
-         && (owner == asked.caller.user
+         && (acts_as_owner(asked, owner)
              || std::ranges::all_of(access::param_rights(steps, restricted_types_of(asked)),
                                     [&](const auto& wanted) { return may(asked, wanted); }));
 }
@@ -308,7 +332,8 @@ status check_push_rights(const request& asked, model::workflow_create_request& b
     if (auto ok = require_role_on_trial_id(asked, id, "push a workflow with the ID of a trial");
         !ok)
       return ok;
-  if (auto ok = check_definition_rights(asked, body.workflow, *facts); !ok)
+  const auto owner = owner_for_push_checks(asked, body, *facts);
+  if (auto ok = owner ? check_definition_rights(asked, body.workflow, *owner) : owner.error(); !ok)
     return ok;
   return check_demands(asked, id, *facts, body.properties.value_or(model::properties{}));
 }
@@ -347,7 +372,7 @@ status check_version_rights(const request& asked, const std::string& workflow_id
     = facts ? definition_named(deps, workflow_id, std::to_string(chosen->number)) : facts.error();
   if (!definition)
     return definition.error();
-  auto checked = check_definition_rights(asked, *definition, *facts);
+  auto checked = check_definition_rights(asked, *definition, facts->owner);
   if (checked || checked.error().code != ec::forbidden)
     return checked;
   auto refusal = checked.error();

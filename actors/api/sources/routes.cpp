@@ -1,6 +1,7 @@
 #include "actors/api/sources/routes.hpp"
 
 #include "actors/api/preconditions.hpp"
+#include "actors/api/projects/ownership.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/sources/messages.hpp"
 #include "actors/api/sources/seek.hpp"
@@ -16,6 +17,7 @@
 #include "runtime/engine/source/rules.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/model/names/worker_type.hpp"
+#include "runtime/model/projects/project.hpp"
 #include "runtime/model/sources/types.hpp"
 
 #include <fmt/core.h>
@@ -60,7 +62,10 @@ status require_source_rights(const api_deps& deps, const request& asked,
   if (!asked.rights)
     return unit{};
   std::vector<access::demand> demands{{{role::edit, resource::signal, definition.signal}, ""}};
-  if (definition.owner != asked.caller.user && !keeps_owner)
+  if (const auto project = model::project_of_owner(definition.owner); project && !keeps_owner)
+    demands.push_back(
+      {{role::edit, resource::project, std::string{*project}}, "run a source as the project"});
+  else if (definition.owner != asked.caller.user && !keeps_owner)
     demands.push_back({{role::admin, resource::cluster},
                        fmt::format("run a source as its owner [{}]", definition.owner)});
   if (!definition.connection.empty())
@@ -73,7 +78,9 @@ status require_source_rights(const api_deps& deps, const request& asked,
       && access::is_restricted_step_type(deps.rights.restricted_step_types, definition.type))
     demands.push_back({{role::view, resource::step_type, definition.type}, ""});
   for (auto& demand : demands)
-    if (auto allowed = asked.rights->require(std::move(demand)); !allowed)
+    if (auto allowed = require_for_owner(asked, definition.owner, demand.wanted,
+                                         std::move(demand.purpose));
+        !allowed)
       return allowed;
   if (definition.owner != asked.caller.user)
     return unit{};
@@ -108,6 +115,14 @@ result<model::source> read_source_body(const api_deps& deps, const request& aske
   const auto may_keep_owner = has_owner
                               && (may(asked, {access::role::admin, access::resource::cluster})
                                   || reads_the_same((*stored)->definition, *definition));
+  const auto project = project_owner_after_push(deps, definition->signal, owner);
+  if (!project)
+    return project.error();
+  if (!project->empty() && !definition->owner.empty() && definition->owner != *project)
+    return bad_request(
+      fmt::format("the source belongs to a project, and runs as [{}]; remove [owner]", *project));
+  if (!project->empty())
+    definition->owner = *project;
   if (definition->owner.empty()) {
     definition->owner = may_keep_owner ? owner : definition->modified_by;
     if (replaced_owner && definition->owner != owner)

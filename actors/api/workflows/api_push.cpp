@@ -1,5 +1,6 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/preconditions.hpp"
+#include "actors/api/projects/ownership.hpp"
 #include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/workflow_checks.hpp"
@@ -120,6 +121,7 @@ struct submission {
   std::optional<engine::version_source> source{};
   bool trial = false; ///< it is stored as the caller's trial of the workflow
   push_options options{};
+  std::string owner_warning{};
 };
 
 using verdict_use = void (*)(submission&, push_verdict);
@@ -179,6 +181,10 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
     x->source = std::move(*source);
   if (auto ok = x->trial ? avoid_taken_trial_id(x->asked, x->body.workflow) : unit{}; !ok)
     return x->to(to_response(ok.error()));
+  auto owner_warning = x->trial ? std::string{} : assign_project_owner(*deps, x->body);
+  if (!owner_warning)
+    return x->to(to_response(owner_warning.error()));
+  x->owner_warning = std::move(*owner_warning);
   if (auto ok = check_push_rights(x->asked, x->body, x->asked.method != "POST"); !ok)
     return x->to(to_response(ok.error()));
   if (auto ok = add_default_owner(*x); !ok)
@@ -217,6 +223,8 @@ std::vector<std::string> warnings_of_steps(const submission& x) {
   auto out = x.deps->hook_warnings(x.asked, x.body.workflow,
                                    properties && properties->owner ? properties->owner->name : "");
   std::ranges::move(approver_warnings(x.asked, x.body), std::back_inserter(out));
+  if (!x.owner_warning.empty())
+    out.push_back(x.owner_warning);
   return out;
 }
 

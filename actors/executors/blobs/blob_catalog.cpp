@@ -65,6 +65,13 @@ status blob_catalog::check_scope(const model::blob_scope& scope) const {
                      {{"workflow_id", scope.workflow_id}, {"instance_id", scope.instance_id}});
 }
 
+status blob_catalog::check_quota(const model::blob_scope& scope, std::int64_t size) const {
+  const std::shared_lock guard{deps_in_use_};
+  if (stopping_)
+    return node_is_stopping();
+  return deps_.check_quota ? deps_.check_quota(scope, size) : unit{};
+}
+
 result<std::int64_t> blob_catalog::put_rows(engine::put_blob_rows part) const {
   const auto scope = part.scope;
   return ask_owner(scope, engine::make_message(std::move(part)));

@@ -17,6 +17,8 @@ struct catalog_deps {
   std::function<void(engine::entity_id, engine::message_ptr,
                      std::function<void(result<engine::answer>)>)>
     ask{};
+  /// Null: no limits.
+  std::function<status(const model::blob_scope&, std::int64_t size)> check_quota{};
 };
 
 /// Blocking access to the rows and entities that record blobs. Thread-safe.
@@ -33,6 +35,9 @@ public:
 
   /// `ec::not_found` if the scope is an instance that does not exist, or no longer.
   status check_scope(const model::blob_scope& scope) const;
+
+  /// Whether the project of the scope may store another blob.
+  status check_quota(const model::blob_scope& scope, std::int64_t size) const;
 
   /// Returns the number of bytes that are stored so far.
   result<std::int64_t> put_rows(engine::put_blob_rows part) const;

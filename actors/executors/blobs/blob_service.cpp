@@ -196,7 +196,8 @@ result<upload_progress> blob_service::upload(const upload_piece& piece) {
   if (!staged)
     return staged.error();
   auto progress = continue_upload(piece, *staged);
-  if (progress && progress->is_complete)
+  if (progress ? progress->is_complete
+               : progress.error().reason == error_reason::project_storage_full)
     staged->reset();
   // A file that is gone was moved into the store or lost; the client then starts again.
   if (std::error_code ignored;
@@ -284,6 +285,9 @@ result<bool> blob_service::reuse_existing(const model::blob_scope& scope, const 
 
 status blob_service::commit(const model::blob_scope& scope, const staged_blob& staged,
                             bool is_log) {
+  // The log of a step explains its failure, so it is stored even above the limit.
+  if (auto fits = is_log ? unit{} : catalog_.check_quota(scope, staged.size()); !fits)
+    return fits;
   auto ok = scope.holds_bundles() || !objects_ ? commit_rows(scope, staged, is_log)
                                                : commit_object(scope, staged);
   if (ok)

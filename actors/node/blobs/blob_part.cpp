@@ -2,6 +2,7 @@
 
 #include "actors/executors/blobs/owned_store.hpp"
 #include "actors/executors/blobs/s3_client.hpp"
+#include "actors/node/blobs/storage_quota.hpp"
 #include "actors/node/blobs/upload_router.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/node.hpp"
@@ -82,7 +83,8 @@ blobs::catalog_deps blob_catalog_deps(node& owner) {
           [&owner](engine::entity_id receiver, engine::message_ptr request,
                    std::function<void(result<engine::answer>)> done) {
             owner.ask(std::move(receiver), std::move(request), std::move(done));
-          }};
+          },
+          std::bind_front(&storage_quota::admit, std::make_shared<storage_quota>(owner))};
 }
 
 blobs::owner_deps store_owner_deps(node& owner, const config::node_options& options) {

@@ -2,8 +2,10 @@
 
 #include "actors/security/audit/request_notes.hpp"
 #include "actors/security/authorization/checks.hpp"
+#include "runtime/access/project_rights.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/projects/project.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <boost/json.hpp>
@@ -19,7 +21,7 @@ constexpr char known_users_table[] = "users";
 bool subject_holds(const actors::record_table& grants, const std::string& subject,
                    const access::right& wanted, const access::workflow_facts& facts) {
   using access::resource;
-  for (const auto on : {resource::cluster, resource::name_space, wanted.on}) {
+  for (const auto on : {resource::cluster, resource::name_space, resource::project, wanted.on}) {
     // Grants on workflows are many, and only one of them can match.
     const auto exact = on == resource::workflow;
     const auto prefix = grant_key(subject, {wanted.level, on, exact ? wanted.name : ""});
@@ -29,6 +31,15 @@ bool subject_holds(const actors::record_table& grants, const std::string& subjec
         return true;
   }
   return false;
+}
+
+/// An environment may call the workflows that its project was granted, which then run as trials.
+bool project_holds(const actors::record_table& grants, std::string_view project,
+                   const access::right& wanted, const access::workflow_facts& facts) {
+  return access::own_role_of_project(project, wanted) >= wanted.level
+         || (wanted.on == access::resource::workflow && wanted.level <= access::role::run
+             && subject_holds(grants, model::project_owner(model::base_project_of(project)), wanted,
+                              facts));
 }
 
 void report_group_changes(const access::identity& before, const access::identity& after,
@@ -70,9 +81,29 @@ bool holds(const actors::record_table& grants, const access::identity& who,
            const access::right& wanted, const access::workflow_facts& facts) {
   if (who.admin || (facts.internal_id != 0 && access::role_by_workflow(who, facts) >= wanted.level))
     return true;
+  if (const auto project = model::project_of_owner(who.user);
+      project && project_holds(grants, *project, wanted, facts))
+    return true;
   return std::ranges::any_of(access::subjects_of(who), [&](const std::string& subject) {
     return subject_holds(grants, subject, wanted, facts);
   });
+}
+
+std::vector<engine::record_change> grants_of_project(const actors::record_table& grants,
+                                                     std::string_view full_name) {
+  const auto own = model::project_owner(full_name);
+  const auto environments = own + "@";
+  const auto names_project = [&](std::string_view part) {
+    return part == own || part.starts_with(environments);
+  };
+  std::vector<engine::record_change> erasures;
+  for (const auto& entry : grants) {
+    const std::string_view key = entry.first;
+    const auto tab = key.find('\t');
+    if (names_project(key.substr(0, tab)) || names_project(key.substr(tab + 1)))
+      erasures.push_back({.table = grants_table, .key = entry.first});
+  }
+  return erasures;
 }
 
 error refusal_for(const actors::record_table& grants, const std::string& user,
@@ -83,7 +114,7 @@ error refusal_for(const actors::record_table& grants, const std::string& user,
     if (givers.size() < givers_max && std::ranges::count(givers, giver) == 0)
       givers.push_back(giver);
   };
-  if (!facts.owner.empty())
+  if (!facts.owner.empty() && !model::project_of_owner(facts.owner))
     add("its owner [" + facts.owner + "]");
   std::ranges::for_each(facts.control.admin, add);
   for (auto at = grants.begin(); at != grants.end() && givers.size() < givers_max; ++at)
@@ -94,6 +125,8 @@ error refusal_for(const actors::record_table& grants, const std::string& user,
 }
 
 result<access::identity> absent_user(actors::record_store& records, const std::string& user) {
+  if (model::project_of_owner(user))
+    return access::identity{.user = user};
   const auto known = records.get(known_users_table, user);
   if (!known)
     return known.error();

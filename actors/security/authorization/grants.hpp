@@ -27,6 +27,10 @@ access::grant grant_of(const engine::record& stored);
 bool holds(const actors::record_table& grants, const access::identity& who,
            const access::right& wanted, const access::workflow_facts& facts = {});
 
+/// The changes that erase the grants to and on a project or an environment.
+std::vector<engine::record_change> grants_of_project(const actors::record_table& grants,
+                                                     std::string_view full_name);
+
 /// The 403, with a few of those who can give the right.
 error refusal_for(const actors::record_table& grants, const std::string& user,
                   const access::demand& missing, const access::workflow_facts& facts = {});

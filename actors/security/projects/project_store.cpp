@@ -58,11 +58,4 @@ result<std::vector<model::project>> environments_of(record_store& records, std::
   return out;
 }
 
-result<model::project_limits> limits_of_project(record_store& records, std::string_view full_name) {
-  const auto found = find_project(records, model::base_project_of(full_name));
-  if (!found)
-    return found.error();
-  return *found ? (*found)->limits : model::project_limits{};
-}
-
 } // namespace tutti::actors

@@ -28,7 +28,4 @@ result<std::optional<model::project>> find_owning_project(record_store& records,
 /// Sorted by name.
 result<std::vector<model::project>> environments_of(record_store& records, std::string_view base);
 
-/// Those of the base for an environment. Empty if there is no such project.
-result<model::project_limits> limits_of_project(record_store& records, std::string_view full_name);
-
 } // namespace tutti::actors

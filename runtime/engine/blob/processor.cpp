@@ -3,7 +3,9 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/blob/chunks.hpp"
 #include "runtime/engine/blob/entity.hpp"
+#include "runtime/engine/blob/project_bytes.hpp"
 #include "runtime/engine/blob/reasons.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 
 namespace tutti::engine {
@@ -33,7 +35,8 @@ public:
     if (!*manifest) {
       if (part.size > row_blob_max_bytes || totals_.row_bytes + part.size > shard_limit_for(part))
         return refuse(no_capacity(part));
-      add(std::move(**usage), part.size, 0);
+      if (auto added = add(std::move(**usage), part.size, 0); !added)
+        return added;
     }
     write_blob_part(part, manifest->value_or(blob_manifest{.size = part.size}), out_);
     return unit{};
@@ -58,7 +61,8 @@ public:
     if (*manifest && (*manifest)->is_complete())
       return unit{};
     // An unfinished upload of rows stays counted, because its chunks stay until the purge.
-    add(std::move(**usage), 0, object.size);
+    if (auto added = add(std::move(**usage), 0, object.size); !added)
+      return added;
     write_row(key,
               blob_manifest{.size = object.size, .stored_bytes = object.size, .is_object = true});
     return unit{};
@@ -66,6 +70,8 @@ public:
 
   status on(const release_blobs& release) {
     const auto& usage = release.usage;
+    if (auto charged = charge(usage.project, -usage.row_bytes - usage.object_bytes); !charged)
+      return charged;
     // A purge may erase a row twice, before and after its last change.
     totals_.count = std::max<std::int64_t>(0, totals_.count - usage.count);
     totals_.row_bytes = std::max<std::int64_t>(0, totals_.row_bytes - usage.row_bytes);
@@ -118,7 +124,29 @@ private:
     return std::optional{usage->value_or(blob_usage{.scope = scope})};
   }
 
-  void add(blob_usage usage, std::int64_t row_bytes, std::int64_t object_bytes) {
+  status charge(const std::string& project, std::int64_t bytes) {
+    if (project.empty())
+      return unit{};
+    auto key = project_bytes_key(project);
+    const auto row = read_row<project_bytes>(key);
+    if (!row)
+      return row.error();
+    if (const auto sum = row->value_or(project_bytes{}).bytes + bytes; sum > 0)
+      write_row(std::move(key), project_bytes{sum});
+    else
+      erase_row(std::move(key));
+    return unit{};
+  }
+
+  status add(blob_usage usage, std::int64_t row_bytes, std::int64_t object_bytes) {
+    if (usage.count == 0 && all_speak(protocol_5, ctx_)) {
+      auto project = project_of_blobs(usage.scope, *ctx_.rows);
+      if (!project)
+        return project.error();
+      usage.project = std::move(*project);
+    }
+    if (auto charged = charge(usage.project, row_bytes + object_bytes); !charged)
+      return charged;
     ++usage.count;
     usage.row_bytes += row_bytes;
     usage.object_bytes += object_bytes;
@@ -126,6 +154,7 @@ private:
     ++totals_.count;
     totals_.row_bytes += row_bytes;
     totals_.object_bytes += object_bytes;
+    return unit{};
   }
 
   static error no_instance(const model::blob_scope& scope) {

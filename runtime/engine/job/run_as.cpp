@@ -2,6 +2,7 @@
 
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -16,6 +17,12 @@ std::int64_t numeric_id(std::string_view text) {
   if (digits_at(text, 0) == text.size())
     std::from_chars(text.data(), text.data() + text.size(), id);
   return id;
+}
+
+/// `project:sales@*` for `project:sales@pr-42`; empty for an owner that is no environment.
+std::string environments_rule_of(const std::string& owner) {
+  const auto base = model::base_project_of(owner);
+  return base != owner && model::project_of_owner(base) ? std::string{base} + "@*" : "";
 }
 
 result<account> parse_account(const std::string& text) {
@@ -45,7 +52,8 @@ result<run_as_rules> parse_run_as_rules(std::string_view text) {
     const std::string owner{trimmed(std::string_view{rule}.substr(0, equals))};
     const auto names = split_list(rule.substr(equals + 1), '|');
     if (equals == std::string::npos || owner.empty() || names.empty()
-        || (owner != "*" && owner.find_first_of("*=") != std::string::npos))
+        || (owner != "*" && owner != environments_rule_of(owner)
+            && owner.find_first_of("*=") != std::string::npos))
       return bad_request("run-as has the rule '" + rule
                          + "'; expected OWNER=ACCOUNT or *=ACCOUNT, with | between accounts and "
                            "commas between rules");
@@ -67,7 +75,8 @@ result<run_as_rules> parse_run_as_rules(std::string_view text) {
 result<account> choose_account(const run_as_rules& rules, const std::string& owner,
                                const std::string& run_as) {
   std::string allowed;
-  for (const auto& one : rules.at(rules.contains(owner) ? owner : "*")) {
+  const auto rule = rules.contains(owner) ? owner : environments_rule_of(owner);
+  for (const auto& one : rules.at(rules.contains(rule) ? rule : "*")) {
     const auto& name = one.name == owner_placeholder ? owner : one.name;
     if (run_as.empty() || run_as == name)
       return one;

@@ -64,6 +64,7 @@ struct blob_usage {
   std::int64_t row_bytes = 0;
   std::int64_t object_bytes = 0;
   bool may_have_objects = false;
+  std::string project{}; ///< that the bytes count against. Protocol 5
 
   bool operator==(const blob_usage&) const = default;
 
@@ -73,7 +74,8 @@ struct blob_usage {
     return field_list(field(1, "scope", &Self::scope), field(2, "count", &Self::count),
                       field(3, "row_bytes", &Self::row_bytes),
                       field(4, "object_bytes", &Self::object_bytes),
-                      field(5, "may_have_objects", &Self::may_have_objects));
+                      field(5, "may_have_objects", &Self::may_have_objects),
+                      field(730, "project", &Self::project));
   }
 };
 

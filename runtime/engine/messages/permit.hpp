@@ -99,13 +99,16 @@ struct change_tag_permit {
   model::user author;
   /// With `remove`: also the limits of all tags that begin with this one and a colon.
   bool with_subtags = false;
+  /// If not 0, it replaces only a limit that steps have brought, as a `wanted_tag` does. Protocol 5.
+  time_ms limit_time = 0;
 
   template <class self = change_tag_permit>
   static constexpr auto fields() {
     return field_list(model::field(1, "request", &self::request),
                       model::field(2, "remove", &self::remove),
                       model::field(3, "author", &self::author),
-                      model::field(4, "with_subtags", &self::with_subtags));
+                      model::field(4, "with_subtags", &self::with_subtags),
+                      model::field(730, "limit_time", &self::limit_time));
   }
 };
 

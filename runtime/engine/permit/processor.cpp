@@ -103,7 +103,9 @@ public:
     auto known = read<model::tag_permit>(key);
     tag_permit_changed done;
     done.what.tag = name;
-    if (x.remove) {
+    if (x.limit_time != 0) {
+      take_limit({name, x.request.max_allowed, x.limit_time});
+    } else if (x.remove) {
       tag(name).now.permit.reset();
       if (known)
         erase_row(std::move(key));

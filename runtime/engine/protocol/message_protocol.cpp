@@ -207,6 +207,9 @@ bool needs_protocol_4(const model::workflow& definition) {
 std::uint64_t protocol_of_content(const message& x) {
   if (has_rollup(x))
     return protocol_5;
+  // An older leader would store the limit as if a client had set it.
+  if (const auto* change = std::get_if<change_tag_permit>(&x); change && change->limit_time != 0)
+    return protocol_5;
   // An older leader would start a production run.
   if (const auto* start = std::get_if<start_run>(&x); start && !start->trial_user.empty())
     return protocol_5;

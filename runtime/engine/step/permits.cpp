@@ -2,9 +2,12 @@
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
+#include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/tags.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/step_types/approval/approval.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 namespace tutti::engine {
 
@@ -56,13 +59,34 @@ void add_own_tags(const step_memory& mem, const engine_options& options,
   add(mem.id.workflow_id + ":" + mem.id.step_id, usual);
 }
 
+std::string permit_tag_of(const step_memory& mem, const model::tag& tag) {
+  return model::tag_in_environment(model::environment_of(mem.run->defining_workflow()), tag.name);
+}
+
 /// Only those who may use a connection take its permits.
 status require_tag_right(const step_memory& mem, const engine_options& options,
                          const std::string& tag) {
+  if (tag.starts_with(project_tag_prefix))
+    return error{ec::forbidden, "it is reserved for the slots of a project"};
   const auto wanted = access::tag_right(tag);
   if (!wanted || wanted->on != access::resource::connection || !options.checks_rights())
     return unit{};
   return options.require_of_user(mem.run->properties().owner, *wanted);
+}
+
+/// A hook takes no slot of its project, so that an alert does not wait behind other steps.
+status add_project_tag(const step_memory& mem, const engine_options& options,
+                       std::vector<wanted_tag>& out) {
+  const auto project = charged_project(*mem.run, options);
+  if (!project)
+    return project.error();
+  if (!*project || !(*project)->limits.max_slots || mem.definition().runs_on)
+    return unit{};
+  using enum model::step_types::executor_kind;
+  const auto* type = model::step_types::find(mem.definition().type);
+  if (type && (type->executor == process || type->executor == pod || type->executor == worker))
+    out.push_back(project_slot_tag(**project));
+  return unit{};
 }
 
 result<std::vector<wanted_tag>> tags_of(const step_memory& mem, const engine_options& options) {
@@ -70,9 +94,9 @@ result<std::vector<wanted_tag>> tags_of(const step_memory& mem, const engine_opt
   add_own_tags(mem, options, out);
   if (auto& own = mem.definition().tags)
     for (auto& x : *own)
-      out.push_back({x.name, std::nullopt, 0});
+      out.push_back({permit_tag_of(mem, x), std::nullopt, 0});
   for (auto& x : mem.state.template_tags)
-    out.push_back({x.name, std::nullopt, 0});
+    out.push_back({permit_tag_of(mem, x), std::nullopt, 0});
   for (const auto& tag : out)
     if (auto allowed = require_tag_right(mem, options, tag.name); !allowed)
       return error{allowed.error().code,
@@ -87,6 +111,8 @@ result<std::vector<wanted_tag>> tags_of(const step_memory& mem, const engine_opt
     if (std::none_of(out.begin(), out.end(), [&](auto& tag) { return tag.name == entry.second; }))
       out.push_back({entry.second, std::nullopt, 0});
   }
+  if (auto added = add_project_tag(mem, options, out); !added)
+    return added.error();
   return out;
 }
 

@@ -1,6 +1,7 @@
 #include "runtime/engine/step/priority.hpp"
 
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/model/names/priority.hpp"
 #include "runtime/params/coerce.hpp"
@@ -44,13 +45,21 @@ std::int64_t priority_of(const step_memory& memory) {
 job_share step_processor::current_share() {
   auto& state = mem_.state;
   const auto& options = *ctx_.options;
-  const auto& owner = mem_.run->properties().owner;
+  const auto found = charged_project(*mem_.run, options);
+  if (!found)
+    broken_ = found.error();
+  const auto* project = found ? found->get() : nullptr;
+  const auto limits = project != nullptr ? project->limits : model::project_limits{};
+  auto owner = project != nullptr ? model::project_owner(project->name)
+                                  : mem_.run->properties().owner;
   const auto* weight = options.owner_weights.find(owner);
-  const auto since = state.state.start_time.value_or(ctx_.now);
-  state.priority = priority_of(mem_);
+  const auto since = state.queued_since(ctx_.now);
+  const auto requested = priority_of(mem_);
+  state.priority = std::min(requested, limits.max_priority.value_or(requested));
+  state.is_priority_limited = state.priority != requested;
   return {.priority = state.priority,
-          .owner = owner,
-          .weight = weight != nullptr ? *weight : 1,
+          .owner = std::move(owner),
+          .weight = limits.weight.value_or(weight != nullptr ? *weight : 1),
           .promote_time = since + options.priority_aging_ms,
           .continues = all_speak(protocol_5, ctx_) && may_have_next_step(mem_)};
 }

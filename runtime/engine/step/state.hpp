@@ -4,6 +4,7 @@
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/rows/codec.hpp"
 #include "runtime/engine/run/spec.hpp"
+#include "runtime/engine/step/calls.hpp"
 
 #include <cstdint>
 #include <map>
@@ -379,6 +380,7 @@ struct step_state {
   std::vector<model::signal_values> matched;
   std::optional<model::signal_outputs> outputs;
   permit_state permits = permit_state::none;
+  bool is_priority_limited = false; ///< by the `max_priority` of its project
   std::int64_t priority = 0; ///< set when it asks for a permit, a slot or a worker
   std::optional<external_id_state> external_id;
   std::optional<http_state> http;
@@ -405,6 +407,19 @@ struct step_state {
   std::string storage_obstacle{};
   std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
   std::optional<step_skip> skip{};
+  std::optional<call_state> call{}; ///< absent until its job asks for another call
+
+  bool is_rescheduled() const { return call && call->is_waiting; }
+
+  bool is_past_first_call() const { return call && call->number > call->first; }
+
+  /// Since when its current job has waited for a slot or a worker.
+  time_ms queued_since(time_ms now) const {
+    return is_past_first_call() ? call->queued_time : state.start_time.value_or(now);
+  }
+
+  /// How long its current job may run.
+  std::int64_t job_timeout_ms() const;
 
   bool operator==(const step_state&) const;
 
@@ -439,8 +454,9 @@ struct step_state {
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
       field(120, "cause_below", &self::cause_below), field(370, "awaits_past", &self::awaits_past),
       field(371, "failure_log", &self::failure_log), field(760, "skip", &self::skip),
-      field(650, "awaited_instance", &self::awaited_instance),
+      field(650, "awaited_instance", &self::awaited_instance), field(770, "call", &self::call),
       field(590, "storage_obstacle", &self::storage_obstacle),
+      field(730, "is_priority_limited", &self::is_priority_limited),
       field(591, "timeouts_extended_until", &self::timeouts_extended_until),
       field(121, "cause_iteration", &self::cause_iteration), field(180, "failure", &self::failure));
   }

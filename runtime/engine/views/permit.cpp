@@ -1,5 +1,6 @@
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
 
@@ -142,6 +143,9 @@ std::string permits_text(const shard_reader& from, const entity_id& step, std::i
   auto limit = *use ? (*use)->limit().value_or(0) : 0;
   auto out = "at most " + steps(limit, "step", "steps") + " with tag [" + tag
              + "] may run at a time";
+  if (tag.starts_with(project_tag_prefix))
+    out = "project [" + tag.substr(project_tag_prefix.size()) + "] may run at most "
+          + steps(limit, "step", "steps") + " at a time (max_slots)";
   if (summary)
     *summary = out;
   if (!holders->empty())

@@ -3,6 +3,7 @@
 #include "runtime/engine/approval/state.hpp"
 #include "runtime/engine/permit/rows.hpp"
 #include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/views/why.hpp"
 
 #include <algorithm>
@@ -102,6 +103,11 @@ status add_permit_remedy(json::object& out, const shard_reader& from, const atte
   out["position"] = position;
   // Priorities and other owners can pass the step, so only a limit for all is sure to start it.
   const auto limit = (*use)->used + (takes_turns(**use, **request) ? (*use)->waiting : position);
+  if (tag.starts_with(project_tag_prefix)) {
+    out["command"] = text("tutti project set " + tag.substr(project_tag_prefix.size())
+                          + " --max-slots " + std::to_string(limit));
+    return ok;
+  }
   offer(out, "permits " + shell_operand(tag) + " " + std::to_string(limit),
         "Raise the limit to " + std::to_string(limit), "POST", "/api/v3/tag-permits");
   out["action"].as_object()["body"] = json::object{{"tag", text(tag)}, {"max_allowed", limit}};

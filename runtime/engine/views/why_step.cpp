@@ -80,6 +80,8 @@ public:
       ended(out, attempt);
     else if (attempt.ending)
       ending(out, attempt);
+    else if (attempt.is_rescheduled())
+      rescheduled(out, attempt);
     else {
       active(out, at);
       out.code = active_code(out.waits_for, attempt);
@@ -94,6 +96,11 @@ public:
       out.message += "; this step has priority " + std::to_string(attempt.priority);
       out.code.fields["priority"] = attempt.priority;
     }
+    if (attempt.is_priority_limited
+        && (out.code.reason == wait_reason::process_slot || out.code.reason == wait_reason::permit
+            || out.code.reason == wait_reason::worker_unassigned))
+      out.message += "; its project limits the priority to " + std::to_string(attempt.priority)
+                     + " (max_priority)";
     return out;
   }
 
@@ -268,6 +275,18 @@ private:
     return out;
   }
 
+  static void rescheduled(reason& out, const step_state& attempt) {
+    const auto& call = *attempt.call;
+    out.waits_for = wait_reason::rescheduled;
+    out.code = {wait_reason::rescheduled, {{"call", call.number}}};
+    out.message = with_detail("rescheduled after " + number(call.number - 1, "call", "calls"),
+                              call.reason);
+    if (attempt.timeout_due <= attempt.wake_due)
+      out.message += "; the step times out before its next call";
+    out.since = attempt.state.execute_time.value_or(0);
+    out.until = std::min(attempt.wake_due, attempt.timeout_due);
+  }
+
   static void ending(reason& out, const step_state& attempt) {
     out.waits_for = "ending";
     out.code = wait_reason::stopping;
@@ -305,13 +324,16 @@ private:
     const auto step = step_entity(run.workflow_id, run.instance_id, run.run_id, out.step_id);
     out.waits_for = "permit";
     out.message = permits_text(from_, step, attempt.attempt, &out.summary);
-    out.since = attempt.state.wait_permit_time.value_or(0);
+    out.since = attempt.is_past_first_call() ? attempt.call->queued_time
+                                             : attempt.state.wait_permit_time.value_or(0);
   }
 
   void active(reason& out, std::size_t at) const {
     auto& attempt = attempts_[at];
     auto& state = attempt.state;
     out.since = state.execute_time.value_or(state.start_time.value_or(0));
+    if (attempt.is_past_first_call())
+      out.since = attempt.call->queued_time;
     if (attempt.at_breakpoint) {
       out.waits_for = "breakpoint";
       out.message = breakpoint_text(from_, view_, out.step_id);

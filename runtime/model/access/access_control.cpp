@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <algorithm>
 
@@ -15,6 +16,10 @@ std::optional<std::string> canonical_subject(std::string_view text) {
   const auto bare = colon == std::string_view::npos;
   const auto kind = bare ? "user" : lower(text.substr(0, colon));
   const auto name = bare ? text : trimmed(text.substr(colon + 1));
+  if (kind == "project"
+      && (name.ends_with("@*") ? is_project_name_part(name.substr(0, name.size() - 2))
+                               : is_full_project_name(name)))
+    return project_owner(name);
   if ((kind != "user" && kind != "group") || name.empty() || name == "*"
       || name.size() > name_length_max
       || std::ranges::any_of(name, [](unsigned char c) { return c < ' ' || c == 0x7F; }))

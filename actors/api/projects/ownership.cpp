@@ -1,0 +1,59 @@
+#include "actors/api/projects/ownership.hpp"
+
+#include "actors/api/security/permissions.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "actors/security/projects/project_store.hpp"
+#include "runtime/model/trials/ids.hpp"
+
+#include <fmt/core.h>
+
+namespace tutti::http {
+
+bool acts_as_owner(const request& asked, const std::string& owner) {
+  const auto project = model::project_of_owner(owner);
+  return owner == asked.caller.user
+         || (project
+             && may(asked, {access::role::edit, access::resource::project, std::string{*project}}));
+}
+
+status require_for_owner(const request& asked, const std::string& owner,
+                         const access::right& wanted, std::string purpose) {
+  if (asked.rights && model::project_of_owner(owner) && acts_as_owner(asked, owner)
+      && require_of_user(*asked.rights->deps().records, owner, wanted))
+    return unit{};
+  return require(asked, wanted, std::move(purpose));
+}
+
+result<std::string> project_owner_after_push(const api_deps& deps, const std::string& name,
+                                             const std::string& stored_owner) {
+  const auto full_name = stored_owner.empty()
+                           ? model::project_of_name(name).value_or("")
+                           : std::string{model::project_of_owner(stored_owner).value_or("")};
+  if (full_name.empty() || !deps.records)
+    return std::string{};
+  const auto project = actors::find_project(*deps.records, full_name);
+  if (!project)
+    return project.error();
+  return *project ? model::project_owner(full_name) : std::string{};
+}
+
+result<std::string> assign_project_owner(const api_deps& deps,
+                                         model::workflow_create_request& body) {
+  const std::string id = body.workflow.id;
+  if (body.workflow.trial.value_or(false) && model::trial_base_id(id))
+    return std::string{};
+  const auto facts = read_access_facts(deps, id);
+  auto owner = facts ? project_owner_after_push(deps, id, facts->owner) : facts.error();
+  if (!owner || owner->empty())
+    return owner;
+  auto& properties = body.properties ? *body.properties : body.properties.emplace();
+  const auto named = access::facts_from(0, properties).owner;
+  properties.owner = model::user{*owner, {}, false};
+  if (named.empty() || named == *owner)
+    return std::string{};
+  return fmt::format(
+    "the workflow belongs to a project, so it runs as [{}] and not as its owner [{}]", *owner,
+    named);
+}
+
+} // namespace tutti::http

@@ -1,0 +1,46 @@
+#include "runtime/access/project_rights.hpp"
+
+#include "runtime/model/projects/project.hpp"
+
+namespace tutti::access {
+
+namespace {
+
+std::optional<std::string> project_named_by(const right& wanted) {
+  switch (wanted.on) {
+    case resource::project:
+      return wanted.name;
+    case resource::name_space:
+    case resource::workflow:
+    case resource::signal:
+    case resource::secret:
+    case resource::connection:
+      return model::project_of_name(wanted.name);
+    default:
+      return std::nullopt;
+  }
+}
+
+bool scope_includes_project(std::string_view scope, std::string_view full_name) {
+  if (scope.ends_with('*'))
+    return full_name.starts_with(scope.substr(0, scope.size() - 1));
+  return scope == full_name || scope == model::base_project_of(full_name);
+}
+
+} // namespace
+
+bool project_scope_covers(std::string_view scope, const right& wanted, std::string_view owner) {
+  if (const auto named = project_named_by(wanted); named && scope_includes_project(scope, *named))
+    return true;
+  // A workflow that was moved into a project keeps its ID.
+  const auto owning = model::project_of_owner(owner);
+  return wanted.on == resource::workflow && owning && scope_includes_project(scope, *owning);
+}
+
+role own_role_of_project(std::string_view full_name, const right& wanted) {
+  if (project_named_by(wanted) != full_name)
+    return role::none;
+  return wanted.on == resource::signal ? role::edit : role::run;
+}
+
+} // namespace tutti::access

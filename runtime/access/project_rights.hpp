@@ -1,0 +1,18 @@
+#pragma once
+
+#include "runtime/access/right.hpp"
+
+#include <string_view>
+
+/// What the scope of a project covers, and what the project itself may do.
+namespace tutti::access {
+
+/// `scope` is `sales`, which includes its environments, `sales@pr-42` or `sales@pr-*`. `owner` is
+/// that of the workflow in question, if known.
+bool project_scope_covers(std::string_view scope, const right& wanted, std::string_view owner);
+
+/// The role that the steps of a project or an environment have without a grant. Neither has one on
+/// the objects of the other.
+role own_role_of_project(std::string_view full_name, const right& wanted);
+
+} // namespace tutti::access

@@ -1,0 +1,32 @@
+#pragma once
+
+#include "runtime/engine/messages/outcome.hpp"
+#include "runtime/model/projects/project.hpp"
+
+#include <memory>
+#include <string>
+
+/// Which project's limits apply to a run, and the permit tag that counts its slots.
+namespace tutti::engine {
+
+struct run_context;
+
+/// Followed by the name of the project. Steps cannot name such a tag, nor clients set its limit.
+inline constexpr std::string_view project_tag_prefix = "tutti:project:";
+
+/// The project of the owner, or for a trial that of the ID; an environment counts against its base.
+/// Empty if there is none. The project need not exist.
+std::string charged_project_name(const std::string& workflow_id, const std::string& owner,
+                                 bool is_trial);
+
+/// Null outside projects.
+result<std::shared_ptr<const model::project>> charged_project(const run_context& run,
+                                                              const engine_options& options);
+
+/// Each step brings the limit with its request, so the record is the only stored copy.
+wanted_tag project_slot_tag(const model::project& project);
+
+/// Applies a changed `max_slots` to the steps that are already waiting.
+change_tag_permit slot_limit_change(const model::project& project);
+
+} // namespace tutti::engine
