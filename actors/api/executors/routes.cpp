@@ -128,7 +128,8 @@ result<log_text> read_executor_log(const api_deps& deps, engine::views::attempt_
     const auto& step = attempt.step;
     if (auto again = engine::views::attempt(deps.rows,
                                             {step.workflow_id, step.instance_id, step.run_id},
-                                            step.step_id, attempt.number))
+                                            step.step_id, attempt.number);
+        again && again->step_uuid == attempt.step_uuid)
       attempt.log_archive = std::move(again->log_archive);
   }
   if (attempt.log_archive && deps.blobs)

@@ -1,15 +1,19 @@
 #include "actors/api/runs/log_reader.hpp"
 
 #include "actors/api/executors/routes.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/views/worker.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 
 namespace tutti::http {
 
-result<log_text> read_attempt_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
-                                  bool of_stderr, std::int64_t offset, std::int64_t limit) {
+namespace {
+
+result<log_text> read_job_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
+                              bool of_stderr, std::int64_t offset, std::int64_t limit) {
   if (attempt.executor != 0 || attempt.log_archive)
     return read_executor_log(deps, attempt, of_stderr, offset, limit);
   if (!attempt.worker_log_bytes && !attempt.pod_log)
@@ -32,6 +36,103 @@ result<log_text> read_attempt_log(const api_deps& deps, const engine::views::att
   }
   piece.next_offset += std::ssize(piece.text);
   return piece;
+}
+
+/// The finished call that has the byte at `offset`, or else the next one whose log is kept.
+result<std::optional<engine::call_log>> find_call_log(const api_deps& deps,
+                                                      const engine::views::attempt_brief& attempt,
+                                                      bool of_stderr, std::int64_t offset) {
+  std::optional<engine::call_log> found;
+  const auto scanned = engine::scan_rows<engine::call_log>(
+    deps.rows.of(attempt.step), engine::call_log_key(attempt.step, attempt.number, 0),
+    engine::call_log_key(attempt.step, attempt.number, attempt.call->number),
+    [&](std::string_view, engine::call_log log) {
+      if (const auto size = log.size.of(of_stderr);
+          size > 0 && log.start.of(of_stderr) + size > offset)
+        found = std::move(log);
+      return !found;
+    });
+  if (!scanned)
+    return scanned.error();
+  return found;
+}
+
+/// Reads the log of one call, which starts at `start` in that of its attempt. A missing log is
+/// empty.
+result<log_text> read_call_log(const api_deps& deps, const engine::views::attempt_brief& call,
+                               std::int64_t start, bool of_stderr, std::int64_t offset,
+                               std::int64_t limit) {
+  const auto within = std::max<std::int64_t>(offset - start, 0);
+  const auto has_job = !call.call || !call.call->is_waiting;
+  auto piece = has_job ? read_job_log(deps, call, of_stderr, within, limit)
+                       : error{ec::not_found, {}};
+  if (!piece && piece.error().code == ec::not_found)
+    piece = log_text{.text = {}, .offset = within, .next_offset = within};
+  if (!piece)
+    return piece;
+  piece->offset += start;
+  piece->next_offset += start;
+  piece->size += start;
+  for (std::size_t i = 0; i < piece->time_marks.size(); i += 2)
+    piece->time_marks[i] += start;
+  piece->dropped = std::max<std::int64_t>(piece->offset - offset, 0);
+  return piece;
+}
+
+/// Returns false if something is missing in between.
+bool append_log_piece(log_text& all, const log_text& next) {
+  if (all.text.empty()) {
+    all = next;
+    return true;
+  }
+  if (next.offset != all.next_offset)
+    return false;
+  all.text += next.text;
+  all.next_offset = next.next_offset;
+  all.time_marks.insert(all.time_marks.end(), next.time_marks.begin(), next.time_marks.end());
+  return true;
+}
+
+/// The logs of the calls, one after the other.
+result<log_text> read_joined_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
+                                 bool of_stderr, std::int64_t offset, std::int64_t limit) {
+  const auto start = attempt.call->log_start.of(of_stderr);
+  log_text all;
+  const auto room = [&] { return limit - std::ssize(all.text); };
+  for (auto at = offset; at < start && room() > 0;) {
+    const auto found = find_call_log(deps, attempt, of_stderr, at);
+    if (!found)
+      return found.error();
+    if (!*found)
+      break;
+    const auto& log = **found;
+    const auto piece
+      = read_call_log(deps,
+                      {.step_uuid = log.uuid, .pod_log = log.pod_lines, .log_archive = log.archive},
+                      log.start.of(of_stderr), of_stderr, at, room());
+    // The node of an earlier call may be gone, which must not hide the later calls.
+    if (piece && !append_log_piece(all, *piece))
+      break;
+    at = log.start.of(of_stderr) + log.size.of(of_stderr);
+  }
+  auto current = read_call_log(deps, attempt, start, of_stderr, offset,
+                               std::max<std::int64_t>(room(), 1));
+  if (all.text.empty())
+    return current;
+  if (current && room() > 0)
+    append_log_piece(all, *current);
+  all.size = current ? current->size : start;
+  all.dropped = all.offset - offset;
+  return all;
+}
+
+} // namespace
+
+result<log_text> read_attempt_log(const api_deps& deps, const engine::views::attempt_brief& attempt,
+                                  bool of_stderr, std::int64_t offset, std::int64_t limit) {
+  return attempt.call && !attempt.worker_log_bytes
+           ? read_joined_log(deps, attempt, of_stderr, offset, limit)
+           : read_job_log(deps, attempt, of_stderr, offset, limit);
 }
 
 std::size_t find_error_word(const std::string& folded) {

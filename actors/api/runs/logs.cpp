@@ -125,7 +125,7 @@ public:
     if (!piece->text.empty() || over || !may_wait_ || x.deps->node->ending() || to_.client_gone())
       return answer(json_response(log_json(std::move(*piece), over, x.with_times)));
     // A process writes to a file, on any node.
-    const auto in_file = !attempt->worker_log_bytes
+    const auto in_file = !attempt->worker_log_bytes && !(attempt->call && attempt->call->is_waiting)
                          && attempt->status >= model::step_status::starting;
     return in_file ? next_look::after_pause : next_look::after_write;
   }

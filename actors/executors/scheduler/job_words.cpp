@@ -141,6 +141,8 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   news.message = r.message;
   news.reason = r.reason;
   news.failure_log = r.failure_log;
+  news.stdout_bytes = r.stdout_bytes;
+  news.stderr_bytes = r.stderr_bytes;
   if (r.log_unwritten_bytes > 0)
     news.files.warnings.push_back("The log is incomplete: " + std::to_string(r.log_unwritten_bytes)
                                   + " bytes were lost because the node's disk was full or failing");

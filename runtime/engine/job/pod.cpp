@@ -50,7 +50,8 @@ result<model::kubernetes_command> command_of(const step_state& attempt,
     out->app_name = "maestro";
   if (!out->env)
     out->env.emplace();
-  if (!out->job_deduplication_key || out->job_deduplication_key->empty())
+  // The pod of the call before may still exist under the name from the definition.
+  if (!out->job_deduplication_key || out->job_deduplication_key->empty() || attempt.call)
     out->job_deduplication_key = attempt.step_uuid;
   if (attempt.pod && !attempt.pod->script.empty())
     out->entrypoint = attempt.pod->script;

@@ -246,8 +246,7 @@ struct builder {
     all.emplace("step_instance_uuid", mem.state.step_uuid);
     if (launch.entry.starts_with(model::step_types::data_host_package))
       data_host_params();
-    else
-      describe_python_run(mem, launch);
+    describe_python_run(mem, launch);
     for (const auto* name : {"RUN_TS", "TARGET_RUN_DATE"})
       if (const auto date = all.contains(name) ? model::value{} : run_default(name);
           date != model::value{})
@@ -398,6 +397,7 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
   if (auto ok = is_translated ? b.translate(*type) : unit{}; !ok)
     return ok.error();
   b.external_id();
+  set_call_variables(b.job.env, mem.state.call);
   if (model::is_mail_hook(mem.definition()))
     if (auto ok = use_sendmail(b.job, mem, options); !ok)
       return ok.error();

@@ -22,15 +22,6 @@ std::size_t character_start(std::string_view text, std::size_t position) {
   return position;
 }
 
-std::string reported_line(std::string_view text, std::size_t bytes_max) {
-  auto line = text.size() <= bytes_max
-                ? std::string{text}
-                : std::string{text.substr(0, character_start(text, bytes_max))} + "...";
-  std::replace_if(
-    line.begin(), line.end(), [](unsigned char byte) { return byte < 0x20 || byte == 0x7F; }, ' ');
-  return line;
-}
-
 /// The start has the step's own frames, and the end has the exception.
 std::string shortened_traceback(std::string_view text) {
   if (text.size() <= traceback_head_bytes + traceback_tail_bytes)
@@ -41,6 +32,15 @@ std::string shortened_traceback(std::string_view text) {
 }
 
 } // namespace
+
+std::string reported_line(std::string_view text, std::size_t bytes_max) {
+  auto line = text.size() <= bytes_max
+                ? std::string{text}
+                : std::string{text.substr(0, character_start(text, bytes_max))} + "...";
+  std::replace_if(
+    line.begin(), line.end(), [](unsigned char byte) { return byte < 0x20 || byte == 0x7F; }, ' ');
+  return line;
+}
 
 reported_failure read_reported_failure(std::string_view outputs_json) {
   const auto outputs = model::parse_text(outputs_json);

@@ -82,6 +82,13 @@ result<worker_job> make_worker_job(const step_memory& memory) {
   boost::json::object all;
   const auto whole = add_worker_params(all, memory.run->params())
                      && (!memory.params || add_worker_params(all, *memory.params));
+  // A param of the same name must not pass for the state.
+  all.stable_erase("tutti_call");
+  all.stable_erase("tutti_call_state");
+  if (const auto& call = memory.state.call) {
+    all["tutti_call"] = call->number;
+    all["tutti_call_state"] = call->state_json.empty() ? "null" : call->state_json;
+  }
   auto text = model::to_text(boost::json::value(std::move(all)));
   if (!whole || text.size() > worker_params_max_bytes)
     return error{ec::too_large, "The job cannot be sent to a worker: its params exceed "

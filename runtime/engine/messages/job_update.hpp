@@ -63,6 +63,9 @@ struct job_update {
   /// `message` says why.
   bool is_storing = false;
   bool was_terminated = false; ///< with an end: its node had asked the process to stop
+  /// With an end: the sizes of its logs.
+  std::int64_t stdout_bytes = 0;
+  std::int64_t stderr_bytes = 0;
 
   template <class self = job_update>
   static constexpr auto fields() {
@@ -79,6 +82,8 @@ struct job_update {
       field(120, "masked_outputs", &self::masked_outputs), field(250, "executor", &self::executor),
       field(251, "dispatch_count", &self::dispatch_count), field(252, "logs", &self::logs),
       field(180, "reason", &self::reason), field(590, "is_storing", &self::is_storing),
+      field(770, "stdout_bytes", &self::stdout_bytes),
+      field(771, "stderr_bytes", &self::stderr_bytes),
       field(591, "was_terminated", &self::was_terminated));
   }
 };

@@ -183,6 +183,9 @@ status purge_processor::erase_found(std::string key, std::string_view value) {
     if (attempt && attempt->has_params && attempt->state.start_time)
       out_.effects.emplace_back(erase_job{std::move(attempt->step_uuid)});
   }
+  if (is_call_log_key(key))
+    if (auto call = model::decode<call_log>(value))
+      out_.effects.emplace_back(erase_job{std::move(call->uuid)});
   if (is_blob_usage_key(key))
     if (const auto usage = model::decode<blob_usage>(value))
       send(blob_owner(usage->scope, ctx_.options->shards), release_blobs{*usage});

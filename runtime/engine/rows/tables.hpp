@@ -395,6 +395,16 @@ inline constexpr std::array all_tables{
              .owner = "signal",
              .key = "signal",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#cl"},
+             .name = "call_logs",
+             .owner = "step",
+             .key = "workflow, instance, run, step, attempt, call",
+             .purge = purge_scope::run},
+  table_info{.id = table_id{"#ws"},
+             .name = "state_store",
+             .owner = "workflow",
+             .key = "workflow, kind (1), expiry time (kind e only), key",
+             .purge = purge_scope::workflow},
 };
 
 /// The ID of a table. An unknown name does not compile.

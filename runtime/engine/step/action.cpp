@@ -81,6 +81,11 @@ void step_processor::on(const act_on_step& x) {
 
 /// Does what the timer of the backoff would do, so the attempt counts as a retry.
 void step_processor::retry_now(const act_on_step& request) {
+  if (mem_.state.is_rescheduled()) {
+    note(model::log_level::info, "User [" + request.caller + "] started the next call early");
+    out_.late_answers.emplace_back(request.client, acted(false));
+    return begin_next_call();
+  }
   const auto failure = mem_.state.state.status;
   if (!model::is_retryable(failure))
     return refuse_client(request.client,

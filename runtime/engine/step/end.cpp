@@ -1,5 +1,6 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/approval/asked_again.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/action.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/key_reports.hpp"
@@ -34,6 +35,17 @@ void step_processor::on_timeout() {
 // -- ends -----------------------------------------------------------------------------------------
 
 void step_processor::succeed() {
+  if (auto& skip = mem_.state.skip) {
+    auto text = describe_requested_skip(mem_);
+    if (!text) {
+      skip.reset();
+      return fail_at_once(text.error().message, failure_reason::invalid_step);
+    }
+    note(model::log_level::info, std::move(*text));
+    skip->reason.clear();
+    if (skip->self)
+      return end(step_status::unsatisfied);
+  }
   move(step_status::finishing);
   report_datasets();
   if (!announce_outputs())
@@ -65,7 +77,9 @@ void step_processor::fail(step_status kind, const std::string& why, failure_info
   mem_.state.failure = std::move(info);
   if (!why.empty())
     note(model::log_level::error, why);
-  const auto pause = next_retry_delay_ms(mem_.state.retry, kind);
+  auto pause = next_retry_delay_ms(mem_.state.retry, kind);
+  if (pause && retry_delay_ms_)
+    pause = retry_delay_ms_;
   if (!pause) {
     if (kind == step_status::timeout_failed)
       note(model::log_level::info, "Step instance is timed out.");
@@ -210,6 +224,7 @@ void step_processor::tell_instance() {
     news.failure = failure_with_cause(mem_.state);
   news.cause = job_error_line(mem_.state);
   news.failure_log = mem_.state.failure_log;
+  news.details = outcome_details_of(mem_.state, mem_.run->workflow->rules != nullptr);
   news.params = mem_.params;
   news.step_uuid = mem_.state.step_uuid;
   send(run_of(mem_.id), std::move(news));

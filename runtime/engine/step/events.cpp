@@ -2,6 +2,7 @@
 #include "runtime/engine/sink/record.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/processor.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/trials/ids.hpp"
 
 #include <algorithm>
@@ -45,7 +46,7 @@ void step_processor::record_status_event() {
   event->result = is_terminal(before) ? event_result::none : attempt_event_result(attempt.state);
   // An attempt can fail before it starts. A lost worker sends a running one back to STARTING.
   event->starts = attempt.state.start_time
-                    ? before != model::step_status::running
+                    ? before != model::step_status::running && !attempt.is_past_first_call()
                         && std::ranges::count(entered_, model::step_status::starting) > 0
                     : event->result != event_result::none;
   if (event->result == event_result::failed)
@@ -59,12 +60,15 @@ void step_processor::record_status_event() {
 }
 
 model::string_map step_processor::parent_ids() const {
+  model::string_map variables;
   if (const auto& properties = mem_.run->properties(); properties.trial)
-    return {{"TUTTI_TRIAL", model::trial_user_name(properties.owner)}};
-  if (!ctx_.sinks)
-    return {};
-  return parent_variables(event_path_of(*mem_.run, mem_.id.step_id, mem_.state.attempt),
-                          *ctx_.sinks, ctx_.options->cluster_name);
+    variables.set("TUTTI_TRIAL", model::trial_user_name(properties.owner));
+  else if (ctx_.sinks)
+    variables = parent_variables(event_path_of(*mem_.run, mem_.id.step_id, mem_.state.attempt),
+                                 *ctx_.sinks, ctx_.options->cluster_name);
+  if (auto name = model::environment_of(mem_.run->defining_workflow()); !name.empty())
+    variables.set("TUTTI_ENV", std::move(name));
+  return variables;
 }
 
 } // namespace tutti::engine

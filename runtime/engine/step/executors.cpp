@@ -161,6 +161,10 @@ void step_executors::check_invariants(const attempt_snapshot& before) {
 void step_executors::carry_over(step_state& next, model::step_status result) {
   if (state_.worker)
     next.worker = worker_executor{attempt_, state_.worker}.state_for_retry(result);
+  // The job is not at fault, so the retry repeats only the call that was lost.
+  if (const auto& call = state_.call; call && result == model::step_status::platform_failed)
+    next.call
+      = call_state{.number = call->number, .first = call->number, .state_json = call->state_json};
   if (const auto& work = state_.external_id)
     next.external_id = external_id_state{.id = work->id, .inputs_digest = work->inputs_digest};
 }

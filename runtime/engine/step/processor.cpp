@@ -20,7 +20,12 @@ using model::step_status;
 
 void step_processor::move(step_status to) {
   invariant(is_legal_step(mem_.state.state.status, to), "an attempt makes legal transitions only");
-  stamp(mem_.state.state, to, ctx_.now);
+  // The times of an attempt are those of its first call.
+  if (mem_.state.is_past_first_call()
+      && (to == step_status::starting || to == step_status::running))
+    mem_.state.state.status = to;
+  else
+    stamp(mem_.state.state, to, ctx_.now);
   if (ctx_.sinks)
     entered_.push_back(to);
   changed_ = true;
@@ -45,15 +50,30 @@ const model::param* step_processor::find_upstream(std::string_view step_id,
     upstream_param_ = std::move(made);
     return upstream_param_ ? &*upstream_param_ : nullptr;
   };
+  // With rules, the step may have no result. Its params then hold the defaults of its outputs.
+  const auto needs_result = mem_.run->workflow->rules && !mem_.definition().runs_on
+                            && step_id != mem_.id.step_id;
+  const auto lacks_result = [](model::step_status x) {
+    return !model::is_complete(x) || x == model::step_status::unsatisfied;
+  };
   // The run passes along the steps whose rows may not be applied yet.
   static const step_params none;
   for (const auto& x : mem_.upstream ? *mem_.upstream : none) {
     if (x.step_id != step_id)
       continue;
+    if (needs_result && lacks_result(x.status))
+      return keep(added_param(id, x.attempt, x.step_uuid, x.status, name));
     if (const auto* found = x.params ? x.params->find(name) : nullptr)
       return found;
     if (auto added = added_param(id, x.attempt, x.step_uuid, x.status, name); added || x.params)
       return keep(std::move(added));
+  }
+  if (needs_result && !is_added_param(name)) {
+    const auto latest = load_latest_attempt(id, *ctx_.rows);
+    if (!latest)
+      failed_lookup_ = latest.error();
+    if (!latest || lacks_result(latest->state.status))
+      return nullptr;
   }
   auto read = load_step_param(id, name, *ctx_.rows);
   if (read)
@@ -74,6 +94,10 @@ void step_processor::check_invariants() {
   invariant(!over() || x.state.end_time.has_value(), "an attempt that has ended has an end time");
   invariant(!model::is_retryable(x.state.status) || x.wake_due != 0,
             "an attempt that waits for a retry has a timer");
+  invariant(!x.is_rescheduled()
+              || (x.state.status == step_status::running && x.wake_due != 0 && x.timeout_due != 0
+                  && !x.external && x.permits == permit_state::none),
+            "a rescheduled attempt has its timers, and neither a job nor permits");
   executors().check_invariants(before_);
 }
 

@@ -94,6 +94,10 @@ private:
   /// Returns false if nothing runs, so that the caller ends the attempt.
   bool cancel_work(const terminate_run& how);
 
+  // -- rescheduling (reschedule.cpp) --------------------------------------------------------------
+
+  void begin_next_call();
+
   // -- breakpoints (breakpoint.cpp) ---------------------------------------------------------------
 
   bool meets_breakpoint();
@@ -182,6 +186,7 @@ private:
   bool changed_ = false;
   bool params_changed_ = false;
   bool is_passed_over_ = false; ///< its `if` was false
+  std::optional<std::int64_t> retry_delay_ms_; ///< that the failed job has requested
   std::optional<error> broken_; ///< a row could not be read, which voids the decision
   /// A param of another step could not be read, which is not the same as a missing one.
   mutable std::optional<error> failed_lookup_;

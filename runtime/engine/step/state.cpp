@@ -17,6 +17,12 @@ using model::step_status;
 
 bool step_state::operator==(const step_state&) const = default;
 
+std::int64_t step_state::job_timeout_ms() const {
+  if (is_past_first_call())
+    return call->timeout_left_ms;
+  return timeout_ms > 0 ? timeout_ms : policy::default_timeout_ms;
+}
+
 leaf_counts leaves_of(const step_state& attempt) {
   if (attempt.loop && (attempt.loop->next > 0 || attempt.loop->ancestor_iterations > 0))
     return attempt.loop->leaves;

@@ -52,7 +52,8 @@ void step_attempt::return_to_starting() {
 }
 
 void step_attempt::set_execute_time(time_ms time) {
-  row().state.execute_time = time;
+  if (!memory().state.is_past_first_call())
+    row().state.execute_time = time;
 }
 
 void step_attempt::set_external(bool external) {
@@ -102,8 +103,7 @@ void step_attempt::arm_timeout() {
 }
 
 void step_attempt::arm_long_timeout() {
-  const auto timeout_ms = memory().state.timeout_ms;
-  time_out_after(timeout_ms > 0 ? timeout_ms : policy::default_timeout_ms);
+  time_out_after(memory().state.job_timeout_ms());
 }
 
 void step_attempt::time_out_after(std::int64_t timeout_ms) {
@@ -120,6 +120,14 @@ void step_attempt::cancel_timeout() {
 
 void step_attempt::succeed() {
   processor_->succeed();
+}
+
+void step_attempt::request_skip(step_skip skip) {
+  row().skip = std::move(skip);
+}
+
+void step_attempt::set_retry_delay(std::optional<std::int64_t> delay_ms) {
+  processor_->retry_delay_ms_ = delay_ms;
 }
 
 void step_attempt::fail(step_status kind, const std::string& why, failure_info info) {

@@ -12,6 +12,7 @@
 namespace tutti::engine {
 
 class step_processor;
+struct reported_outcome;
 
 /// All that an executor may do to the current attempt of a step. It can read the whole step, but
 /// changes only its own state directly. A handle: valid for one decision, and cheap to copy.
@@ -58,7 +59,7 @@ public:
   void cancel_wake();
   /// Starts the timeout of the step, if its definition has one.
   void arm_timeout();
-  /// Starts the timeout of the step, or else the default timeout.
+  /// Starts or resumes the timeout of the step, or else the default timeout.
   void arm_long_timeout();
   /// Replaces the timeout.
   void time_out_after(std::int64_t timeout_ms);
@@ -67,6 +68,14 @@ public:
   // -- ends ---------------------------------------------------------------------------------------
 
   void succeed();
+  /// Takes effect with `succeed`.
+  void request_skip(step_skip skip);
+  /// Waits without permits, and then calls `step_executor::start` again under a new UUID. Of `log`,
+  /// the caller sets the size and the content. @pre the job, which ran for `run_ms`, has ended
+  void reschedule(const reported_outcome& request, std::int64_t run_ms,
+                  std::optional<call_log> log);
+  /// Replaces the backoff if this decision fails the attempt.
+  void set_retry_delay(std::optional<std::int64_t> delay_ms);
   /// A failure that the retry policy applies to.
   void fail(model::step_status kind, const std::string& why, failure_info info = {});
   /// A failure that another attempt would only repeat.

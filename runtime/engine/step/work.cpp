@@ -14,6 +14,8 @@ void step_processor::begin_work() {
   if (executors().is_cleaning_up())
     return;
   move(model::step_status::starting);
+  if (mem_.state.is_past_first_call())
+    mem_.state.call->queued_time = ctx_.now;
   const auto* type = model::step_types::find(mem_.definition().type);
   if (!type)
     return internal_failure({ec::internal, "step " + to_string(mem_.id) + " has the type "
@@ -32,6 +34,8 @@ void step_processor::begin_work() {
 }
 
 void step_processor::on_wake() {
+  if (mem_.state.is_rescheduled())
+    return begin_next_call();
   if (executors().defer_timer())
     return;
   const auto current = mem_.state.state.status;
@@ -50,6 +54,8 @@ void step_processor::on(const resume_entity& /*request*/) {
 }
 
 bool step_processor::cancel_work(const terminate_run& how) {
+  if (mem_.state.call)
+    mem_.state.call->is_waiting = false;
   if (!has_children())
     return executors().cancel(how);
   mem_.state.ending = how;

@@ -200,6 +200,13 @@ json::object process_json(const model::process_usage& used) {
   return out;
 }
 
+json::object reschedule_json(const step_state& attempt) {
+  json::object out{{"call", attempt.call->number}, {"reason", text(attempt.call->reason)}};
+  if (attempt.is_rescheduled())
+    out["due_time"] = attempt.wake_due;
+  return out;
+}
+
 json::object names_json(const run_view& view, std::size_t at, const step_state& attempt) {
   auto& run = *view.run;
   json::object out;
@@ -276,6 +283,8 @@ result<json::object> step_json(const shard_reader& from, const run_view& view, s
     out["worker"] = worker_json(*attempt.worker);
   if (attempt.process)
     out["process"] = process_json(*attempt.process);
+  if (attempt.call)
+    out["reschedule"] = reschedule_json(attempt);
   if (!attempt.traceback.empty())
     out["traceback"] = attempt.traceback;
   if (attempt.dependencies)
@@ -452,7 +461,8 @@ result<attempt_brief> attempt(const shard_reader& from, const run_name& name,
                        state->executor && (!state->process || state->process->node == 0)
                          ? state->executor->id
                          : 0,
-                       std::move(state->logs)};
+                       std::move(state->logs),
+                       std::move(state->call)};
 }
 
 no_log why_no_log(const shard_reader& from, const run_name& name, const std::string& step_id,

@@ -4,6 +4,7 @@
 #include "runtime/engine/messages/address.hpp"
 #include "runtime/engine/messages/run_signals.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/engine/step/calls.hpp"
 #include "runtime/engine/template/use.hpp"
 #include "runtime/model/jobs/executor_job.hpp"
 #include "runtime/model/instance.hpp"
@@ -202,6 +203,7 @@ struct attempt_brief {
   std::optional<std::string> pod_log{};           ///< the last lines of a pod that has finished
   std::uint64_t executor = 0;                     ///< has the logs until they are in `log_archive`
   std::optional<model::log_archive> log_archive{};
+  std::optional<call_state> call{}; ///< the members above locate the log of this call only
 };
 
 /// Enough of an attempt to find its log; 0 = the latest.

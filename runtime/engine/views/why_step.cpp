@@ -2,6 +2,7 @@
 #include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
@@ -59,6 +60,7 @@ public:
       view_(view),
       attempts_(attempts),
       blockers_(blockers_of(view, attempts)),
+      rules_(evaluate_attempts(*view.run, attempts)),
       reads_left_(reads_left) {}
 
   reason of(std::size_t at) const {
@@ -70,6 +72,8 @@ public:
       pending_hook(out, view_.steps()[at]);
     else if (!when && !view_.in_dag[at])
       outside(out);
+    else if (attempt.attempt == 0 && is_decided_by_rules(at))
+      by_rules(out, at);
     else if (attempt.attempt == 0 && will_not_run(at))
       blocked(out, at);
     else if (attempt.attempt == 0)
@@ -159,6 +163,27 @@ private:
     out.held_up = true;
   }
 
+  bool is_decided_by_rules(std::size_t at) const {
+    const auto& run = view_.state;
+    return view_.run->workflow->rules && run.launched && !run.ending
+           && (rules_->verdict(at).decision == rule_decision::upstream_failed
+               || !(run.verdict || is_terminal(run.status)));
+  }
+
+  void by_rules(reason& out, std::size_t at) const {
+    const auto decision = rules_->verdict(at).decision;
+    if (decision != rule_decision::upstream_failed) {
+      out.waits_for = "predecessors";
+      out.code = wait_reason::upstream_pending;
+      out.message = decision == rule_decision::wait ? "waiting: " + rules_->reason(at)
+                                                    : "about to start";
+      return;
+    }
+    const auto& failed = view_.steps()[rules_->failed_ancestor(at)].id;
+    out.code = {wait_reason::upstream_failed, {{"step_id", text(failed)}}};
+    out.message = "upstream step [" + failed + "] failed, and " + rules_->reason(at);
+  }
+
   bool will_not_run(std::size_t at) const {
     return view_.state.launched && !is_terminal(view_.state.status)
            && (view_.state.ending || view_.state.verdict
@@ -245,6 +270,8 @@ private:
     const auto has_failed = !model::is_complete(status)
                             || status == step_status::completed_with_error;
     out.code = has_failed ? failure_code(attempt) : reason_code{wait_reason::completed};
+    if (attempt.skip && status == step_status::unsatisfied)
+      out.code = wait_reason::skipped;
     out.message = with_detail(lead, detail);
     if (attempt.loop && !attempt.loop->failed.empty())
       out.message += failures_text(*attempt.loop);
@@ -487,6 +514,7 @@ private:
   const run_view& view_;
   const std::vector<step_state>& attempts_;
   std::vector<std::size_t> blockers_;
+  std::optional<rule_evaluation> rules_;
   std::int64_t& reads_left_;
 };
 

@@ -1,6 +1,7 @@
 #include "runtime/engine/step/executors/job_outputs.hpp"
 
 #include "runtime/base/failure_reasons.hpp"
+#include "runtime/engine/job/reported_outcome.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/masked.hpp"
 
@@ -37,6 +38,7 @@ void take_artifacts(step_attempt attempt, const std::string& outputs_json) {
     return;
   // See `read_reported_failure`.
   outputs->get_object().erase("failure");
+  outputs->get_object().erase(outcome_key);
   auto read = model::from_json<model::output_data>(*outputs);
   if (read && read->artifacts && !read->artifacts->empty())
     attempt.add_artifacts(*read->artifacts);
@@ -53,14 +55,22 @@ void fail_by_job(step_attempt attempt, const std::string& why, failure_info info
 
 void take_outputs_of_failure(step_attempt attempt, const std::string& outputs_json,
                              const params::masked_outputs& masked) {
-  if (attempt.memory().definition().failure_mode != model::failure_mode::ignore_failure
-      || outputs_json.empty())
+  auto keeps = attempt.memory().definition().failure_mode == model::failure_mode::ignore_failure;
+  if (const auto read = read_reported_outcome(outputs_json, true, attempt.context().now); !read) {
+    attempt.note(model::log_level::warn,
+                 "The tutti_outcome of the failed job is ignored: " + read.error().message);
+  } else if (*read) {
+    keeps = keeps || (*read)->keep_outputs;
+    attempt.set_retry_delay((*read)->retry_after_ms);
+  }
+  if (!keeps || outputs_json.empty())
     return;
   auto outputs = model::parse_text(outputs_json);
   if (!outputs || !outputs->is_object())
     return;
   // See `read_reported_failure`.
   outputs->get_object().erase("failure");
+  outputs->get_object().erase(outcome_key);
   // A failed attempt must not advance a while loop.
   for (const auto& loop_value : attempt.memory().run->spec.loop_values) {
     outputs->get_object().erase(loop_value.first);

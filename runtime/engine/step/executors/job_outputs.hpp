@@ -12,8 +12,8 @@ namespace tutti::engine {
 bool take_outputs(step_attempt attempt, const std::string& outputs_json,
                   const params::masked_outputs& masked = {});
 
-/// What downstream steps can read of a step with IGNORE_FAILURE. Outputs that cannot be used are
-/// left out, because the job's own failure is the one to report.
+/// Applies `tutti_outcome`, and keeps the outputs if that or IGNORE_FAILURE requires it. Outputs
+/// that cannot be used are left out, because the job's own failure is the one to report.
 void take_outputs_of_failure(step_attempt attempt, const std::string& outputs_json,
                              const params::masked_outputs& masked);
 

@@ -10,6 +10,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/output_data/address.hpp"
 #include "runtime/engine/step/executors/file_reasons.hpp"
+#include "runtime/engine/step/executors/job_outcome.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/params/coerce.hpp"
@@ -76,6 +77,7 @@ void pod_executor::order_pod() {
   auto default_env = built_in_variables(mem_, ctx_);
   for (const auto& [name, value] : attempt_.parent_ids())
     default_env.set(name, value);
+  set_call_variables(default_env, mem_.state.call);
   auto order = make_pod(mem_, user, ctx_.options->kubernetes_pod_rules.get(), default_env);
   if (!order)
     return attempt_.internal_failure(order.error());
@@ -218,7 +220,8 @@ void pod_executor::on(const output_data_told& x) {
     take_artifacts(attempt_, *outputs);
     take_external_id_output(*outputs);
   }
-  if (pod_->succeeded && mem_.state.external_id)
+  const auto continues = requested_outcome(attempt_, printed) == outcome_kind::rescheduled;
+  if (pod_->succeeded && mem_.state.external_id && !continues)
     external_work_.record({});
   if (!pod_->succeeded) {
     attempt_.set_failure_log(pod_->last_lines);
@@ -227,10 +230,24 @@ void pod_executor::on(const output_data_told& x) {
     return fail_by_job(attempt_, pod_->message.empty() ? "The pod failed" : pod_->message,
                        {failure_reason::job_failed, 0, pod_->message});
   }
-  if (x.what.params && !x.what.params->empty() && !take_outputs(attempt_, uploaded))
+  if (continues && x.what.params
+      && x.what.params->size() > (x.what.params->contains("tutti_external_id") ? 1U : 0U))
+    return attempt_.fail_at_once("A rescheduled call cannot upload outputs; pass them on in state",
+                                 failure_reason::invalid_outputs);
+  if (!continues && x.what.params && !x.what.params->empty() && !take_outputs(attempt_, uploaded))
     return;
-  if (take_outputs(attempt_, printed, std::exchange(pod_->masked_outputs, {})))
-    attempt_.succeed();
+  if (const auto next
+      = conclude_job(attempt_, printed, std::exchange(pod_->masked_outputs, {})).reschedule)
+    reschedule(*next);
+}
+
+/// Deletes the finished pod, because a sensor would leave thousands.
+void pod_executor::reschedule(const reported_outcome& request) {
+  remove_pod();
+  call_log log{.size = {.stdout_bytes = std::ssize(pod_->last_lines)},
+               .pod_lines = pod_->last_lines};
+  pod_.reset();
+  attempt_.reschedule(request, ctx_.now - mem_.state.queued_since(ctx_.now), std::move(log));
 }
 
 /// A pod has no supervisor, so it reports the id as an output.

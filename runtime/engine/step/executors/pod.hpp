@@ -31,6 +31,7 @@ private:
   bool check_pod_files();
   void order_pod();
   void remove_pod();
+  void reschedule(const reported_outcome& request);
   void leave_pod();
   void on_pod_ended(const pod_update& x);
   void on_pod_lost(const pod_update& x);

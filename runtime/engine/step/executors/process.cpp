@@ -44,7 +44,7 @@ void process_executor::start() {
              : attempt_.fail_at_once(planned.error().message, planned.error().reason);
   attempt_.set_external(true);
   reset_placement();
-  send_launch(false, true);
+  send_launch(false, !mem_.state.is_past_first_call());
 }
 
 void process_executor::send_launch(bool again, bool first) {
@@ -149,7 +149,7 @@ void process_executor::on_job_refused() {
     return;
   if (mem_.state.ending)
     return order_job_again();
-  const auto waited = ctx_.now - mem_.state.state.start_time.value_or(ctx_.now);
+  const auto waited = ctx_.now - mem_.state.queued_since(ctx_.now);
   attempt_.wake_after(std::clamp(waited, refused_pause_min_ms, refused_pause_max_ms));
   attempt_.rest();
 }

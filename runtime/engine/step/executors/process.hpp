@@ -70,6 +70,7 @@ private:
   // -- its end (process_end.cpp) ------------------------------------------------------------------
 
   void on_job_ended(const job_update& x);
+  void reschedule(const job_update& update, const reported_outcome& request);
   void fail_for_exit(const job_update& update);
 
   // -- where it runs (placement.cpp) --------------------------------------------------------------

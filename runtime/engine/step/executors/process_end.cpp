@@ -1,6 +1,7 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/reported_failure.hpp"
+#include "runtime/engine/step/executors/job_outcome.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/engine/step/executors/process.hpp"
 #include "runtime/engine/step/status.hpp"
@@ -61,7 +62,7 @@ bool is_definition_mistake(std::string_view reason) {
 /// Whether the process ended by itself within its timeout, and only the news of it is late.
 bool ended_in_time(const job_update& x, std::int64_t timeout_ms) {
   return x.phase == job_update::phase_type::ended && x.start_time != 0
-         && x.time - x.start_time < (timeout_ms > 0 ? timeout_ms : policy::default_timeout_ms);
+         && x.time - x.start_time < timeout_ms;
 }
 
 /// For a job that was lost or has failed to start.
@@ -69,6 +70,20 @@ std::string_view reason_without_exit(const job_update& x) {
   if (x.phase == job_update::phase_type::lost)
     return failure_reason::job_lost;
   return x.reason.empty() ? legacy_start_failure(x.message) : std::string_view{x.reason};
+}
+
+/// A job that is skipped or rescheduled does not have to write its output files.
+bool fails_for_files(const step_attempt& attempt, const job_update& update) {
+  if (update.files.failure == model::file_failure::missing_output)
+    return requested_outcome(attempt, update.outputs_json) == outcome_kind::succeeded;
+  return update.files.failure != model::file_failure::none;
+}
+
+bool closes_external_work(const step_attempt& attempt, const job_update& update) {
+  if (update.exit_code != 0 || update.signal != 0)
+    return !update.outputs_error.empty();
+  const auto kind = requested_outcome(attempt, update.outputs_json);
+  return kind == outcome_kind::succeeded || kind == outcome_kind::skipped;
 }
 
 } // namespace
@@ -84,13 +99,13 @@ void process_executor::on_job_ended(const job_update& x) {
   process_.logs = x.logs;
   process_.storage_obstacle.clear();
   if (const auto& ending = mem_.state.ending;
-      ending && is_own_timeout(*ending) && ended_in_time(x, mem_.state.timeout_ms))
+      ending && is_own_timeout(*ending) && ended_in_time(x, mem_.state.job_timeout_ms()))
     attempt_.cancel_ending();
   if (mem_.state.ending) {
     attempt_.end_as_asked();
     return;
   }
-  if (x.files.failure != model::file_failure::none)
+  if (fails_for_files(attempt_, x))
     return fail_for_files(x.files);
   if (x.phase == phase::lost && process_.pod)
     return fail_for_lost_pod(x);
@@ -101,7 +116,7 @@ void process_executor::on_job_ended(const job_update& x) {
     return attempt_.fail(step_status::platform_failed,
                          x.message.empty() ? "The process was lost" : x.message, reason);
   }
-  if (external_id_ && ((x.exit_code == 0 && x.signal == 0) || !x.outputs_error.empty()))
+  if (external_id_ && closes_external_work(attempt_, x))
     external_work_.record({});
   take_artifacts(attempt_, x.outputs_json);
   if (!x.outputs_error.empty()) {
@@ -113,8 +128,22 @@ void process_executor::on_job_ended(const job_update& x) {
   }
   if (x.exit_code != 0 || x.signal != 0)
     return fail_for_exit(x);
-  if (take_outputs(attempt_, x.outputs_json, x.masked_outputs))
-    attempt_.succeed();
+  if (const auto next = conclude_job(attempt_, x.outputs_json, x.masked_outputs).reschedule)
+    reschedule(x, *next);
+}
+
+void process_executor::reschedule(const job_update& update, const reported_outcome& request) {
+  process_.executor.reset();
+  process_.pod.reset();
+  process_.usage.reset();
+  process_.awaits_environment = false;
+  std::erase_if(process_.files,
+                [](const auto& file) { return file.kind == model::file_kind::output; });
+  if (external_id_)
+    external_id_->seq = 0;
+  attempt_.reschedule(request, update.start_time != 0 ? update.time - update.start_time : 0,
+                      call_log{.size = {update.stdout_bytes, update.stderr_bytes},
+                               .archive = std::exchange(process_.logs, std::nullopt)});
 }
 
 void process_executor::fail_for_exit(const job_update& update) {

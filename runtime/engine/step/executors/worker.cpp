@@ -5,6 +5,7 @@
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/worker.hpp"
+#include "runtime/engine/step/executors/job_outcome.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/model/stored.hpp"
@@ -107,9 +108,8 @@ void worker_executor::offer_job() {
   if (!made)
     return attempt_.fail_at_once(made.error().message);
   attempt_.set_external(true);
-  const auto since = job.release_count > immediate_releases_max
-                       ? ctx_.now
-                       : mem_.state.state.start_time.value_or(ctx_.now);
+  const auto since = job.release_count > immediate_releases_max ? ctx_.now
+                                                                : mem_.state.queued_since(ctx_.now);
   attempt_.emit(worker_order{.type = mem_.definition().sub_type.value_or(""),
                              .job = std::move(*made),
                              .labels = job.labels,
@@ -146,7 +146,7 @@ void worker_executor::on(const worker_report& x) {
   const auto unclaimed = job_->holder.empty();
   attempt_.reply(worker_receipt{});
   if (x.status == report_status::deferred) {
-    const auto waited = ctx_.now - mem_.state.state.start_time.value_or(ctx_.now);
+    const auto waited = ctx_.now - mem_.state.queued_since(ctx_.now);
     if (unclaimed)
       attempt_.wake_after(std::clamp(waited / 8, deferred_pause_min_ms, deferred_pause_max_ms));
     attempt_.rest();
@@ -210,11 +210,13 @@ void worker_executor::settle_job(const worker_report& x) {
       return;
     }
   } else if (x.status == report_status::succeeded) {
-    if (!take_outputs(attempt_, x.outputs_json, x.masked_outputs)) {
+    const auto conclusion = conclude_job(attempt_, x.outputs_json, x.masked_outputs);
+    if (!conclusion.is_accepted) {
       attempt_.reply(worker_receipt{report_verdict::refused, failure_text(mem_.state)});
       return;
     }
-    attempt_.succeed();
+    if (conclusion.reschedule)
+      reschedule(x, *conclusion.reschedule);
   } else if (x.status == report_status::released) {
     release_job(x);
   } else if (x.status == report_status::user_failed) {
@@ -227,6 +229,15 @@ void worker_executor::settle_job(const worker_report& x) {
   }
   job_->settled_fence = x.fence;
   job_->settled_as = x.status;
+}
+
+void worker_executor::reschedule(const worker_report& report, const reported_outcome& request) {
+  if (job_->timeout_left_ms != 0)
+    attempt_.time_out_after(job_->timeout_left_ms);
+  auto next = state_for_retry(step_status::running);
+  next.log_bytes = job_->log_bytes;
+  job_ = std::move(next);
+  attempt_.reschedule(request, report.held_ms, std::nullopt);
 }
 
 void worker_executor::release_job(const worker_report& x) {

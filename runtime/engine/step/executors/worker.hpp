@@ -39,6 +39,7 @@ private:
   void void_fence();
   void record_report(const worker_report& x);
   void settle_job(const worker_report& x);
+  void reschedule(const worker_report& report, const reported_outcome& request);
   void release_job(const worker_report& x);
 
   // -- leases and timeouts (lease.cpp) ------------------------------------------------------------

@@ -1,0 +1,67 @@
+#include "runtime/engine/step/executors/job_outcome.hpp"
+
+#include "runtime/base/failure_reasons.hpp"
+#include "runtime/base/masker.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/step/executors/job_outputs.hpp"
+#include "runtime/params/masked.hpp"
+
+namespace tutti::engine {
+
+namespace {
+
+status check_reported_outcome(const step_state& state, const reported_outcome& reported,
+                              const params::masked_outputs& masked) {
+  if (reported.kind != outcome_kind::rescheduled)
+    return unit{};
+  if (state.call && state.call->number >= calls_max)
+    return bad_request("the step has reached the limit of " + std::to_string(calls_max) + " calls");
+  for (const auto& place : masked)
+    if ((place.key == outcome_key || place.key.empty())
+        && reported.state_json.find(mask_text) != std::string::npos)
+      return bad_request("state contains the secret [" + place.secret
+                         + "], so the next call would get *** in its place. "
+                         + params::masked_advice);
+  return unit{};
+}
+
+} // namespace
+
+job_conclusion conclude_job(step_attempt attempt, const std::string& outputs_json,
+                            const params::masked_outputs& masked) {
+  auto read = read_reported_outcome(outputs_json, false, attempt.context().now);
+  if (read && *read)
+    if (const auto valid = check_reported_outcome(attempt.memory().state, **read, masked); !valid)
+      read = valid.error();
+  if (!read) {
+    attempt.fail_at_once("The job's tutti_outcome is invalid: " + read.error().message,
+                         failure_reason::invalid_outputs);
+    return {};
+  }
+  auto& reported = *read;
+  if (reported && !all_speak(protocol_5, attempt.context())) {
+    attempt.fail(
+      model::step_status::platform_failed,
+      "The job has reported tutti_outcome, which requires that all members are upgraded");
+    return {};
+  }
+  if (reported && reported->kind == outcome_kind::rescheduled)
+    return {.is_accepted = true, .reschedule = std::move(reported)};
+  if (!take_outputs(attempt, reported ? reported->outputs_json : outputs_json, masked))
+    return {};
+  if (reported && (reported->kind == outcome_kind::skipped || !reported->skip_downstream.empty()))
+    attempt.request_skip({.self = reported->kind == outcome_kind::skipped,
+                          .reason = std::move(reported->reason),
+                          .steps = std::move(reported->skip_downstream)});
+  attempt.succeed();
+  return {.is_accepted = true};
+}
+
+outcome_kind requested_outcome(const step_attempt& attempt, const std::string& outputs_json) {
+  const auto read = read_reported_outcome(outputs_json, false, attempt.context().now);
+  if (!read)
+    return outcome_kind::failed;
+  return *read ? (*read)->kind : outcome_kind::succeeded;
+}
+
+} // namespace tutti::engine
