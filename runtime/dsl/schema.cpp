@@ -226,6 +226,7 @@ retry: &retry
     errors: {<<: *count, description: Retries after failures of the job itself}
     platform: {<<: *count, description: Retries after its process was lost}
     timeouts: {<<: *count, description: Retries after its timeout}
+    total: {<<: *count, description: Retries of all kinds together}
     backoff:
       description: "The pause, or {first, factor, most} for pauses that grow"
       properties: {first: *time, factor: *count, most: *time}
@@ -235,6 +236,7 @@ retryPolicy:
     error_retry_limit: *count
     platform_retry_limit: *count
     timeout_retry_limit: *count
+    total_retry_limit: *count
     backoff: {properties: {type: {examples: [FIXED_BACKOFF, EXPONENTIAL_BACKOFF]}}}
 hook:
   type: object

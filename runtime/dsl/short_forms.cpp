@@ -384,6 +384,8 @@ json::value read_retry(const node& x, const path& where, const form_context& ctx
     if (const auto* item = x.find(retry_words[i]))
       policy[std::string{failure_kinds[i]} + "_retry_limit"]
         = count_member(*item, path{where, retry_words[i]}, out);
+  if (const auto* total = x.find("total"))
+    policy["total_retry_limit"] = count_member(*total, path{where, "total"}, out);
   const auto* backoff = x.find("backoff");
   const auto grows = x.find("first") || x.find("factor") || x.find("most");
   if (backoff && grows)

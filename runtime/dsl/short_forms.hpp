@@ -17,7 +17,7 @@ inline constexpr std::string_view schedule_words[]
   = {"cron",       "every",        "timezone", "start", "fuzzy_max_delay",
      "run_in_gap", "every_minute", "catchup",  "params"};
 inline constexpr std::string_view retry_words[] = {"errors", "platform", "timeouts", "backoff",
-                                                   "first",  "factor",   "most"};
+                                                   "first",  "factor",   "most",     "total"};
 
 // Each form has a test of its shape, and a reader that reports what is wrong within that shape.
 

@@ -170,6 +170,8 @@ struct retry_policy {
   std::optional<parsable_long> platform_retry_limit;
   std::optional<parsable_long> timeout_retry_limit;
   std::optional<model::backoff> backoff;
+  /// Limits the retries of all kinds together, and is the default limit of each kind.
+  std::optional<parsable_long> total_retry_limit{};
 
   bool operator==(const retry_policy&) const = default;
 
@@ -178,6 +180,7 @@ struct retry_policy {
     return field_list(field(1, "error_retry_limit", &self::error_retry_limit),
                       field(2, "platform_retry_limit", &self::platform_retry_limit),
                       field(3, "timeout_retry_limit", &self::timeout_retry_limit),
+                      field(770, "total_retry_limit", &self::total_retry_limit),
                       field(4, "backoff", &self::backoff));
   }
 };

@@ -244,6 +244,7 @@ struct step_retry {
   std::int64_t manual_retries = 0;
   bool retryable = true;
   model::backoff backoff;
+  std::optional<std::int64_t> total_retry_limit{};
 
   bool operator==(const step_retry&) const = default;
 
@@ -255,6 +256,7 @@ struct step_retry {
                       field(4, "platform_retry_limit", &self::platform_retry_limit, emit::always),
                       field(5, "timeout_retries", &self::timeout_retries, emit::always),
                       field(6, "timeout_retry_limit", &self::timeout_retry_limit, emit::always),
+                      field(770, "total_retry_limit", &self::total_retry_limit),
                       field(7, "manual_retries", &self::manual_retries, emit::always),
                       field(8, "retryable", &self::retryable, emit::always),
                       field(9, "backoff", &self::backoff));

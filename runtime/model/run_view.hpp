@@ -86,6 +86,7 @@ struct step_retry_view {
   std::int64_t manual_retries = 0;
   bool retryable = true;
   std::optional<model::backoff> backoff;
+  std::optional<std::int64_t> total_retry_limit{};
 
   bool operator==(const step_retry_view&) const = default;
 
@@ -97,6 +98,7 @@ struct step_retry_view {
                       field(4, "platform_retry_limit", &self::platform_retry_limit),
                       field(5, "timeout_retries", &self::timeout_retries),
                       field(6, "timeout_retry_limit", &self::timeout_retry_limit),
+                      field(770, "total_retry_limit", &self::total_retry_limit),
                       field(7, "manual_retries", &self::manual_retries),
                       field(8, "retryable", &self::retryable), field(9, "backoff", &self::backoff));
   }

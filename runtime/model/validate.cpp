@@ -330,7 +330,8 @@ std::optional<std::string> retry_flaw(const retry_policy& x, const limits& bound
   using limit_rule = std::pair<std::string_view, const std::optional<parsable_long>*>;
   const limit_rule rules[] = {{"error_retry_limit", &x.error_retry_limit},
                               {"platform_retry_limit", &x.platform_retry_limit},
-                              {"timeout_retry_limit", &x.timeout_retry_limit}};
+                              {"timeout_retry_limit", &x.timeout_retry_limit},
+                              {"total_retry_limit", &x.total_retry_limit}};
   for (const auto& [name, limit] : rules)
     if (auto found = range_flaw(name, *limit, false, 0, bounds.retry_max))
       return found;

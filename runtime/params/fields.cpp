@@ -174,6 +174,12 @@ status read_backoff(const model::backoff& policy, const inputs& in, model::backo
 }
 
 status read_policy(const model::retry_policy& policy, const inputs& in, model::step_retry& out) {
+  if (policy.total_retry_limit) {
+    auto& total = out.total_retry_limit.emplace();
+    if (auto read = read_limit("total_retry_limit", policy.total_retry_limit, in, total); !read)
+      return read;
+    out.error_retry_limit = out.platform_retry_limit = out.timeout_retry_limit = total;
+  }
   auto good = read_limit("error_retry_limit", policy.error_retry_limit, in, out.error_retry_limit);
   if (good)
     good = read_limit("platform_retry_limit", policy.platform_retry_limit, in,

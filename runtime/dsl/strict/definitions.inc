@@ -117,6 +117,7 @@ retry:
     errors: {<<: *count, description: Retries after failures of the job itself}
     platform: {<<: *count, description: Retries after its process was lost}
     timeouts: {<<: *count, description: Retries after its timeout}
+    total: {<<: *count, description: Retries of all kinds together}
     backoff:
       description: "The pause, or {first, factor, most} for pauses that grow"
       anyOf: [{$ref: time}, {properties: &growth {first: {$ref: time}, factor: *count, most: {$ref: time}}}]
@@ -126,6 +127,7 @@ retry_policy:
     error_retry_limit: *count
     platform_retry_limit: *count
     timeout_retry_limit: *count
+    total_retry_limit: *count
     backoff:
       if: {required: [type], properties: {type: {const: FIXED_BACKOFF}}}
       then: {propertyNames: {pattern: "^type$|_backoff_in_secs$"}}

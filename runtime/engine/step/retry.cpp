@@ -66,13 +66,18 @@ std::int64_t backoff_number(const model::backoff& stored, backoff_member member)
   return number ? *number : std::get<std::int64_t>((absent_backoff().*member)->v);
 }
 
+std::int64_t retries_used(const model::step_retry& retry) {
+  return retry.error_retries + retry.platform_retries + retry.timeout_retries;
+}
+
 std::int64_t backoff_seconds(const model::step_retry& retry, const retry_members& kind) {
   auto wait = backoff_number(retry.backoff, kind.first_wait_s);
   if (retry.backoff.type == model::backoff_type::fixed)
     return wait;
   const auto exponent = backoff_number(retry.backoff, kind.exponent);
   const auto most = backoff_number(retry.backoff, kind.wait_max_s);
-  for (auto n = retry.*kind.used; n > 0 && wait > 0 && wait < most && exponent != 1; --n)
+  const auto used = retry.total_retry_limit ? retries_used(retry) : retry.*kind.used;
+  for (auto n = used; n > 0 && wait > 0 && wait < most && exponent != 1; --n)
     if (__builtin_mul_overflow(wait, exponent, &wait))
       return most;
   return std::min(wait, most);
@@ -107,7 +112,9 @@ const model::backoff& effective_backoff(const model::step_retry& retry) {
 
 std::int64_t retries_left(const model::step_retry& retry, model::step_status failure) {
   const auto kind = retry_members_of(failure);
-  return retry.*kind.limit - retry.*kind.used;
+  const auto left = retry.*kind.limit - retry.*kind.used;
+  return retry.total_retry_limit ? std::min(left, *retry.total_retry_limit - retries_used(retry))
+                                 : left;
 }
 
 std::optional<std::int64_t> next_retry_delay_ms(const model::step_retry& retry,

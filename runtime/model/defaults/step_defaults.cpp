@@ -26,6 +26,7 @@ void apply_retry_defaults(const retry_policy& defaults, retry_policy& own) {
   set_if_absent(own.error_retry_limit, defaults.error_retry_limit);
   set_if_absent(own.platform_retry_limit, defaults.platform_retry_limit);
   set_if_absent(own.timeout_retry_limit, defaults.timeout_retry_limit);
+  set_if_absent(own.total_retry_limit, defaults.total_retry_limit);
   set_if_absent(own.backoff, defaults.backoff);
 }
 
