@@ -21,13 +21,15 @@ struct wanted_tag {
   std::optional<std::int64_t> limit;
   /// When the limit was chosen: of several for one tag the newest counts, for all steps.
   time_ms limit_time = 0;
+  std::int64_t weight = 1; ///< how many permits it takes
 
   bool operator==(const wanted_tag&) const = default;
 
   template <class self = wanted_tag>
   static constexpr auto fields() {
     return field_list(model::field(1, "name", &self::name), model::field(2, "limit", &self::limit),
-                      model::field(3, "limit_time", &self::limit_time));
+                      model::field(3, "limit_time", &self::limit_time),
+                      model::field(770, "weight", &self::weight));
   }
 };
 

@@ -61,6 +61,8 @@ public:
       if (!has(made.tags, wanted.name)) {
         made.tags.push_back(wanted.name);
         take_limit(wanted);
+        if (wanted.weight > 1 && all_speak(protocol_5, ctx_))
+          made.weights.set(wanted.name, wanted.weight);
       }
     for (auto& who : x.above)
       hand_down(who, made.tags);
@@ -71,7 +73,18 @@ public:
     if (all_speak(protocol_4, ctx_))
       made.share = x.share;
     mine.now = std::move(made);
-    settle(x.who, mine);
+    // Otherwise a stream of light requests would take each permit that a heavy one waits for.
+    const auto& tags = mine.now->tags;
+    const auto contended = std::ranges::find_if(
+      tags, [this](const auto& name) { return tag(name).now.heavy_waiting > 0; });
+    if (contended == tags.end())
+      return settle(x.who, mine);
+    mine.changed = true;
+    mine.now->missing = *contended;
+    enter_line(x.who, *mine.now);
+    // It may have a higher priority, which counts once the rows show it in the line.
+    if (can_serve(*contended) && !has(state_.open, *contended))
+      put_off({*contended});
   }
 
   void on(const return_permits& what) {
@@ -246,7 +259,7 @@ private:
       x.now->is_parent = x.changed = true;
       for (const auto& name : x.now->tags)
       {
-        ++tag(name).now.parents;
+        tag(name).now.parents += x.now->weight(name);
         free_.insert(name);
       }
     }
@@ -262,8 +275,8 @@ private:
 
   void release(const std::string& name, const tag_request& holder) {
     auto& use = tag(name).now;
-    --use.used;
-    use.parents -= holder.is_parent ? 1 : 0;
+    use.used -= holder.weight(name);
+    use.parents -= holder.is_parent ? holder.weight(name) : 0;
     if (holder.share)
       use.usage.finish(*holder.share);
     erase_row(rows::tag_place(name, true, holder.number));
@@ -273,6 +286,7 @@ private:
   void enter_line(const attempt_name& who, tag_request& wish) {
     auto& use = tag(wish.missing).now;
     ++use.waiting;
+    use.heavy_waiting += wish.weight(wish.missing) > 1 ? 1 : 0;
     write_row(rows::tag_place(wish.missing, false, wish.number), who);
     if (!wish.share)
       return;
@@ -285,6 +299,10 @@ private:
   void leave_line(const tag_request& wish) {
     auto& use = tag(wish.missing).now;
     --use.waiting;
+    if (wish.weight(wish.missing) > 1) {
+      --use.heavy_waiting;
+      free_.insert(wish.missing);
+    }
     erase_row(rows::tag_place(wish.missing, false, wish.number));
     if (!wish.share)
       return;
@@ -298,9 +316,10 @@ private:
     const auto& use = tag(name).now;
     const auto limit = use.limit();
     if (!limit || use.reserved_for == who)
-      return use.has_room();
+      return use.has_room(wish.weight(name));
     const auto held = wish.share && !promoted ? use.usage.held_from(*wish.share).slots : 0;
-    return use.used + held + (use.reserved_for ? 1 : 0) < *limit;
+    const auto* reserver = reserver_of(name);
+    return use.has_room(wish.weight(name), held + (reserver ? reserver->weight(name) : 0));
   }
 
   /// Null if the request can have all its tags.
@@ -325,7 +344,7 @@ private:
     end_reservation(who, wish);
     for (auto& name : wish.tags) {
       auto& use = tag(name).now;
-      ++use.used;
+      use.used += wish.weight(name);
       if (wish.share)
         use.shares.count_overtake(*wish.share, promoted);
       if (wish.share && all_speak(protocol_5, ctx_))
@@ -349,9 +368,12 @@ private:
   /// Until when the request may reserve permits; 0 if it may not. It must not hold back the steps
   /// below the loops and subworkflows that it waits for, nor wait for a tag whose limit is 0.
   time_ms reservable_until(const tag_request& wish) {
-    const auto is_out_of_reach = [this](const std::string& name) {
+    const auto is_out_of_reach = [this, &wish](const std::string& name) {
       const auto& use = tag(name).now;
-      return use.limit() && use.parents >= *use.limit();
+      return use.limit() && use.parents
+                              > *use.limit()
+                                  - std::min(wish.weight(name),
+                                             std::max<std::int64_t>(*use.limit(), 1));
     };
     return wish.share && std::none_of(wish.tags.begin(), wish.tags.end(), is_out_of_reach)
              ? reservation_end(wish.share->promote_time, ctx_.now)

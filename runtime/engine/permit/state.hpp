@@ -3,6 +3,7 @@
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/share/fair_shares.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -61,14 +62,18 @@ struct tag_use {
   slot_usage usage{};
   /// An overdue request that waits for several tags. Others must leave it one permit.
   std::optional<attempt_name> reserved_for{};
-  std::int64_t parents = 0; ///< holders with `is_parent`
+  std::int64_t parents = 0; ///< permits of holders with `is_parent`
+  std::int64_t heavy_waiting = 0; ///< in its line, with a weight above 1
 
   bool operator==(const tag_use&) const = default;
 
   /// Nothing: there is no limit.
   std::optional<std::int64_t> limit() const { return permit ? permit : brought; }
 
-  bool has_room() const { return !limit() || used < *limit(); }
+  /// `withheld` permits are for other requests. A weight above the limit takes all permits.
+  bool has_room(std::int64_t weight = 1, std::int64_t withheld = 0) const {
+    return !limit() || (*limit() > 0 && used + withheld + std::min(weight, *limit()) <= *limit());
+  }
 
   template <class self = tag_use>
   static constexpr auto fields() {
@@ -76,7 +81,8 @@ struct tag_use {
     return field_list(field(1, "used", &self::used), field(2, "waiting", &self::waiting),
                       field(3, "permit", &self::permit), field(4, "brought", &self::brought),
                       field(5, "brought_time", &self::brought_time),
-                      field(400, "shares", &self::shares), field(550, "usage", &self::usage), field(551, "reserved_for", &self::reserved_for), field(552, "parents", &self::parents));
+                      field(400, "shares", &self::shares), field(550, "usage", &self::usage), field(551, "reserved_for", &self::reserved_for), field(552, "parents", &self::parents),
+                      field(770, "heavy_waiting", &self::heavy_waiting));
   }
 };
 
@@ -90,13 +96,20 @@ struct tag_request {
   /// Absent in requests from before protocol 4, which are served first.
   std::optional<job_share> share{};
   bool is_parent = false; ///< it holds its tags while steps below it ask for permits
+  ordered_map<std::int64_t> weights{}; ///< those above 1
+
+  std::int64_t weight(const std::string& tag) const {
+    const auto* found = weights.find(tag);
+    return found != nullptr ? *found : 1;
+  }
 
   template <class self = tag_request>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "tags", &self::tags), field(2, "number", &self::number),
                       field(3, "held", &self::held), field(4, "missing", &self::missing),
-                      field(5, "time", &self::time), field(400, "share", &self::share), field(550, "is_parent", &self::is_parent));
+                      field(5, "time", &self::time), field(400, "share", &self::share), field(550, "is_parent", &self::is_parent),
+                      field(770, "weights", &self::weights));
   }
 };
 

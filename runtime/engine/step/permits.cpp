@@ -6,6 +6,7 @@
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/tags.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/names/permit_weight.hpp"
 #include "runtime/model/step_types/approval/approval.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 

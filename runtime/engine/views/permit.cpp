@@ -36,7 +36,8 @@ result<std::string> holders_text(const shard_reader& from, const std::string& ta
   if (!ok)
     return ok.error();
   std::string out;
-  auto more = used;
+  // `used` counts permits, and a holder may have several.
+  auto more = holders.size() < holders_told_max ? std::ssize(holders) : used;
   for (const auto& step : holders)
     if (!from.visible || from.visible(access::resource::workflow, step.workflow_id)) {
       out += (out.empty() ? "" : ", ") + to_string(step);
@@ -146,6 +147,9 @@ std::string permits_text(const shard_reader& from, const entity_id& step, std::i
   if (tag.starts_with(project_tag_prefix))
     out = "project [" + tag.substr(project_tag_prefix.size()) + "] may run at most "
           + steps(limit, "step", "steps") + " at a time (max_slots)";
+  if ((*wish)->weight(tag) > 1 || (*use && (*use)->heavy_waiting > 0))
+    out = "tag [" + tag + "] has " + steps(limit, "permit", "permits") + ", and this step needs "
+          + std::to_string((*wish)->weight(tag));
   if (summary)
     *summary = out;
   if (!holders->empty())
