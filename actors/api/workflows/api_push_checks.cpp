@@ -1,4 +1,5 @@
 #include "actors/api/api_parts.hpp"
+#include "actors/api/workflows/definition_advice.hpp"
 #include "runtime/cron/push_checks.hpp"
 #include "runtime/engine/job/file_checks.hpp"
 #include "runtime/engine/job/isolation.hpp"
@@ -167,7 +168,7 @@ push_verdict judge_push(const model::workflow_create_request& asked, const model
                         const engine::template_reader& templates, std::string_view caller,
                         const params::operator_defaults* default_params) {
   push_verdict verdict;
-  if (std::ssize(model::json_text(asked)) > bounds.definition_max_bytes) {
+  if (size_mistake(asked, bounds.definition_max_bytes)) {
     verdict.invalid = error{ec::bad_request, validation_failure};
     return verdict;
   }

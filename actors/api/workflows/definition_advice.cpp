@@ -5,6 +5,8 @@
 #include "actors/api/workflows/risky_settings.hpp"
 #include "actors/api/workflows/unknown_names.hpp"
 #include "actors/api/workflows/unreadable_steps.hpp"
+#include "runtime/access/step_rights.hpp"
+#include "runtime/base/limits.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/engine/job/file_checks.hpp"
@@ -169,6 +171,13 @@ sentences definition_mistakes(const model::workflow_create_request* request, con
 
 std::optional<std::string> size_mistake(const model::workflow_create_request& request,
                                         std::int64_t bytes_max) {
+  // The limit is against data in definitions, so it grows for workflows that have many steps.
+  constexpr std::int64_t steps_per_limit = 100;
+  constexpr std::int64_t counted_steps_max = 1500;
+  const auto step_count = std::min<std::int64_t>(
+    std::ssize(access::all_steps(request.workflow.steps)), counted_steps_max);
+  const auto base = std::min(bytes_max, workflow_limits{}.definition_max_bytes);
+  bytes_max = std::max(bytes_max, base * step_count / steps_per_limit);
   const auto size = std::ssize(model::json_text(request));
   if (size <= bytes_max)
     return std::nullopt;

@@ -52,6 +52,8 @@ constexpr rewording error_rewordings[] = {
   {"~ but is [class [Z]", "$1 but is [Boolean array]"},
   // Validation
   {"Failed to convert '#' with value: '*'", R"(invalid value "$2" for the parameter $1)"},
+  {"~ is too large [#] and over the size limit [#]",
+   "the workflow has $2 steps, but the limit is $3 (server option steps-max)"},
   {"~.retryPolicy RetryPolicy: backoff.*", "$1: %2"},
   {"~.retryPolicy RetryPolicy: *", "$1: %2"},
   {"#_retry_limit value [*] is parsed to [#] but cannot be less than [#] or more than [#]",
