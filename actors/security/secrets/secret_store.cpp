@@ -115,6 +115,33 @@ result<std::string> secret_store::open(const std::string& name) const {
   return ring->has(x->key_id) ? ring->open(x->key_id, name, x->box) : lacks_key(name, *x);
 }
 
+result<ordered_map<std::string>> secret_store::open_all(std::string_view prefix,
+                                                        std::size_t bytes_max) const {
+  const auto all = records_->table(secrets_table);
+  if (!all)
+    return all.error();
+  const auto ring = keys();
+  ordered_map<std::string> values;
+  std::size_t bytes = 0;
+  for (auto i = (*all)->lower_bound(prefix); i != (*all)->end() && i->first.starts_with(prefix);
+       ++i) {
+    const auto& name = i->first;
+    const auto sealed = ring ? model::decode<sealed_secret>(i->second.value) : ring.error();
+    if (!sealed)
+      return sealed.error();
+    auto value = ring->has(sealed->key_id) ? ring->open(sealed->key_id, name, sealed->box)
+                                           : lacks_key(name, *sealed);
+    if (!value)
+      return value.error();
+    bytes += name.size() + value->size();
+    if (bytes > bytes_max)
+      return bad_request("the secrets with this prefix exceed " + std::to_string(bytes_max)
+                         + " bytes together; use a longer prefix");
+    values.append(name.substr(prefix.size()), std::move(*value));
+  }
+  return values;
+}
+
 status secret_store::each(std::string_view from, const visitor& visit) const {
   const auto all = records_->table(secrets_table);
   if (!all)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/security/secrets/key_ring.hpp"
+#include "runtime/base/ordered_map.hpp"
 #include "runtime/model/fields.hpp"
 
 #include <cstdint>
@@ -65,6 +66,9 @@ public:
 
   /// `precondition_failed` if this node lacks the key.
   result<std::string> open(const std::string& name) const;
+
+  /// The values by the rest of their names. `bad_request` if they have more than `bytes_max`.
+  result<ordered_map<std::string>> open_all(std::string_view prefix, std::size_t bytes_max) const;
 
   /// Visits the secrets from a name on, in order, until `visit` returns false.
   status each(std::string_view from, const visitor& visit) const;
