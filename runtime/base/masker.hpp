@@ -37,6 +37,9 @@ public:
 
   bool empty() const { return !patterns_; }
 
+  /// Continues the stream with the values of another masker.
+  void use_values_of(const masker& other) { patterns_ = other.patterns_; }
+
   /// Masks a whole text. Does not touch the stream, and may be called from any thread.
   std::string mask(std::string_view text) const;
 

@@ -7,7 +7,7 @@ add_executable(tutti-step
   boost_json.cpp
   container.cpp
   daemon_link.cpp
-  external_id.cpp
+  external_id.cpp mask_file.cpp
   job_start.cpp
   pod_init.cpp
   pod_install.cpp

@@ -164,6 +164,8 @@ void supervisor::read_log(worker::unique_fd& from, masker& mask, worker::segment
       from.reset();
       break;
     }
+    if (!update_masks())
+      continue;
     const std::string_view piece{bytes, static_cast<std::size_t>(n)};
     if constexpr (reads_unmasked<Hear>)
       hear.feed(piece);
@@ -342,7 +344,22 @@ void supervisor::obey(const daemon_words& said) {
     terminate(graceful_ms > 0 ? graceful_ms : *said.terminate, "");
 }
 
+/// Returns false if the job's output can no longer be masked.
+bool supervisor::update_masks() {
+  if (mask_file_.poll()) {
+    out_mask_.use_values_of(masker{secrets_.masked, secrets_.masked_names});
+    err_mask_.use_values_of(out_mask_);
+  }
+  if (mask_file_.failure().empty())
+    return true;
+  broke_contract_ = true;
+  terminate(-1, mask_file_.failure());
+  return false;
+}
+
 void supervisor::watch_external_id() {
+  if (clock::now() >= external_id_.next_poll())
+    update_masks();
   if (const auto due = external_id_.poll(clock::now()); !due) {
     const auto was_running = !first_ended_ && !result_.terminated;
     broke_contract_ = broke_contract_ || was_running;

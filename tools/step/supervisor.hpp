@@ -11,6 +11,7 @@
 #include "tools/step/daemon_link.hpp"
 #include "tools/step/external_id.hpp"
 #include "tools/step/job_start.hpp"
+#include "tools/step/mask_file.hpp"
 #include "tools/step/warm_parent.hpp"
 
 #include <chrono>
@@ -71,6 +72,7 @@ private:
   void kill_all();
   void report_start();
   void watch_external_id();
+  bool update_masks();
 
   // -- at the end -----------------------------------------------------------------------
   void drain_logs();
@@ -96,6 +98,7 @@ private:
   worker::output_scanner scanner_;
   worker::last_line err_end_;
   external_id_file external_id_{folder_, secrets_};
+  mask_file mask_file_{folder_, secrets_};
   background_processes background_{order_};
   worker::job_result result_;
 

@@ -1,5 +1,6 @@
 #include "actors/executors/process/attachments.hpp"
 #include "actors/executors/process/job_traces.hpp"
+#include "actors/executors/process/tree_removal.hpp"
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/json_masking.hpp"
 #include "tools/step/sandbox_init.hpp"
@@ -44,6 +45,11 @@ bool has_written_output(const worker::run_folder& folder) {
 
 void supervisor::complete_result() {
   drain_logs();
+  if (!update_masks()) {
+    result_.message = mask_file_.failure();
+    (void)worker::remove_tree(folder_.path() + "/" + worker::file_name::out);
+  }
+  mask_file_.remove();
   if (order_.warm)
     complete_warm_result();
   else if (order_.sandbox)

@@ -117,6 +117,7 @@ std::vector<std::string> environment(const job_spec& spec, const runner_options&
   all["MAESTRO_OUTPUT_START"] = output_start_token;
   all["MAESTRO_OUTPUT_END"] = output_end_token;
   all["TUTTI_EXTERNAL_ID_FILE"] = folder + "/" + file_name::external_id;
+  all["TUTTI_MASK_FILE"] = folder + "/" + file_name::mask;
   all["TUTTI_OUTPUT"] = folder + "/" + file_name::output;
   all["TUTTI_ATTACHMENTS"] = folder + "/" + file_name::out;
   all["TUTTI_WORK_DIR"] = folder + "/" + file_name::work;

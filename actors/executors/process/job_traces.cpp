@@ -4,6 +4,7 @@
 #include "actors/executors/process/tree_removal.hpp"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace tutti::worker {
 
@@ -19,6 +20,7 @@ void remove_traces(const step_order& order) {
 }
 
 void remove_traces(const run_folder& folder, const std::string& step_uuid) {
+  ::unlinkat(folder.fd(), file_name::mask, 0);
   const auto text = folder.read(file_name::started, spec_max_bytes);
   if (const auto order = text ? decode_order(*text) : text.error();
       order && order->step_uuid == step_uuid)

@@ -35,6 +35,8 @@ inline constexpr char spare_tmp[] = "tmp.new";
 inline constexpr char out[] = "out";
 inline constexpr char output[] = "out/output.json";
 inline constexpr char external_id[] = "out/external_id";
+/// Values that the job wants masked. With the dot, it is no attachment.
+inline constexpr char mask[] = "out/.mask";
 } // namespace file_name
 
 /// "what: strerror", as an error of the disk: unavailable if it may pass by itself (no descriptor,

@@ -3,6 +3,7 @@
 #include "runtime/base/not_found.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/params/masked.hpp"
 
 namespace tutti::engine::views {
 
@@ -12,6 +13,7 @@ struct reported_outputs {
   std::int64_t run_id = 0;
   step_state attempt{};
   json::object values{};
+  json::array masked{};
 };
 
 result<reported_outputs> read_reported(const shard_reader& from, const run_view& view,
@@ -32,8 +34,11 @@ result<reported_outputs> read_reported(const shard_reader& from, const run_view&
     return row.error();
   if (*row)
     for (const auto& [key, one] : **row)
-      if (one.source == model::param_source::output_parameter && one.evaluated_result)
+      if (one.source == model::param_source::output_parameter && one.evaluated_result) {
         out.values[key] = model::to_json(*one.evaluated_result);
+        if (!params::check_not_masked(one, key, id.step_id))
+          out.masked.emplace_back(key);
+      }
   return out;
 }
 
@@ -53,13 +58,14 @@ json_result step_outputs(const shard_reader& from, const run_name& name,
     return found.error();
   const auto step_status = found->attempt.attempt == 0 ? model::step_status::not_created
                                                        : found->attempt.state.status;
-  return json::value(json::object{{"workflow_id", text(name.workflow_id)},
-                                  {"workflow_instance_id", name.instance_id},
-                                  {"workflow_run_id", found->run_id},
-                                  {"step_id", text(step_id)},
-                                  {"step_attempt_id", found->attempt.attempt},
-                                  {"status", text(model::to_string(step_status))},
-                                  {"outputs", std::move(found->values)}});
+  json::object out{
+    {"workflow_id", text(name.workflow_id)},     {"workflow_instance_id", name.instance_id},
+    {"workflow_run_id", found->run_id},          {"step_id", text(step_id)},
+    {"step_attempt_id", found->attempt.attempt}, {"status", text(model::to_string(step_status))},
+    {"outputs", std::move(found->values)}};
+  if (!found->masked.empty())
+    out["masked"] = std::move(found->masked);
+  return json::value(std::move(out));
 }
 
 json_result run_outputs(const shard_reader& from, const run_name& name) {
