@@ -3,9 +3,11 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/blobs/routes.hpp"
 #include "actors/api/coordination/declarations.hpp"
+#include "actors/api/environments/routes.hpp"
 #include "actors/api/executors/routes.hpp"
 #include "actors/api/insight/survey.hpp"
 #include "actors/api/preconditions.hpp"
+#include "actors/api/projects/routes.hpp"
 #include "actors/api/runs/approvals.hpp"
 #include "actors/api/runs/backfill.hpp"
 #include "actors/api/runs/event_texts.hpp"
@@ -15,6 +17,7 @@
 #include "actors/api/security/audit_routes.hpp"
 #include "actors/api/security/connection_routes.hpp"
 #include "actors/api/security/door.hpp"
+#include "actors/api/security/identity_routes.hpp"
 #include "actors/api/security/secret_routes.hpp"
 #include "actors/api/services/routes.hpp"
 #include "actors/api/system/openapi.hpp"
@@ -39,6 +42,7 @@ api::api(api_deps deps) {
   add_definition_routes(*table, shared);
   add_push_routes(*table, shared);
   add_trial_routes(*table, shared);
+  add_environment_routes(*table, shared);
   add_action_routes(*table, shared);
   add_restart_routes(*table, shared);
   add_step_action_routes(*table, shared);
@@ -78,6 +82,8 @@ api::api(api_deps deps) {
   add_connection_routes(*table, shared);
   add_audit_routes(*table, shared);
   add_grant_routes(*table, shared);
+  add_project_routes(*table, shared);
+  add_identity_routes(*table, shared);
   for (const auto& add_routes : shared->more_routes)
     add_routes(*table);
   deps_ = shared;

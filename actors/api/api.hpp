@@ -44,6 +44,7 @@ class pool_handle;
 class audit_log;
 class secret_store;
 class step_tokens;
+class identity_issuer;
 class record_store;
 
 } // namespace tutti::actors
@@ -174,6 +175,8 @@ struct api_deps {
   std::shared_ptr<actors::secret_store> secrets{};
   std::shared_ptr<actors::step_tokens> step_tokens{};
   std::shared_ptr<actors::audit_log> audit{};
+  /// Null without the option `identity-issuer`.
+  std::shared_ptr<actors::identity_issuer> identity{};
   /// Says which hooks of a definition cannot work on this node; may be null. `owner` may be empty.
   std::function<std::vector<std::string>(const request& asked, const model::workflow& definition,
                                          const std::string& owner)>

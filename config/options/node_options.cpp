@@ -147,6 +147,14 @@ lines security_lines() {
              "long as the step runs."),
     text("step-server", &self::step_server, 1000,
          "API URL that steps receive as $TUTTI_SERVER. Empty: the member that starts the step."),
+    text("identity-issuer", &self::identity_issuer, 1000,
+         "URL under which other systems reach this server's /.well-known/ documents. Enables "
+         "OpenID Connect tokens for steps. Must be the same on all nodes."),
+    duration("identity-token-max-lifetime", &self::identity_token_max_lifetime_ms,
+             {second, 120 * day},
+             "Longest validity of an identity token. A step's timeout shortens it."),
+    duration("identity-key-rotation", &self::identity_key_rotation_ms, {second, 365 * day},
+             "How long a node signs identity tokens with one key."),
     choice<self>("audit", &self::audit, {"auto", "all", "off"},
                  "What the audit log records. 'auto': all changes and denied requests with "
                  "authentication enabled, otherwise only administration and secrets."),

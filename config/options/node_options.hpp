@@ -40,6 +40,9 @@ struct node_options : workflow_limits,
   std::int64_t priority_aging_ms = 300'000;
   std::int64_t step_token_lifetime_ms = 900'000;
   std::string step_server{};
+  std::string identity_issuer{};
+  std::int64_t identity_token_max_lifetime_ms = 86'400'000;
+  std::int64_t identity_key_rotation_ms = 604'800'000;
   /// No option: an API is about to listen for this node, so jobs may wait for its port.
   bool serves_api = false;
   /// `auto`, `all` or `off`.

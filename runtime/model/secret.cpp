@@ -33,7 +33,14 @@ std::string reference_flaw(const std::string& name, const secret_reference& x, b
     return "variables that begin with TUTTI_ or MAESTRO_ are reserved";
   if (x.prefix && x.prefix->size() > secret_name_max)
     return "a prefix has at most " + std::to_string(secret_name_max) + " bytes";
-  return secret_name_flaw(x.secret);
+  if (!is_identity_token(x.secret))
+    return secret_name_flaw(x.secret);
+  if (name == url_secret_key
+      || !is_name_with(x.secret.substr(identity_token_prefix.size()), "-_./:@"))
+    return "an identity token is like oidc:sts.amazonaws.com, and cannot be a URL; its audience "
+           "has at most "
+           + std::to_string(secret_name_max) + " letters, digits and the characters - _ . / : @";
+  return {};
 }
 
 std::string own_secrets_flaw(const step& x) {

@@ -46,6 +46,13 @@ struct secret_reference {
 /// In an HTTP step, the secret of this name is the URL. No header has such a name.
 inline constexpr char url_secret_key[] = ":url";
 
+/// A reference to `oidc:AUDIENCE` stands for an identity token of the step, which is not stored.
+inline constexpr std::string_view identity_token_prefix = "oidc:";
+
+inline bool is_identity_token(std::string_view name) {
+  return name.starts_with(identity_token_prefix);
+}
+
 /// By the name of the variable; in an HTTP step, of the header.
 using secret_references = ordered_map<secret_reference>;
 

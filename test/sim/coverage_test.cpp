@@ -75,6 +75,7 @@ constexpr const char* required_cases[] = {
   "pods: deletions",
   "push-plans: applied",
   "push-plans: rejected",
+  "projects: all slots in use",
   "shares: steps after the chain",
   "sinks: events",
   "sinks: repeated events",

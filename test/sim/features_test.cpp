@@ -25,6 +25,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"no-preconditions", "differs from its plan"},
   {"unguarded-pushes", "differs from its plan"},
   {"repeated-reruns", "repeats its day"},
+  {"no-slot-limit", "more steps than its max_slots"},
   {"no-holds", "has taken the permit of a chain"},
   {"lost-events", "has a gap"},
   {"dropped-messages", "is lost"},

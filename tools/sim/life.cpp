@@ -7,6 +7,7 @@
 #include "runtime/engine/job/worker.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "tools/sim/announcers.hpp"
+#include "tools/sim/features/projects.hpp"
 #include "tools/sim/flaky_rows.hpp"
 #include "tools/sim/machine.hpp"
 
@@ -144,6 +145,7 @@ void life::spawn() {
   spawn_broker();
   auto options = std::make_shared<engine::engine_options>();
   options->shards = options_.shards;
+  options->find_project = find_simulated_project;
   options->kubernetes = options_.kubernetes;
   options->kubernetes_pod_rules = std::make_shared<const engine::pod_rules>(engine::pod_rules{
     .pod_template = {}, .allowed_fields = {}, .executor_image = "tutti", .start_timeout_ms = 8'000});

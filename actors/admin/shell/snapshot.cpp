@@ -28,7 +28,8 @@ status fill_snapshot(const storage::node_store& store, const fs::path& data, con
                                     actors::default_blob_directory(to));
       !ok)
     return ok;
-  for (const auto* name : {"format", "cluster", "login", "secret.key", "step-token.key"}) {
+  for (const auto* name :
+       {"format", "cluster", "login", "secret.key", "step-token.key", "identity.key"}) {
     if (std::error_code why; !fs::exists(data / name, why) && !why)
       continue;
     std::ostringstream bytes;

@@ -5,6 +5,7 @@
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "runtime/base/api_limits.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <algorithm>
 #include <future>
@@ -45,6 +46,9 @@ status check_token_groups(const boost::json::value& groups) {
 
 status check_token_member(const boost::json::object& body, const std::string& name) {
   const auto& value = body.at(name);
+  if (name == "user" && model::project_of_owner(text_claim(body, name)))
+    return bad_request("a project cannot have a token; create one for a user, and grant that user "
+                       "a role on the project");
   if (name == "user" || name == "purpose")
     return check_name("[" + name + "]", text_claim(body, name));
   if (name == "groups")

@@ -1,8 +1,10 @@
 #include "actors/api/api_parts.hpp"
+#include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
 #include "actors/api/projects/ownership.hpp"
 #include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/security/audit_notes.hpp"
+#include "actors/api/security/identity_routes.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
 #include "actors/api/trials/routes.hpp"
@@ -40,7 +42,7 @@ namespace {
 /// A job type that is no step type names a job template.
 result<workflow_create_request> from_yaml(const api_deps& deps, const request& asked,
                                           std::vector<dsl::mistake>& hints) {
-  auto find = engine::views::templates_of(deps.rows);
+  auto find = templates_in_environment(deps, asked.environment);
   // A template that cannot be read must not pass for a type of workers.
   std::optional<error> unreadable;
   auto read = read_yaml_definition(
@@ -172,6 +174,8 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   if (!source)
     return x->to(to_response(source.error()));
   x->trial = is_trial_push(x->asked);
+  if (auto ok = place_pushed(*deps, x->asked, x->body, x->trial); !ok)
+    return x->to(to_response(ok.error()));
   // An older member would run the subworkflows of a trial as production runs.
   if (auto ok = x->trial ? require_preconditions(*deps) : unit{}; !ok)
     return x->to(to_response(ok.error()));
@@ -223,6 +227,7 @@ std::vector<std::string> warnings_of_steps(const submission& x) {
   auto out = x.deps->hook_warnings(x.asked, x.body.workflow,
                                    properties && properties->owner ? properties->owner->name : "");
   std::ranges::move(approver_warnings(x.asked, x.body), std::back_inserter(out));
+  std::ranges::move(identity_warnings(*x.deps, x.body.workflow), std::back_inserter(out));
   if (!x.owner_warning.empty())
     out.push_back(x.owner_warning);
   return out;

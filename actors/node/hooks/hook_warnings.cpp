@@ -71,6 +71,8 @@ private:
   }
 
   void check_secret(const std::string& name) {
+    if (model::is_identity_token(name))
+      return;
     if (context_.grants && !context_.owner.empty()) {
       const auto allowed = http::require_of_user(
         *context_.grants, context_.owner, {access::role::run, access::resource::secret, name});

@@ -6,8 +6,10 @@
 #include "actors/node/node.hpp"
 #include "actors/node/node_reads.hpp"
 #include "actors/security/audit/audit_log.hpp"
+#include "actors/security/authentication/oidc_issuer.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/connections/connection_store.hpp"
+#include "actors/security/identity/identity_issuer.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/security/secrets/step_tokens.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
@@ -73,6 +75,26 @@ step_token_deps step_token_deps_of(const node& of, const config::node_options& o
           cluster_protocol_of(of)};
 }
 
+status check_identity_issuer(const config::node_options& options) {
+  const auto& url = options.identity_issuer;
+  if (url.empty())
+    return unit{};
+  if (url.ends_with('/') || url.find_first_of("?#@ ") != std::string::npos)
+    return bad_request("identity-issuer must be a URL without a login, a query or a final slash");
+  return auth::check_issuer_url("identity-issuer", url);
+}
+
+std::shared_ptr<identity_issuer> identity_issuer_of(const node& of,
+                                                    const config::node_options& options) {
+  if (options.identity_issuer.empty())
+    return nullptr;
+  auto deps = step_token_deps_of(of, options);
+  deps.key_file = options.data + "/identity.key";
+  deps.lifetime_ms = options.identity_token_max_lifetime_ms;
+  return std::make_shared<identity_issuer>(std::move(deps), options.identity_issuer,
+                                           options.identity_key_rotation_ms);
+}
+
 audit_deps audit_deps_of(node& of, const config::node_options& options) {
   const auto store = [&of](const engine::append_audit& batch,
                            std::function<void(result<std::int64_t>)> done) {
@@ -106,6 +128,8 @@ result<std::shared_ptr<credential_part>>
 credential_part::make(node& of, const config::node_options& options) {
   if (auto ok = step_server::check(options); !ok)
     return ok.error();
+  if (auto ok = check_identity_issuer(options); !ok)
+    return ok.error();
   const auto key = locate_secret_key(of, options);
   auto secrets = std::make_shared<secret_store>(of.records(), key);
   if (key.is_named) {
@@ -124,12 +148,14 @@ credential_part::credential_part(node& of, config::node_options options,
     server_(options_),
     secrets_(std::move(secrets)),
     tokens_(std::make_shared<step_tokens>(step_token_deps_of(of, options_))),
+    identity_(identity_issuer_of(of, options_)),
     audit_(std::make_shared<audit_log>(audit_deps_of(of, options_))) {}
 
 void credential_part::wire_up(http::api_deps& deps) const {
   deps.credentials = node_.credentials();
   deps.secrets = secrets_;
   deps.step_tokens = tokens_;
+  deps.identity = identity_;
   deps.rights.cluster_protocol = cluster_protocol_of(node_);
   deps.rights.restricted_step_types = split_list(options_.restricted_step_types);
   deps.audit = audit_;
@@ -144,6 +170,19 @@ void credential_part::set_port(std::uint16_t port) {
   // Logs the faults of the certificate now, and not at the first step.
   if (node_.login_required())
     server_.find(port, true);
+  if (identity_)
+    call_aside([this] { publish_identity_keys(); });
+}
+
+/// Lets other systems learn the keys before the first token. If it fails, that token tries again.
+void credential_part::publish_identity_keys() {
+  const auto deadline = std::chrono::steady_clock::now() + credential_patience;
+  auto key = identity_->signing_key();
+  while (!key && passes_soon(key.error()) && std::chrono::steady_clock::now() < deadline
+         && pause(credential_retry_pause))
+    key = identity_->signing_key();
+  if (!key)
+    log::warning("identity-keys-not-published", {{"why", key.error().message}});
 }
 
 void credential_part::stop() {
@@ -322,6 +361,10 @@ credential_part::events_file_for(const engine::credential_request& request) cons
 
 result<std::string> credential_part::secret_for(const engine::credential_request& request,
                                                 const model::secret_reference& wanted) const {
+  if (model::is_identity_token(wanted.secret))
+    return identity_
+             ? identity_->issue(request, wanted.secret.substr(model::identity_token_prefix.size()))
+             : bad_request("this server issues no identity tokens; set the option identity-issuer");
   const auto allowed
     = require_of_owner(request, {access::role::run, access::resource::secret, wanted.secret});
   auto value = allowed ? secrets_->open(wanted.secret) : allowed.error();

@@ -22,6 +22,7 @@ struct api_deps;
 namespace tutti::actors {
 
 class audit_log;
+class identity_issuer;
 class node;
 class secret_store;
 class step_tokens;
@@ -61,6 +62,7 @@ public:
 private:
   /// False once the part stops.
   bool pause(std::chrono::milliseconds time);
+  void publish_identity_keys();
   result<engine::credentials> look_up(const engine::credential_request& request);
   status require_of_owner(const engine::credential_request& request,
                           const access::right& right) const;
@@ -78,6 +80,7 @@ private:
   mutable step_server server_;
   std::shared_ptr<secret_store> secrets_;
   std::shared_ptr<step_tokens> tokens_;
+  std::shared_ptr<identity_issuer> identity_; ///< may be null
   std::shared_ptr<audit_log> audit_;
   std::mutex lock_;
   std::condition_variable stopped_;

@@ -63,7 +63,15 @@ status check_jwt_claims(const boost::json::object& claims, const jwt_demands& de
 jwt_key::jwt_key(void* owned) : key_(static_cast<cjose_jwk_t*>(owned), cjose_jwk_release) {}
 
 result<jwt_key> jwt_key::generate() {
-  auto* made = cjose_jwk_create_EC_random(CJOSE_JWK_EC_P_256, nullptr);
+  return with_random_id(cjose_jwk_create_EC_random(CJOSE_JWK_EC_P_256, nullptr));
+}
+
+result<jwt_key> jwt_key::generate_rsa() {
+  return with_random_id(cjose_jwk_create_RSA_random(rsa_bits_min, nullptr, 0, nullptr));
+}
+
+result<jwt_key> jwt_key::with_random_id(void* owned) {
+  auto* made = static_cast<cjose_jwk_t*>(owned);
   jwt_key key{made};
   const auto name = random_hex(8);
   if (!made || !cjose_jwk_set_kid(made, name.c_str(), name.size(), nullptr))
@@ -99,7 +107,8 @@ std::string jwt_key::public_jwk() const {
 result<std::string> jwt_key::sign(const boost::json::object& claims) const {
   const std::unique_ptr<cjose_header_t, decltype(&cjose_header_release)> header{
     cjose_header_new(nullptr), cjose_header_release};
-  cjose_header_set(header.get(), "alg", "ES256", nullptr);
+  const auto is_rsa = cjose_jwk_get_kty(jwk_in(key_), nullptr) == CJOSE_JWK_KTY_RSA;
+  cjose_header_set(header.get(), "alg", is_rsa ? "RS256" : "ES256", nullptr);
   cjose_header_set(header.get(), "typ", "JWT", nullptr);
   cjose_header_set(header.get(), "kid", id().c_str(), nullptr);
   const auto payload = boost::json::serialize(claims);
@@ -147,6 +156,8 @@ std::string write_jwks(const std::vector<jwt_key>& keys) {
       (*one)["use"] = "sig";
       if (text_claim(*one, "crv") == "P-256")
         (*one)["alg"] = "ES256";
+      else if (text_claim(*one, "kty") == "RSA")
+        (*one)["alg"] = "RS256";
       listed.emplace_back(std::move(*one));
     }
   return "{\"keys\":" + boost::json::serialize(listed) + "}";

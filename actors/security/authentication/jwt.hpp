@@ -19,6 +19,8 @@ class jwt_key {
 public:
   /// A new pair for ES256, with a random id.
   static result<jwt_key> generate();
+  /// The same for RS256, which all OpenID Connect clients support.
+  static result<jwt_key> generate_rsa();
   static result<jwt_key> from_jwk(std::string_view json);
 
   /// Its `kid`; may be empty.
@@ -27,12 +29,14 @@ public:
   std::string private_jwk() const;
   std::string public_jwk() const;
 
-  /// @pre it is a pair that `generate` made
+  /// @pre it is a pair that `generate` or `generate_rsa` made
   result<std::string> sign(const boost::json::object& claims) const;
   bool has_signed(std::string_view token) const;
 
 private:
   explicit jwt_key(void* owned);
+
+  static result<jwt_key> with_random_id(void* owned);
 
   std::shared_ptr<void> key_;
 };

@@ -141,23 +141,34 @@ status step_tokens::check_running(const engine::credential_request& request) con
 }
 
 result<std::vector<auth::jwt_key>> step_tokens::public_keys() const {
-  const auto all = deps_.records->table(step_keys_table);
+  const auto published = keys_of_members(deps_, step_keys_table);
+  if (!published)
+    return published.error();
+  std::vector<auth::jwt_key> out;
+  for (const auto& text : *published)
+    if (auto key = auth::jwt_key::from_jwk(text))
+      out.push_back(std::move(*key));
+  return out;
+}
+
+result<std::vector<std::string>> keys_of_members(const step_token_deps& deps,
+                                                 std::string_view table) {
+  const auto all = deps.records->table(table);
   if (!all)
     return all.error();
-  std::vector<std::uint64_t> nodes{deps_.node};
-  if (deps_.in_cluster && !(*all)->empty()) {
-    const auto whole = engine::load_cluster(deps_.rows(engine::cluster_entity()));
+  std::vector<std::uint64_t> nodes{deps.node};
+  if (deps.in_cluster && !(*all)->empty()) {
+    const auto whole = engine::load_cluster(deps.rows(engine::cluster_entity()));
     if (!whole)
       return whole.error();
     for (const auto& member : whole->members.nodes)
-      if (member.first != deps_.node)
+      if (member.first != deps.node)
         nodes.push_back(member.first);
   }
-  std::vector<auth::jwt_key> out;
+  std::vector<std::string> out;
   for (const auto number : nodes)
     if (const auto found = (*all)->find(std::to_string(number)); found != (*all)->end())
-      if (auto key = auth::jwt_key::from_jwk(found->second.value))
-        out.push_back(std::move(*key));
+      out.push_back(found->second.value);
   return out;
 }
 

@@ -32,6 +32,10 @@ struct step_token_deps {
   std::function<std::uint64_t()> cluster_protocol{};
 };
 
+/// The values of a table whose keys are the numbers of nodes, without those of removed nodes.
+result<std::vector<std::string>> keys_of_members(const step_token_deps& deps,
+                                                 std::string_view table);
+
 struct step_token {
   std::string text{};
   engine::time_ms expire_time = 0;

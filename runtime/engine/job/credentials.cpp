@@ -1,7 +1,9 @@
 #include "runtime/engine/job/credentials.hpp"
 
+#include "runtime/engine/job/identity_token.hpp"
 #include "runtime/engine/step/state.hpp"
 #include "runtime/model/connections/connection.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/step_types/connections.hpp"
 
 namespace tutti::engine {
@@ -14,7 +16,8 @@ ordered_map<std::string> connections_of(const step_memory& memory) {
   if (!names)
     return {};
   for (auto& entry : *names)
-    entry.second.insert(0, model::connection_prefix);
+    entry.second = model::name_used_by(memory.run->defining_workflow(), entry.second)
+                     .insert(0, model::connection_prefix);
   return std::move(*names);
 }
 
@@ -22,8 +25,15 @@ credential_order credentials_of(const step_memory& memory) {
   // The params `workflow_id` and `owner` may be those of a parent workflow.
   credential_order out{memory.run->defining_workflow(), memory.run->properties().owner,
                        memory.definition().secrets.value_or(model::secret_references{})};
+  for (auto& entry : out.secrets)
+    if (!model::is_identity_token(entry.second.secret))
+      entry.second.secret = model::name_used_by(out.workflow_id, entry.second.secret);
   for (const auto& [variable, name] : connections_of(memory))
     out.secrets.set(variable, {.secret = name, .as = model::secret_form::file});
+  if (has_identity_token(memory.definition())) {
+    out.is_trial = memory.run->properties().trial;
+    out.timeout_ms = memory.state.timeout_ms;
+  }
   if (const auto& loop = memory.run->loop) {
     const auto outermost = defining_step(loop->spec);
     out.instance_id = outermost.instance_id;

@@ -15,6 +15,9 @@ struct credential_order {
   /// For a step in a loop: the instance and run of `workflow_id`. Otherwise 0.
   std::int64_t instance_id = 0;
   std::int64_t run_id = 0;
+  // Set only if the step has an identity token. Protocol 5.
+  bool is_trial = false;
+  std::int64_t timeout_ms = 0; ///< 0: the step has none
 
   bool operator==(const credential_order&) const = default;
 
@@ -24,7 +27,8 @@ struct credential_order {
     return field_list(field(1, "workflow_id", &self::workflow_id), field(2, "owner", &self::owner),
                       field(3, "secrets", &self::secrets),
                       field(110, "instance_id", &self::instance_id),
-                      field(111, "run_id", &self::run_id));
+                      field(111, "run_id", &self::run_id), field(730, "is_trial", &self::is_trial),
+                      field(731, "timeout_ms", &self::timeout_ms));
   }
 };
 

@@ -1,12 +1,14 @@
 #include "runtime/engine/protocol/message_protocol.hpp"
 
 #include "runtime/engine/job/file_checks.hpp"
+#include "runtime/engine/job/identity_token.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/model/names/default_functions.hpp"
+#include "runtime/model/rules/settings.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
@@ -50,6 +52,7 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
   for (const auto& step : steps)
     protocol = std::max({protocol, protocol_of_type(step.type, step.params), protocol_of_code(step),
                          uses_executor_pod_settings(step) ? protocol_5 : 1,
+                         has_identity_token(step) ? protocol_5 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }
@@ -197,6 +200,14 @@ bool has_rollup(const message& request) {
          && std::ranges::any_of(*push->request.workflow.signal_triggers, has_window);
 }
 
+/// An older leader would drop these settings.
+bool has_trigger_rules(const message& request) {
+  const auto* push = std::get_if<push_definition>(&request);
+  return push
+         && (push->request.workflow.result_from
+             || std::ranges::any_of(push->request.workflow.steps, model::has_rule_settings));
+}
+
 bool needs_protocol_4(const model::workflow& definition) {
   return has_loop_rows(definition.steps) || needs_pipeline_settings(definition)
          || has_newer_secrets(definition.steps) || check_file_params(definition).receives_files
@@ -205,7 +216,7 @@ bool needs_protocol_4(const model::workflow& definition) {
 
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
-  if (has_rollup(x))
+  if (has_rollup(x) || has_trigger_rules(x))
     return protocol_5;
   // An older leader would store the limit as if a client had set it.
   if (const auto* change = std::get_if<change_tag_permit>(&x); change && change->limit_time != 0)

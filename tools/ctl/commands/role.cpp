@@ -111,9 +111,10 @@ command role_command() {
     .group = command_group::security,
     .summary = "grant, revoke, list and check roles",
     .flags = {{"on", 0, "SCOPE", "the scope of the role"}},
-    .help = "  ROLE is view, run, edit or admin. SUBJECT is user:NAME, group:NAME or everyone.\n"
-            "  SCOPE is cluster, namespace:PREFIX, workflow:ID, signal:NAME, secret:NAME,\n"
-            "  connection:NAME, step-type:NAME or metrics. A NAME can end in *.\n",
+    .help
+    = "  ROLE is view, run, edit or admin. SUBJECT is user:NAME, group:NAME, project:NAME or\n"
+      "  everyone. SCOPE is cluster, project:NAME, namespace:PREFIX, workflow:ID, signal:NAME,\n"
+      "  secret:NAME, connection:NAME, step-type:NAME or metrics. A NAME can end in *.\n",
     .examples = "  tutti role grant edit group:sales --on namespace:sales.\n"
                 "  tutti role check run --on workflow:sales.daily\n",
     .subcommands = role_subcommands(),

@@ -165,6 +165,7 @@ std::unique_ptr<feature> make_keys_off(feature_context context);
 std::unique_ptr<feature> make_operations(feature_context context);
 std::unique_ptr<feature> make_past(feature_context context);
 std::unique_ptr<feature> make_plans(feature_context context);
+std::unique_ptr<feature> make_projects(feature_context context);
 std::unique_ptr<feature> make_push_plans(feature_context context);
 std::unique_ptr<feature> make_rollups(feature_context context);
 std::unique_ptr<feature> make_reruns(feature_context context);

@@ -2,6 +2,7 @@
 
 #include "runtime/base/list_text.hpp"
 #include "runtime/engine/job/run_as.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <unistd.h>
 
@@ -149,8 +150,11 @@ void host_view::fill(worker::sandbox_plan& plan, const std::string& owner) const
     plan.mounts = system_;
   if (!plan.home.empty())
     add_home(plan);
+  // Podman rejects a colon in a path, and no user's directory starts with a dot.
+  const auto project = model::project_of_owner(owner);
+  const auto own = project ? "/.projects/" + std::string{*project} : "/" + owner;
   for (const auto& [mount, by_owner] : shares_) {
-    const auto last = by_owner ? "/" + owner : "";
+    const auto last = by_owner ? own : "";
     const auto source = mount.source + last;
     if (!by_owner || (is_folder_name(owner) && ::access(source.c_str(), F_OK) == 0))
       plan.mounts.push_back({source, mount.target + last, mount.writable});

@@ -1,0 +1,160 @@
+#include "actors/api/projects/move.hpp"
+
+#include "actors/api/api_parts.hpp"
+#include "actors/api/named_values.hpp"
+#include "actors/api/security/audit_notes.hpp"
+#include "actors/api/security/permissions.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/security/authorization/grants.hpp"
+#include "actors/security/projects/project_store.hpp"
+#include "runtime/access/step_rights.hpp"
+#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/source/check.hpp"
+#include "runtime/engine/source/decode.hpp"
+#include "runtime/engine/source/rules.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/model/sources/types.hpp"
+
+#include <fmt/core.h>
+
+namespace tutti::http {
+
+namespace {
+
+struct owner_change {
+  std::string name{};
+  std::string previous_owner{};
+  std::vector<access::right> needed{}; ///< by the new owner
+  engine::entity_id entity{};
+  engine::message_ptr message{};
+};
+
+std::vector<access::right> rights_to_run(const api_deps& deps, const engine::workflow_state& state,
+                                         const model::workflow& definition) {
+  auto rights = access::param_rights(access::all_steps(definition.steps),
+                                     deps.rights.restricted_step_types);
+  // `*` stands for a connection that a job template may name.
+  std::erase_if(rights, [](const auto& right) {
+    return right.name == "*" || model::is_identity_token(right.name);
+  });
+  for (const auto& child : engine::catalog_entry_of(state, definition).subworkflows)
+    if (child != state.workflow_id)
+      rights.push_back({access::role::run, access::resource::workflow, child});
+  return rights;
+}
+
+result<owner_change> plan_workflow_move(const api_deps& deps, const request& asked,
+                                        const std::string& id, const std::string& owner) {
+  const auto allowed = require(asked, {access::role::admin, access::resource::workflow, id},
+                               "move it into a project");
+  const auto found = allowed ? engine::views::read_workflow(deps.rows, id) : allowed.error();
+  if (!found)
+    return found.error();
+  if (!*found || (*found)->latest_version == 0)
+    return error{ec::not_found, "unknown workflow [" + id + "]"};
+  const auto& state = **found;
+  if (state.trial)
+    return bad_request("[" + id + "] is a trial, which always runs as its user");
+  const auto version = engine::views::read_version(
+    deps.rows, id, state.active_version != 0 ? state.active_version : state.latest_version);
+  if (!version)
+    return version.error();
+  engine::change_properties change;
+  auto& properties = change.request.properties.emplace();
+  properties.owner = model::user{owner, {}, false};
+  change.author.name = asked.user;
+  change.expected = engine::workflow_precondition{.latest_version = state.latest_version,
+                                                  .properties_version = state.snapshot.create_time};
+  if (auto noted = note_property_changes(deps, asked, id, properties); !noted)
+    return noted.error();
+  return owner_change{id, access::facts_from(0, state.snapshot.properties).owner,
+                      *version ? rights_to_run(deps, state, (*version)->workflow)
+                               : std::vector<access::right>{},
+                      engine::workflow_entity(id), engine::make_message(std::move(change))};
+}
+
+result<owner_change> plan_source_move(const api_deps& deps, const request& asked,
+                                      const std::string& signal, const std::string& owner) {
+  using access::resource;
+  using access::role;
+  const auto allowed = require(asked, {role::edit, resource::signal, signal},
+                               "move its source into a project");
+  const auto found = allowed ? engine::views::find_source(deps.rows, signal) : allowed.error();
+  if (!found)
+    return found.error();
+  if (!*found)
+    return error{ec::not_found, "the signal [" + signal + "] has no source"};
+  auto source = (*found)->definition;
+  owner_change change{
+    signal, std::exchange(source.owner, owner), {}, engine::signal_entity(signal)};
+  if (!source.connection.empty())
+    change.needed.push_back({role::run, resource::connection, source.connection});
+  if (source.type == model::webhook_source_type)
+    change.needed.push_back(
+      {role::run, resource::secret, engine::scalar_at(engine::settings_of(source), "/secret")});
+  source.modified_by = asked.user;
+  change.message = engine::make_message(engine::put_source{source, source.version});
+  return change;
+}
+
+status check_owner_change(const api_deps& deps, const request& asked, const std::string& project,
+                          const owner_change& change) {
+  const auto by_prefix = actors::find_owning_project(*deps.records, change.name);
+  if (!by_prefix)
+    return by_prefix.error();
+  if (*by_prefix && (*by_prefix)->name != project)
+    return error{ec::conflict, fmt::format("[{}] is under the prefix of the project [{}]",
+                                           change.name, (*by_prefix)->name)};
+  if (const auto previous = model::project_of_owner(change.previous_owner);
+      previous && *previous != project)
+    if (auto ok = require(asked, {access::role::admin, access::resource::cluster},
+                          "move it out of another project");
+        !ok)
+      return ok;
+  if (!deps.rights.needs_login())
+    return unit{};
+  const auto grants = deps.records->table(grants_table);
+  if (!grants)
+    return grants.error();
+  const access::identity owner{.user = model::project_owner(project)};
+  for (const auto& right : change.needed) {
+    const auto facts = right.on == access::resource::workflow ? read_access_facts(deps, right.name)
+                                                              : access::workflow_facts{};
+    if (!facts)
+      return facts.error();
+    if (!holds(**grants, owner, right, *facts))
+      return error{ec::conflict,
+                   fmt::format("[{}] would fail in the project: {}", change.name,
+                               refusal_for(**grants, owner.user, {right, {}}, *facts).message)};
+  }
+  return unit{};
+}
+
+} // namespace
+
+void move_into_project(const api_deps& deps, const request& asked, const std::string& project,
+                       const responder& to) {
+  const auto given = named_values::read(asked, {"workflow_id", "source"});
+  if (!given)
+    return reply(to, given.error());
+  const auto id = given->text("workflow_id");
+  const auto signal = given->text("source");
+  if (id.empty() == signal.empty())
+    return reply(to, bad_request("set either [workflow_id] or [source]"));
+  const auto owner = model::project_owner(project);
+  const auto change = signal.empty() ? plan_workflow_move(deps, asked, id, owner)
+                                     : plan_source_move(deps, asked, signal, owner);
+  if (auto ok = change ? check_owner_change(deps, asked, project, *change) : change.error(); !ok)
+    return reply(to, ok.error());
+  const boost::json::object body{{"name", change->name},
+                                 {"owner", owner},
+                                 {"previous_owner", change->previous_owner}};
+  if (change->previous_owner == owner)
+    return to(json_response(body));
+  deps.ask(change->entity, change->message, [to, body](const result<engine::answer>& changed) {
+    to(changed ? json_response(body) : to_response(changed.error()));
+  });
+}
+
+} // namespace tutti::http

@@ -1,0 +1,234 @@
+#include "actors/api/projects/routes.hpp"
+
+#include "actors/api/preconditions.hpp"
+#include "actors/api/projects/move.hpp"
+#include "actors/http/errors.hpp"
+#include "actors/http/filters.hpp"
+#include "actors/security/audit/request_notes.hpp"
+#include "actors/security/authorization/grants.hpp"
+#include "actors/security/projects/project_store.hpp"
+#include "runtime/engine/deployment/state.hpp"
+#include "runtime/engine/share/project_limits.hpp"
+#include "runtime/engine/views/projects/usage.hpp"
+#include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/model/projects/settings.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <fmt/core.h>
+
+namespace tutti::http {
+
+namespace {
+
+struct project_row {
+  model::project project{};
+  std::int64_t record_version = 0; ///< 0: it is new
+};
+
+result<project_row> project_row_in_path(const api_deps& deps, const request& asked) {
+  const auto name = param_reader{asked}.required_text("project");
+  const auto valid = model::check_project_name(name);
+  // The version is read first, so that a change in between fails the write.
+  const auto stored = valid ? deps.records->get(actors::projects_table, name) : valid.error();
+  auto project = stored ? actors::require_project(*deps.records, name) : stored.error();
+  if (!project)
+    return project.error();
+  return project_row{std::move(*project), *stored ? (*stored)->version : 0};
+}
+
+result<boost::json::object> read_project_settings(const request& asked) {
+  const auto no_query = filter_reader{asked, 0}.check();
+  auto body = no_query ? read_json_body(asked, "Project") : no_query.error();
+  if (!body)
+    return body.error();
+  if (!body->is_object())
+    return bad_request("the body must be a JSON object");
+  return std::move(body->get_object());
+}
+
+result<model::project> store_project(const api_deps& deps, const request& asked, project_row row,
+                                     const boost::json::object& changes) {
+  const auto supported = require_preconditions(deps);
+  auto project = supported ? model::with_project_settings(std::move(row.project), changes)
+                           : supported.error();
+  if (!project)
+    return project;
+  // The time orders the slot limits that steps bring, so it must increase.
+  project->modify_time = std::max(deps.now(), project->modify_time + 1);
+  project->modified_by = asked.user;
+  if (++project->version == 1)
+    project->create_time = project->modify_time;
+  const auto written = deps.records->write_and_wait(
+    {{actors::projects_table, project->name, model::encode(*project), row.record_version}});
+  if (!written && written.error().code == ec::conflict && row.record_version == 0)
+    return error{ec::conflict, "project [" + project->name
+                                 + "] already exists; change it with 'tutti project set'"};
+  if (!written)
+    return written.error();
+  if (asked.notes)
+    for (const auto& change : changes)
+      if (change.key() != "description")
+        asked.notes->side_effects.emplace_back(change.key(), model::to_text(change.value()));
+  return project;
+}
+
+engine::views::json_result create_project(const api_deps& deps, const request& asked) {
+  auto settings = read_project_settings(asked);
+  if (!settings)
+    return settings.error();
+  const auto* given = (*settings)["name"].if_string();
+  const auto name = given != nullptr ? std::string{*given} : "";
+  settings->erase("name");
+  const auto valid = model::check_project_name(name);
+  const auto unmoved = valid ? engine::views::unmoved_workflows(deps.rows, name) : valid.error();
+  const auto project = unmoved ? store_project(deps, asked, {{.name = name}}, *settings)
+                               : unmoved.error();
+  if (!project)
+    return project.error();
+  auto out = model::project_json(*project);
+  if (!unmoved->empty())
+    out["warnings"].emplace_array().emplace_back(
+      fmt::format("existing workflows under the prefix, such as [{1}], keep their owners, but "
+                  "roles on the project apply to them; move them with 'tutti project move {0} {1}'",
+                  name, unmoved->front()));
+  return boost::json::value(std::move(out));
+}
+
+void update_project(const api_deps& deps, const request& asked, const responder& to) {
+  const auto settings = read_project_settings(asked);
+  auto row = settings ? project_row_in_path(deps, asked) : settings.error();
+  const auto project = row ? store_project(deps, asked, std::move(*row), *settings) : row.error();
+  if (!project)
+    return reply(to, project.error());
+  deps.ask(engine::permits_entity(), engine::make_message(engine::slot_limit_change(*project)),
+           [to, body = model::project_json(*project)](const result<engine::answer>& applied) {
+             to(applied ? json_response(body) : to_response(applied.error()));
+           });
+}
+
+status check_project_is_empty(const api_deps& deps, const std::string& name) {
+  const auto in_use = [&](std::string_view kind, const std::string& object) {
+    return error{ec::conflict, fmt::format("project [{}] still has the {} [{}]; delete it first",
+                                           name, kind, object)};
+  };
+  const auto environments = actors::environments_of(*deps.records, name);
+  const auto workflows = environments ? engine::views::project_workflows(deps.rows, name, 1)
+                                      : environments.error();
+  const auto sources = workflows ? engine::views::all_sources(deps.rows) : workflows.error();
+  if (!sources)
+    return sources.error();
+  if (!environments->empty())
+    return in_use("environment", environments->front().name);
+  if (!workflows->empty())
+    return in_use("workflow", workflows->front());
+  for (const auto& source : *sources)
+    if (model::project_of_owner(source.definition.owner) == name)
+      return in_use("source", source.definition.signal);
+  return unit{};
+}
+
+void delete_project(const deps_ptr& deps, const request& asked, const responder& to) {
+  const auto row = project_row_in_path(*deps, asked);
+  const auto empty = row ? check_project_is_empty(*deps, row->project.name) : row.error();
+  const auto grants = empty ? deps->records->table(grants_table) : empty.error();
+  if (!grants)
+    return reply(to, grants.error());
+  const auto& name = row->project.name;
+  auto erasures = grants_of_project(**grants, name);
+  erasures.push_back({actors::projects_table, name, std::nullopt, row->record_version});
+  const auto respond = [to, name](const result<std::int64_t>& written) {
+    to(written ? json_response(boost::json::object{{"name", name}, {"deleted", true}})
+               : to_response(written.error()));
+  };
+  deps->ask(engine::deployments_entity(name), engine::make_message(engine::forget_deployments{}),
+            [deps, erasures, respond](const result<engine::answer>& forgotten) {
+              if (forgotten)
+                deps->records->write(erasures, respond);
+              else
+                respond(forgotten.error());
+            });
+}
+
+engine::views::json_result list_projects(const api_deps& deps, const request& asked) {
+  filter_reader read{asked, deps.now()};
+  const auto cursor = read.text("cursor");
+  const auto size = read.number("first", 50, 1, 200);
+  const auto valid = read.check();
+  const auto all = valid ? deps.records->table(actors::projects_table) : valid.error();
+  if (!all)
+    return all.error();
+  boost::json::array elements;
+  boost::json::object page_info{{"has_next_page", false}};
+  for (auto at = (*all)->upper_bound(cursor); at != (*all)->end(); ++at) {
+    if (!model::environment_part_of(at->first).empty()
+        || !may(asked, {access::role::view, access::resource::project, at->first}))
+      continue;
+    if (std::ssize(elements) == size) {
+      page_info["has_next_page"] = true;
+      break;
+    }
+    const auto project = model::decode<model::project>(at->second.value);
+    if (!project)
+      return project.error();
+    page_info["end_cursor"] = at->first;
+    elements.emplace_back(model::project_json(*project));
+  }
+  return boost::json::value(
+    boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
+}
+
+} // namespace
+
+status ensure_project(const api_deps& deps, const request& asked, const std::string& name) {
+  const auto valid = model::check_project_name(name);
+  auto project = valid ? actors::require_project(*deps.records, name) : valid.error();
+  if (!project && project.error().code == ec::not_found
+      && may(asked, {access::role::admin, access::resource::cluster}))
+    project = store_project(deps, asked, {{.name = name}}, {});
+  return project || project.error().code == ec::conflict ? status{unit{}} : project.error();
+}
+
+void add_project_routes(route_table& to, const deps_ptr& deps) {
+  if (!deps->secrets)
+    return;
+  const std::string all = "/api/v3/projects";
+  const auto one = all + "/{project}";
+  constexpr auto view = needs::named(access::role::view, access::resource::project, "project");
+  add_read(to, needs::filtered(access::resource::project), all,
+           [deps](param_reader& read) { return list_projects(*deps, read.asked()); });
+  add_read(to, view, one, [deps](param_reader& read) -> engine::views::json_result {
+    const auto row = project_row_in_path(*deps, read.asked());
+    if (!row)
+      return row.error();
+    return boost::json::value(model::project_json(row->project));
+  });
+  add_read(to, view, one + "/usage", [deps](param_reader& read) {
+    const auto row = project_row_in_path(*deps, read.asked());
+    return row ? engine::views::project_usage(deps->rows, row->project) : row.error();
+  });
+  to.add(needs::admin_cluster, {"POST", all,
+                                [deps](const request& asked, const responder& answer) {
+                                  reply(answer, create_project(*deps, asked));
+                                },
+                                body_kind::json});
+  to.add(needs::admin_cluster, {"PUT", one,
+                                [deps](const request& asked, const responder& answer) {
+                                  update_project(*deps, asked, answer);
+                                },
+                                body_kind::json});
+  to.add(needs::admin_cluster,
+         {"DELETE", one, [deps](const request& asked, const responder& answer) {
+            delete_project(deps, asked, answer);
+          }});
+  to.add(needs::named(access::role::edit, access::resource::project, "project"),
+         {"POST", one + "/actions/move",
+          [deps](const request& asked, const responder& answer) {
+            const auto row = project_row_in_path(*deps, asked);
+            if (!row)
+              return reply(answer, row.error());
+            move_into_project(*deps, asked, row->project.name, answer);
+          },
+          body_kind::json});
+}
+
+} // namespace tutti::http

@@ -1,0 +1,89 @@
+#include "actors/api/security/identity_routes.hpp"
+
+#include "actors/security/identity/identity_issuer.hpp"
+#include "runtime/access/step_rights.hpp"
+#include "runtime/engine/job/identity_token.hpp"
+#include "runtime/model/durations.hpp"
+
+#include <fmt/core.h>
+
+namespace tutti::http {
+
+namespace {
+
+/// Apart from the keys of step tokens, whose audience any step can choose.
+constexpr auto identity_jwks_path = "/.well-known/openid-jwks.json";
+
+engine::views::json_result identity_discovery(actors::identity_issuer& issuer) {
+  boost::json::object out{{"issuer", issuer.url()},
+                          {"jwks_uri", issuer.url() + identity_jwks_path}};
+  out["response_types_supported"].emplace_array().emplace_back("id_token");
+  out["subject_types_supported"].emplace_array().emplace_back("public");
+  out["id_token_signing_alg_values_supported"].emplace_array().emplace_back("RS256");
+  out["scopes_supported"].emplace_array().emplace_back("openid");
+  out["claims_supported"] = boost::json::array{"iss",
+                                               "sub",
+                                               "aud",
+                                               "iat",
+                                               "exp",
+                                               "jti",
+                                               "project",
+                                               "environment",
+                                               "trial",
+                                               "workflow_id",
+                                               "workflow_instance_id",
+                                               "workflow_run_id",
+                                               "step_id"};
+  return boost::json::value(std::move(out));
+}
+
+engine::views::json_result identity_key_set(actors::identity_issuer& issuer) {
+  const auto text = issuer.jwks();
+  return text ? model::parse_text(*text) : text.error();
+}
+
+std::int64_t literal_timeout_ms(const model::step& step) {
+  if (!step.timeout || model::has_reference(*step.timeout))
+    return 0;
+  const auto timeout = model::duration_ms(*step.timeout);
+  return timeout ? *timeout : 0;
+}
+
+} // namespace
+
+void add_identity_routes(route_table& to, const deps_ptr& deps) {
+  if (!deps->secrets)
+    return;
+  const auto add = [&](const char* path, auto view) {
+    to.add(needs::nothing,
+           {"GET", path, [deps, view](const request&, const responder& answer) {
+              if (deps->identity)
+                return reply(answer, view(*deps->identity));
+              reply(answer,
+                    error{ec::not_found,
+                          "this server issues no identity tokens; set the option identity-issuer"});
+            }});
+  };
+  add("/.well-known/openid-configuration", identity_discovery);
+  add(identity_jwks_path, identity_key_set);
+}
+
+std::vector<std::string> identity_warnings(const api_deps& deps,
+                                           const model::workflow& definition) {
+  std::vector<std::string> warnings;
+  for (const auto* step : access::all_steps(definition.steps)) {
+    if (!engine::has_identity_token(*step))
+      continue;
+    if (!deps.identity)
+      warnings.push_back(fmt::format(
+        "step {} will fail: its identity token requires the server option identity-issuer",
+        std::string{step->id}));
+    else if (literal_timeout_ms(*step) > deps.identity->max_lifetime_ms())
+      warnings.push_back(fmt::format("the identity token of step {} expires before its timeout; "
+                                     "raise the server option identity-token-max-lifetime",
+                                     std::string{step->id}));
+  }
+  return warnings;
+}
+
+} // namespace tutti::http

@@ -1,0 +1,68 @@
+#include "runtime/engine/job/identity_token.hpp"
+
+#include "runtime/model/definition.hpp"
+#include "runtime/model/environments/names.hpp"
+#include "runtime/model/projects/project.hpp"
+#include "runtime/model/trials/ids.hpp"
+
+#include <boost/json.hpp>
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+/// A colon in the name of a user must not look like the start of the next part of the subject.
+std::string escaped_for_subject(std::string_view name) {
+  std::string out;
+  for (const auto c : name)
+    if (c == ':' || c == '%')
+      out += c == ':' ? "%3A" : "%25";
+    else
+      out += c;
+  return out;
+}
+
+} // namespace
+
+bool has_identity_token(const model::step& step) {
+  return step.secrets
+         && std::any_of(step.secrets->begin(), step.secrets->end(), [](const auto& entry) {
+              return model::is_identity_token(entry.second.secret);
+            });
+}
+
+boost::json::object identity_claims(const credential_request& request) {
+  const auto& order = request.order;
+  boost::json::object claims;
+  if (order.is_trial) {
+    claims["sub"] = "trial:" + escaped_for_subject(order.owner) + ":workflow:"
+                    + model::trial_base_id(order.workflow_id).value_or(order.workflow_id);
+  } else if (const auto project = model::project_of_owner(order.owner)) {
+    const auto environment = model::environment_part_of(*project);
+    claims["sub"] = order.owner + ":workflow:"
+                    + (environment.empty() ? order.workflow_id
+                                           : std::string{model::plain_name(order.workflow_id)});
+    claims["project"] = *project;
+    if (!environment.empty())
+      claims["environment"] = environment;
+  } else {
+    claims["sub"] = "user:" + escaped_for_subject(order.owner) + ":workflow:" + order.workflow_id;
+  }
+  const auto is_in_loop = order.instance_id != 0;
+  claims["trial"] = order.is_trial;
+  claims["workflow_id"] = order.workflow_id;
+  claims["workflow_instance_id"] = is_in_loop ? order.instance_id : request.step.instance_id;
+  claims["workflow_run_id"] = is_in_loop ? order.run_id : request.step.run_id;
+  claims["step_id"] = request.step.step_id;
+  return claims;
+}
+
+std::int64_t identity_token_lifetime_ms(const credential_order& order, std::int64_t max_ms) {
+  // The timeout starts only after a pod is scheduled, or a Python environment is built.
+  constexpr std::int64_t start_allowance_ms = 1'800'000;
+  return order.timeout_ms > 0 ? std::min(order.timeout_ms + start_allowance_ms, max_ms) : max_ms;
+}
+
+} // namespace tutti::engine

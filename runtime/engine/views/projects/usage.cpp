@@ -1,0 +1,107 @@
+#include "runtime/engine/views/projects/usage.hpp"
+
+#include "runtime/engine/blob/project_bytes.hpp"
+#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/permit/rows.hpp"
+#include "runtime/engine/permit/state.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/share/project_limits.hpp"
+#include "runtime/engine/views/rows.hpp"
+
+namespace tutti::engine::views {
+
+namespace {
+
+constexpr std::size_t project_workflows_read_max = 10'000;
+
+/// Turns a key that ends with a text into the prefix of all keys whose text starts with it.
+std::string with_open_text(std::string key) {
+  key.pop_back();
+  return key;
+}
+
+status add_project_runs(json::object& out, const shard_reader& from, const std::string& project) {
+  const auto ids = project_workflows(from, project, project_workflows_read_max);
+  if (!ids)
+    return ids.error();
+  std::int64_t active = 0;
+  std::int64_t queued = 0;
+  for (const auto& id : *ids) {
+    const auto state = read_workflow(from, id);
+    if (!state)
+      return state.error();
+    active += *state ? (*state)->active_count : 0;
+    queued += *state ? (*state)->queued_count : 0;
+  }
+  out["workflows"] = std::ssize(*ids);
+  out["active_runs"] = active;
+  out["queued_runs"] = queued;
+  out["truncated"] = ids->size() == project_workflows_read_max;
+  return unit{};
+}
+
+} // namespace
+
+result<std::vector<std::string>>
+project_workflows(const shard_reader& from, const std::string& project, std::size_t count_max) {
+  const auto own = rows::facet_prefix(facet::owner, model::project_owner(project));
+  std::vector<std::string> ids;
+  const auto add = [&](std::string_view key, std::string_view) {
+    key.remove_suffix(1);
+    ids.emplace_back(key.substr(key.find('\0') + 1));
+    return ids.size() < count_max;
+  };
+  for (const auto& prefix : {own, with_open_text(own) + '@'}) {
+    const auto [begin, end] = rows::range_of_prefix(prefix);
+    for (shard_no shard = 0; shard < from.shards && ids.size() < count_max; ++shard)
+      if (auto ok = from.rows(shard).scan(begin, end, add); !ok)
+        return ok.error();
+  }
+  return ids;
+}
+
+result<std::vector<std::string>> unmoved_workflows(const shard_reader& from,
+                                                   const std::string& project) {
+  constexpr std::size_t named_max = 100;
+  const auto owner = model::project_owner(project);
+  const auto [begin, end] = rows::range_of_prefix(with_open_text(rows::catalog(project + ".")));
+  std::vector<std::string> ids;
+  std::size_t read_count = 0;
+  const auto has_capacity = [&] {
+    return ids.size() < named_max && read_count < project_workflows_read_max;
+  };
+  const auto add = [&](std::string_view key, const catalog_entry& entry) {
+    ++read_count;
+    if (entry.owner != owner && !entry.trial)
+      ids.emplace_back(rows::first_text(key));
+    return has_capacity();
+  };
+  for (shard_no shard = 0; shard < from.shards && has_capacity(); ++shard)
+    if (auto ok = scan_rows<catalog_entry>(from.rows(shard), begin, end, add); !ok)
+      return ok.error();
+  std::ranges::sort(ids);
+  return ids;
+}
+
+json_result project_usage(const shard_reader& from, const model::project& project) {
+  json::object out{{"project", text(project.name)}};
+  if (auto ok = add_project_runs(out, from, project.name); !ok)
+    return ok.error();
+  const auto bytes = read_project_bytes(from.rows, from.shards, project.name);
+  const auto unmoved = bytes ? unmoved_workflows(from, project.name) : bytes.error();
+  if (!unmoved)
+    return unmoved.error();
+  out["stored_bytes"] = *bytes;
+  out["unmoved_workflows"] = json::value_from(*unmoved);
+  if (project.limits.max_slots) {
+    const auto use = read_row<tag_use>(from.of(permits_entity()),
+                                       rows::tag_use(project_slot_tag(project).name));
+    if (!use)
+      return use.error();
+    out["used_slots"] = *use ? (*use)->used : 0;
+    out["waiting_steps"] = *use ? (*use)->waiting : 0;
+  }
+  return json::value(std::move(out));
+}
+
+} // namespace tutti::engine::views

@@ -1,0 +1,22 @@
+#pragma once
+
+#include "runtime/engine/views/views.hpp"
+#include "runtime/model/projects/project.hpp"
+
+#include <string>
+#include <vector>
+
+namespace tutti::engine::views {
+
+/// At most `count_max` of the workflows that a project and its environments own.
+result<std::vector<std::string>>
+project_workflows(const shard_reader& from, const std::string& project, std::size_t count_max);
+
+/// Some of the workflows under the prefix of a project that have another owner.
+result<std::vector<std::string>> unmoved_workflows(const shard_reader& from,
+                                                   const std::string& project);
+
+/// What a project and its environments use now.
+json_result project_usage(const shard_reader& from, const model::project& project);
+
+} // namespace tutti::engine::views
