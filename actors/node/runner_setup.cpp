@@ -35,6 +35,17 @@ std::string settings_of_warm_parents(const config::node_options& options,
   return text;
 }
 
+/// `pattern` is a name, or a prefix and `*`.
+void inherit_variables(const std::string& pattern, worker::runner_options& to) {
+  const auto start = pattern.ends_with('*') ? pattern.substr(0, pattern.size() - 1) : pattern + "=";
+  for (auto** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view variable{*entry};
+    if (const auto split = variable.find('=');
+        split != std::string_view::npos && variable.starts_with(start))
+      to.base_env.emplace_back(variable.substr(0, split), variable.substr(split + 1));
+  }
+}
+
 } // namespace
 
 worker::runner_options runner_options_of(const config::node_options& options,
@@ -53,9 +64,7 @@ worker::runner_options runner_options_of(const config::node_options& options,
                 .warm_memory_bytes = options.warm_memory_bytes,
                 .warm_directory = std::filesystem::absolute(runs_dir.parent_path() / "warm")};
   for (const auto& name : split_list(options.step_variables))
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
-    if (const auto* value = std::getenv(name.c_str()))
-      out.base_env.emplace_back(name, value);
+    inherit_variables(name, out);
   out.python.node_settings = settings_of_warm_parents(options, out);
   return out;
 }

@@ -56,8 +56,9 @@ status validate_executor_pods(const node_options& options) {
 status validate_step_variables(const node_options& options) {
   constexpr auto name_chars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
   for (const auto& name : split_list(options.step_variables))
-    if (name.find_first_not_of(name_chars) != std::string::npos || name.starts_with("TUTTI_")
-        || name == "PATH" || name == "HOME")
+    if (name.find_first_not_of(name_chars)
+          != (name.ends_with("_*") ? name.size() - 1 : std::string::npos)
+        || name.starts_with("TUTTI_") || name == "PATH" || name == "HOME")
       return bad_request("step-variables has '" + name
                          + "'; expected the name of a variable other than PATH, HOME and TUTTI_*");
   return unit{};

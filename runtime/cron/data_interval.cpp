@@ -47,6 +47,7 @@ std::optional<std::int64_t> latest_time(const schedule& times, std::int64_t unti
 
 result<data_interval> interval_of_run(trigger source, std::int64_t run_ms) {
   source.fuzzy_max_delay.reset();
+  source.not_before_ms = source.not_after_ms = std::nullopt;
   // An interval without a start has the phase of the run.
   const auto times = make_schedule(source, {}, run_ms);
   if (!times)

@@ -205,6 +205,29 @@ std::optional<std::int64_t> next_gap_run(const expression& x, const zone& where,
   return std::nullopt;
 }
 
+std::optional<std::int64_t> next_wall_clock_run(const expression& x, const zone& where,
+                                                std::int64_t after_ms) {
+  const auto offset_at = [&](std::int64_t epoch_s) {
+    return where.span_at(std::clamp(epoch_s, first_second, end_of_time_s - 1)).offset_s;
+  };
+  const auto after_s = std::clamp(after_ms / 1000, first_second, end_of_time_s);
+  const auto lowest_s = std::min(offset_at(after_s - day_s), offset_at(after_s + day_s));
+  optional_time earliest;
+  for (auto local = next_run(x, zone{}, (after_s + lowest_s - 1) * 1000); local;
+       local = next_run(x, zone{}, *local)) {
+    const auto local_s = *local / 1000;
+    const auto time = find_wall_time(where, local_s, offset_at(local_s + day_s));
+    const auto time_ms = time.epoch_s() * 1000;
+    if (time_ms <= after_ms)
+      continue;
+    earliest = std::min(time_ms, earliest.value_or(time_ms));
+    // A time that a gap has moved may come after the next one.
+    if (time.local_s == local_s)
+      break;
+  }
+  return earliest;
+}
+
 std::vector<std::int64_t> next_runs(const expression& x, const zone& where, std::int64_t after_ms,
                                     std::size_t count) {
   std::vector<std::int64_t> out;

@@ -28,4 +28,9 @@ std::optional<std::int64_t> next_gap_run(const expression& x, const zone& where,
 std::vector<std::int64_t> next_runs(const expression& x, const zone& where, std::int64_t after_ms,
                                     std::size_t count);
 
+/// Like `next_run`, but each matching local time fires once: one that the clock shows twice at its
+/// second occurrence, and one that the clock skips later by the length of the gap.
+std::optional<std::int64_t> next_wall_clock_run(const expression& x, const zone& where,
+                                                std::int64_t after_ms);
+
 } // namespace tutti::cron

@@ -51,6 +51,12 @@ void check(const trigger& x, const std::string& path, const std::vector<flaw>& f
       out.push_back(path + text);
 }
 
+bool has_valid_bounds(const model::time_trigger& x) {
+  const auto first = x.not_before.value_or(0);
+  const auto last = x.not_after.value_or(end_of_time_s * 1000);
+  return 0 <= first && first <= last && last <= end_of_time_s * 1000;
+}
+
 } // namespace
 
 std::vector<std::string> violations(const model::workflow& x, std::int64_t now_ms) {
@@ -63,6 +69,10 @@ std::vector<std::string> violations(const model::workflow& x, std::int64_t now_m
     auto path = "workflow.timeTriggers[" + std::to_string(at++) + "]";
     if (auto flaws = check_trigger(trigger, x.id, now_ms); !flaws.empty())
       check(trigger, path, flaws, out);
+    if (!has_valid_bounds(one))
+      out.push_back(path + ".not_before and not_after must be milliseconds since 1970, in order");
+    if (trigger.wall_clock && trigger.run_in_gap)
+      out.push_back(path + ".wall_clock cannot be combined with run_in_gap");
     if (one.catchup && !parse_catchup(*one.catchup))
       out.push_back(path + ".catchup must be all, latest, none or a duration such as 6h, found ["
                     + *one.catchup + "]");

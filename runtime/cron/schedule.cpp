@@ -116,6 +116,9 @@ trigger trigger_of(const model::time_trigger& x) {
   out.run_in_gap = x.run_in_gap.value_or(false);
   out.every_minute = x.every_minute.value_or(false);
   out.fuzzy_max_delay = x.fuzzy_max_delay;
+  out.not_before_ms = x.not_before;
+  out.not_after_ms = x.not_after;
+  out.wall_clock = x.wall_clock.value_or(false);
   if (x.params && !x.params->empty())
     out.params_digest = model::name_uuid(model::json_text(*x.params));
   return out;
@@ -157,6 +160,12 @@ std::string trigger_text(const trigger& x) {
   // Triggers that differ only in their params start a run each.
   if (!x.params_digest.empty())
     out += ", params=" + x.params_digest;
+  if (x.not_before_ms)
+    out += ", notBefore=" + std::to_string(*x.not_before_ms);
+  if (x.not_after_ms)
+    out += ", notAfter=" + std::to_string(*x.not_after_ms);
+  if (x.wall_clock)
+    out += ", wallClock=true";
   return out + (x.run_in_gap ? ", runInGap=true)" : ")");
 }
 
@@ -190,8 +199,11 @@ result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
       return where.error();
     out.expression_ = *std::move(parsed);
     out.zone_ = *where;
+    out.wall_clock_ = x.wall_clock;
     out.run_in_gap_ = x.run_in_gap;
   }
+  out.not_before_ms_ = x.not_before_ms;
+  out.not_after_ms_ = x.not_after_ms;
   if (x.fuzzy_max_delay) {
     auto bound = delay_bound_s(*x.fuzzy_max_delay);
     if (!bound)
@@ -202,6 +214,10 @@ result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
 }
 
 std::optional<std::int64_t> schedule::next_undelayed(std::int64_t after_ms) const {
+  if (not_before_ms_ && after_ms < *not_before_ms_)
+    after_ms = *not_before_ms_ - 1;
+  if (wall_clock_)
+    return next_wall_clock_run(expression_, zone_, after_ms);
   if (interval_ms_ == 0) {
     const auto regular = next_run(expression_, zone_, after_ms);
     const auto moved = run_in_gap_ ? next_gap_run(expression_, zone_, after_ms, regular)
@@ -222,7 +238,15 @@ std::optional<std::int64_t> schedule::next_undelayed(std::int64_t after_ms) cons
 std::optional<std::int64_t> schedule::next(std::int64_t after_ms, delay_rule rule) const {
   auto delay_ms = delay_s_ * 1000;
   auto out = next_undelayed(rule == delay_rule::keep_all_runs ? after_ms - delay_ms : after_ms);
+  if (not_after_ms_ && out > not_after_ms_)
+    return std::nullopt;
   return out ? std::optional{*out + delay_ms} : std::nullopt;
+}
+
+schedule schedule::unbounded() const {
+  auto out = *this;
+  out.not_before_ms_ = out.not_after_ms_ = std::nullopt;
+  return out;
 }
 
 bool schedule::has_fixed_offset(std::int64_t from_ms, std::int64_t until_ms) const {
@@ -236,7 +260,8 @@ bool meets_gap(const trigger& x) {
   constexpr std::int64_t year_2026_ms = 1'767'225'600'000;
   const auto parsed = expression_of(x);
   const auto where = find_zone(x.timezone.value_or(""));
-  return parsed && where && next_gap_run(*parsed, *where, year_2026_ms, std::nullopt);
+  return !x.wall_clock && parsed && where
+         && next_gap_run(*parsed, *where, year_2026_ms, std::nullopt);
 }
 
 bool needs_every_minute(const trigger& x) {

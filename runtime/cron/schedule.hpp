@@ -30,6 +30,9 @@ struct trigger {
   bool run_in_gap = false;
   bool every_minute = false;
   std::string params_digest{}; ///< empty without params
+  std::optional<std::int64_t> not_before_ms{};
+  std::optional<std::int64_t> not_after_ms{};
+  bool wall_clock = false;
 };
 
 /// The trigger of a definition.
@@ -71,6 +74,9 @@ public:
   /// Whether the clock of its zone does not change in this period, nor within two days of it.
   bool has_fixed_offset(std::int64_t from_ms, std::int64_t until_ms) const;
 
+  /// The same times without `not_before` and `not_after`.
+  schedule unbounded() const;
+
 private:
   friend result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
                                         std::int64_t subscribed_ms);
@@ -83,6 +89,9 @@ private:
   std::int64_t interval_ms_ = 0; ///< 0 = by the expression
   std::int64_t delay_s_ = 0;
   bool run_in_gap_ = false;
+  bool wall_clock_ = false;
+  std::optional<std::int64_t> not_before_ms_;
+  std::optional<std::int64_t> not_after_ms_;
 };
 
 /// @param subscribed_ms the start of an interval trigger that names none

@@ -53,6 +53,13 @@ struct time_trigger {
   /// Which missed times start a run: `all`, `latest`, `none` or a duration.
   std::optional<std::string> catchup{};
   std::optional<param_map> params{}; ///< of its runs
+  /// It has no times outside these, which are inclusive and in epoch ms.
+  std::optional<std::int64_t> not_before{};
+  std::optional<std::int64_t> not_after{};
+  /// Each matching local time fires once: see `cron::next_wall_clock_run`.
+  std::optional<bool> wall_clock{};
+  /// The range of a backfill selects runs by the start of their data interval.
+  std::optional<bool> backfill_by_interval_start{};
 
   using own_json = void;
 
@@ -67,6 +74,10 @@ struct time_trigger {
                       field(7, "type", &self::type, emit::always),
                       field(8, "run_in_gap", &self::run_in_gap),
                       field(240, "every_minute", &self::every_minute),
+                      field(770, "not_before", &self::not_before),
+                      field(771, "not_after", &self::not_after),
+                      field(772, "wall_clock", &self::wall_clock),
+                      field(773, "backfill_by_interval_start", &self::backfill_by_interval_start),
                       field(370, "catchup", &self::catchup), field(371, "params", &self::params));
   }
 };

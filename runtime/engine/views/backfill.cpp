@@ -99,8 +99,9 @@ result<past_schedule> schedule_of_the_past(const cron::trigger& trigger,
   auto made = cron::make_schedule(trigger, workflow_id, subscribed);
   if (!made)
     return made.error();
-  const auto first = made->next(subscribed).value_or(0);
-  const auto period = made->next(first).value_or(0) - first;
+  const auto all = made->unbounded();
+  const auto first = all.next(subscribed).value_or(0);
+  const auto period = all.next(first).value_or(0) - first;
   if (trigger.kind != cron::trigger_kind::interval || trigger.start_ms || period <= 0)
     return past_schedule{.times = std::move(*made)};
   made = cron::make_schedule(trigger, workflow_id, subscribed % period);
@@ -126,6 +127,16 @@ void identify_slot(backfill_slot& slot, const past_schedule& schedule) {
   slot.time.key = local_begin + period_key_offset;
 }
 
+/// The highest RUN_TS that belongs to the dates before `bound`.
+time_ms last_run_before(time_ms bound, const model::time_trigger& trigger,
+                        const cron::schedule& times) {
+  const auto last = bound + times.delay_s() * 1000 - 1;
+  // The interval of a run starts at the time before it.
+  return trigger.backfill_by_interval_start.value_or(false)
+           ? times.unbounded().next(last).value_or(last)
+           : last;
+}
+
 /// The request ids are those of the schedule, so a time at which it has fired counts as started.
 status add_backfill_times(const shard_reader& from, backfill_plan& plan,
                           const model::workflow& definition, const cron::zone& zone) {
@@ -143,10 +154,10 @@ status add_backfill_times(const shard_reader& from, backfill_plan& plan,
       return past.error();
     if (!seen.insert(cron::trigger_text(trigger)).second)
       continue;
-    const auto delay_ms = past->times.delay_s() * 1000;
-    for (auto at = past->times.next(plan.begin + delay_ms - 1);
-         at && *at < plan.end + delay_ms && plan.slots.size() <= backfill_times_max;
-         at = past->times.next(*at)) {
+    const auto& written = definition.time_triggers->at(static_cast<std::size_t>(position - 1));
+    const auto last = last_run_before(plan.end, written, past->times);
+    for (auto at = past->times.next(last_run_before(plan.begin, written, past->times));
+         at && *at <= last && plan.slots.size() <= backfill_times_max; at = past->times.next(*at)) {
       backfill_slot slot{
         .time = {.run_ts = *at,
                  .label = backfill_label(cron::wall_time_at(zone, *at / 1000).local_s, true),
