@@ -67,6 +67,8 @@ api::api(api_deps deps) {
   add_run_log_routes(*table, shared);
   add_annotation_routes(*table, shared);
   add_output_routes(*table, shared);
+  add_state_store_routes(*table, shared);
+  add_run_time_route(*table, shared);
   add_file_routes(*table, shared);
   add_openapi_routes(*table);
   add_capability_route(*table, shared);

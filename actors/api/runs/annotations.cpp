@@ -67,7 +67,7 @@ void add_annotation_routes(route_table& to, const deps_ptr& deps) {
   add("/note", engine::annotation_kind::note, body_kind::json);
   add("/actions/acknowledge", engine::annotation_kind::acknowledge, body_kind::any);
   add("/actions/unacknowledge", engine::annotation_kind::unacknowledge, body_kind::any);
-  add_read(to, needs::view_workflow, run + "/summary",
+  add_read(to, needs::view_workflow.also_for_steps(), run + "/summary",
            [deps](param_reader& read) -> engine::views::json_result {
              const auto name = numbered_run(*deps, read);
              if (!name)

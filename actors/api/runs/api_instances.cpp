@@ -153,7 +153,7 @@ void add_instance_routes(route_table& to, const deps_ptr& deps) {
                return page.error();
              return views::runs(deps->rows, name.workflow_id, name.instance_id, *page);
            });
-  to.add(needs::view_workflow,
+  to.add(needs::view_workflow.also_for_steps(),
          {"GET", instance_path + "/runs/{workflowRun}",
           [deps](request asked, responder answer) { one_run(deps, asked, answer, false); }});
   // Ours: the status alone, for those who wait for many runs.

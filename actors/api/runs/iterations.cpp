@@ -302,8 +302,9 @@ void restart_iterations(const deps_ptr& shared, const request& asked, const resp
 
 void add_iteration_routes(route_table& to, const deps_ptr& deps) {
   const auto loop = instance_path + "/runs/{workflowRun}/steps/{stepId}";
-  const auto add_view = [&](const char* path, decltype(&loop_list) view) {
-    to.add(needs::view_workflow,
+  const auto add_view = [&](const char* path, decltype(&loop_list) view,
+                            need required = needs::view_workflow) {
+    to.add(required,
            {"GET", loop + path, [deps, view](const request& asked, const responder& answer) {
               param_reader read{asked};
               const auto out = view(*deps, asked, read);
@@ -315,7 +316,7 @@ void add_iteration_routes(route_table& to, const deps_ptr& deps) {
   add_view("/iterations", loop_list);
   add_view("/iterations/status", loop_statuses);
   add_view("/iterations/durations", loop_durations);
-  add_view("/iterations/outputs", loop_outputs);
+  add_view("/iterations/outputs", loop_outputs, needs::view_workflow.also_for_steps());
   add_view("/failures", loop_failures);
   to.add(needs::view_workflow, {"GET", loop + "/iterations/stream",
                                 [deps](const request& asked, const responder& answer) {

@@ -88,7 +88,8 @@ void add_definition_routes(route_table& to, const deps_ptr& deps) {
            });
   add_read(to, needs::view_workflow, workflow_path + "/versions/pagination",
            [deps](param_reader& read) { return list_versions(*deps, read); });
-  add_read(to, needs::view_workflow, workflow_path + "/overview", [deps](param_reader& read) {
+  constexpr auto view_or_step = needs::view_workflow.also_for_steps();
+  add_read(to, view_or_step, workflow_path + "/overview", [deps](param_reader& read) {
     return views::overview(deps->rows, read.required_text("workflowId"));
   });
   add_read(to, needs::view_workflow.also_for_steps(), workflow_path + "/requests/{requestId}",

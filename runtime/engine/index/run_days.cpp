@@ -28,7 +28,31 @@ std::int64_t& run_day_counter(run_day& day, time_state state) {
 
 } // namespace
 
+interval_set run_day::possible_instances() const {
+  constexpr std::int64_t any_instance = std::int64_t{1} << 62U;
+  auto out = instances;
+  if (out.empty() && total() > 0)
+    out.add(1, last_instance != 0 ? last_instance : any_instance);
+  return out;
+}
+
+void run_day::list(std::int64_t instance) {
+  constexpr std::size_t intervals_max = 32;
+  if (instances.empty())
+    instances = possible_instances();
+  instances.add(instance);
+  const auto& all = instances.intervals();
+  if (all.size() <= intervals_max)
+    return;
+  const auto gap_before = [&](std::size_t at) { return all[at].first - all[at - 1].second; };
+  std::size_t closest = 1;
+  for (std::size_t at = 2; at < all.size(); ++at)
+    closest = gap_before(at) < gap_before(closest) ? at : closest;
+  instances.add(all[closest - 1].second, all[closest].first);
+}
+
 void run_day::add(std::int64_t instance, time_state state) {
+  list(instance);
   ++run_day_counter(*this, state);
   if (state == time_state::failed)
     failed_instance = instance;
@@ -39,6 +63,8 @@ void run_day::add(std::int64_t instance, time_state state) {
 }
 
 void run_day::remove(std::int64_t instance, time_state state) {
+  if (instances.empty())
+    list(instance);
   auto& counter = run_day_counter(*this, state);
   counter = std::max<std::int64_t>(counter - 1, 0);
   if (failed_instance == instance)

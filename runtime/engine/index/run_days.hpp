@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/intervals.hpp"
 #include "runtime/engine/workflow/state.hpp"
 
 #include <cstdint>
@@ -28,12 +29,17 @@ struct run_day {
   std::int64_t scheduled_keys = 0;
   std::int64_t unkeyed = 0; ///< instances since protocol 5 that count for no key of the day
   bool has_expired_keys = false;
+  /// Its instances, and maybe others. Empty if an older release has written the row.
+  interval_set instances{};
+
+  interval_set possible_instances() const;
 
   std::int64_t total() const { return queued + running + succeeded + failed + stopped; }
 
   /// Its records have expired, or its runs are from before protocol 5 and have none.
   bool lacks_records() const { return has_expired_keys || (keys == 0 && total() > unkeyed); }
 
+  void list(std::int64_t instance);
   void add(std::int64_t instance, time_state state);
   void remove(std::int64_t instance, time_state state);
 
@@ -49,7 +55,8 @@ struct run_day {
       field(651, "failed_keys", &Self::failed_keys),
       field(652, "stopped_keys", &Self::stopped_keys),
       field(653, "scheduled_keys", &Self::scheduled_keys), field(654, "unkeyed", &Self::unkeyed),
-      field(655, "has_expired_keys", &Self::has_expired_keys));
+      field(655, "has_expired_keys", &Self::has_expired_keys),
+      field(770, "instances", &Self::instances));
   }
 };
 

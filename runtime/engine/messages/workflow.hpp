@@ -156,4 +156,25 @@ struct shard_purged {
   }
 };
 
+/// Sets or deletes an entry in the state store of a workflow. The response is a `workflow_acted`
+/// with the version of the entry.
+struct change_state_entry {
+  static constexpr message_traits traits{.name = "change_state_entry", .protocol = 5};
+
+  std::string key{};
+  std::string value_json{};                       ///< empty = delete
+  std::int64_t ttl_ms = 0;                        ///< 0 = it does not expire
+  std::optional<std::int64_t> expected_version{}; ///< 0 = the key must be absent
+
+  bool is_idempotent() const { return !expected_version; }
+
+  template <class Self = change_state_entry>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "key", &Self::key), field(2, "value_json", &Self::value_json),
+                      field(3, "ttl_ms", &Self::ttl_ms),
+                      field(4, "expected_version", &Self::expected_version));
+  }
+};
+
 } // namespace tutti::engine

@@ -8,6 +8,7 @@
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
 #include "runtime/model/names/default_functions.hpp"
+#include "runtime/model/names/permit_weight.hpp"
 #include "runtime/model/rules/settings.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
@@ -255,6 +256,32 @@ std::uint64_t protocol_of_content(const message& x) {
            : 1;
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
+bool has_newer_job_settings(const model::step& step) {
+  const auto is_wildcard = [](const auto& entry) { return entry.second.is_wildcard(); };
+  const auto has_weight = [](const model::tag& tag) { return model::permit_weight(tag) != 1; };
+  return (step.retry_policy && step.retry_policy->total_retry_limit)
+         || (step.secrets && std::ranges::any_of(*step.secrets, is_wildcard))
+         || (step.tags && std::ranges::any_of(*step.tags, has_weight))
+         || (step.steps && std::ranges::any_of(*step.steps, has_newer_job_settings));
+}
+
+/// An older leader would drop these settings, or look for a secret with `*` in its name.
+std::uint64_t protocol_of_job_settings(const message& request) {
+  const auto* push = std::get_if<push_definition>(&request);
+  if (push == nullptr)
+    return 1;
+  const auto is_newer = [](const model::time_trigger& trigger) {
+    return trigger.not_before || trigger.not_after || trigger.wall_clock
+           || trigger.backfill_by_interval_start;
+  };
+  const auto& definition = push->request.workflow;
+  const auto has_newer
+    = definition.relaxed_step_ids || std::ranges::any_of(definition.steps, has_newer_job_settings)
+      || (definition.time_triggers && std::ranges::any_of(*definition.time_triggers, is_newer));
+  return has_newer ? protocol_5 : 1;
+}
+
 std::uint64_t protocol_of_functions(const message& x) {
   const auto is_called = [&](auto function) { return calls_function(x, function); };
   return std::ranges::any_of(model::default_functions, is_called) ? protocol_5 : 1;
@@ -264,7 +291,7 @@ std::uint64_t protocol_of_functions(const message& x) {
 
 std::uint64_t protocol_of(const message& x) {
   return std::max({traits_of(x).protocol, protocol_of_content(x), protocol_of_types(x),
-                   protocol_of_functions(x)});
+                   protocol_of_job_settings(x), protocol_of_functions(x)});
 }
 
 } // namespace tutti::engine

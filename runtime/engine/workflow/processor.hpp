@@ -55,6 +55,7 @@ public:
   status on(const change_tag& x);
   status on(const unblock_runs& x);
   status on(const annotate_run& request);
+  status on(const change_state_entry& request);
   status on(const delete_workflow& x);
   status on(const change_breakpoint& x);
   status on(const timer_fired& x);

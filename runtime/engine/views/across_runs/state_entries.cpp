@@ -1,0 +1,74 @@
+#include "runtime/engine/views/across_runs/state_entries.hpp"
+
+#include "runtime/base/not_found.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/workflow/state_store.hpp"
+#include "runtime/model/json.hpp"
+
+#include <algorithm>
+
+namespace tutti::engine::views {
+
+namespace {
+
+constexpr std::size_t state_page_max_bytes = std::size_t{1} << 20U;
+
+std::pair<std::string, std::string> state_key_range(const state_query& query) {
+  const auto row = [&](const std::string& key) { return state_entry_key(query.workflow_id, key); };
+  if (!query.key.empty())
+    return {row(query.key), row(query.key) + '\0'};
+  auto range = rows::range_of_prefix(row(query.prefix));
+  if (!query.cursor.empty() && query.descending)
+    range.second = std::clamp(row(query.cursor), range.first, range.second);
+  else if (!query.cursor.empty())
+    range.first = std::clamp(row(query.cursor) + '\0', range.first, range.second);
+  return range;
+}
+
+json::object state_entry_json(std::string_view key, const state_entry& entry) {
+  json::object out{{"key", text(key)},
+                   {"version", entry.version},
+                   {"modify_time", entry.modify_time}};
+  out["value"] = model::parse_text(entry.value_json).value_or(json::value{});
+  if (entry.expire_time != 0)
+    out["expire_time"] = entry.expire_time;
+  return out;
+}
+
+} // namespace
+
+json_result state_entries(const shard_reader& from, const state_query& query) {
+  const auto& id = query.workflow_id;
+  const auto workflow = read_workflow(from, id);
+  if (!workflow)
+    return workflow.error();
+  if (!*workflow)
+    return workflow_not_found(id,
+                              "Workflow [" + id + "] has not been created yet or has been deleted");
+  const auto key_start = state_entry_key(id, {}).size();
+  json::array elements;
+  json::object info;
+  info["has_next_page"] = false;
+  std::size_t bytes = 0;
+  const auto add = [&](std::string_view row, const state_entry& entry) {
+    if (std::ssize(elements) == query.first || bytes > state_page_max_bytes) {
+      info["has_next_page"] = true;
+      return false;
+    }
+    bytes += row.size() + entry.value_json.size();
+    info["end_cursor"] = text(row.substr(key_start));
+    if (!entry.has_expired(query.now))
+      elements.emplace_back(state_entry_json(row.substr(key_start), entry));
+    return true;
+  };
+  const auto& reader = from.of(workflow_entity(id));
+  const auto [begin, end] = state_key_range(query);
+  const auto scanned = query.descending ? scan_rows_back<state_entry>(reader, begin, end, add)
+                                        : scan_rows<state_entry>(reader, begin, end, add);
+  if (!scanned)
+    return scanned.error();
+  return json::value(
+    json::object{{"page_info", std::move(info)}, {"elements", std::move(elements)}});
+}
+
+} // namespace tutti::engine::views
