@@ -173,9 +173,12 @@ lines engine_lines() {
     integer("workers", &self::workers, {0, 1024},
             "Number of scheduler threads. 0: one per CPU core."),
     integer<self>("steps-max", &self::steps_max, {1, 100'000},
-                  "Maximum number of steps in a definition, including nested steps."),
+                  "Maximum number of steps in a definition, including nested steps but not "
+                  "hooks."),
     bytes<self>("definition-max-bytes", &self::definition_max_bytes, {kb, 64 * mb},
-                "Maximum size of a definition as compact JSON. 'request-body-max' also applies."),
+                "Maximum size of a definition as compact JSON. With over 100 steps, it may have a "
+                "hundredth of that for each step, up to 2.56KB each and 3.75MB in all. "
+                "'request-body-max' also applies."),
     boolean<self>("strict-push", &self::strict_push,
                   "Reject a definition that has a cycle inside a loop or a syntax error in an "
                   "expression when it is pushed, instead of failing its runs."),
@@ -272,7 +275,7 @@ lines process_lines() {
              "Time that an idle Python process is kept for warm starts."),
     text("step-variables", &self::step_variables, 4000,
          "Comma-separated names of this node's environment variables that its steps inherit, such "
-         "as AWS_ROLE_ARN. Their values are not masked."),
+         "as AWS_ROLE_ARN or AIRFLOW_*. Their values are not masked."),
     text("uv", &self::uv, 4096,
          "Program that builds Python environments. A plain name is looked up next to tuttid, and "
          "then in PATH. For the name uv, the bundled tutti-uv comes before PATH."),

@@ -33,6 +33,10 @@ std::string reference_flaw(const std::string& name, const secret_reference& x, b
     return "variables that begin with TUTTI_ or MAESTRO_ are reserved";
   if (x.prefix && x.prefix->size() > secret_name_max)
     return "a prefix has at most " + std::to_string(secret_name_max) + " bytes";
+  if (x.is_wildcard() && (x.as != secret_form::file || x.prefix))
+    return "a name that ends with /* requires 'as: file', and takes no 'prefix'";
+  if (x.is_wildcard())
+    return secret_name_flaw(std::string_view{x.secret}.substr(0, x.secret.size() - 2));
   if (!is_identity_token(x.secret))
     return secret_name_flaw(x.secret);
   if (name == url_secret_key

@@ -34,6 +34,9 @@ struct secret_reference {
   std::optional<std::string> prefix{}; ///< put before the value, such as `Bearer `
   std::optional<bool> mask{};          ///< false: the value may appear in logs and outputs
 
+  /// It stands for all secrets with a prefix, as one JSON object.
+  bool is_wildcard() const { return secret.ends_with("/*"); }
+
   bool operator==(const secret_reference&) const = default;
 
   template <class self = secret_reference>

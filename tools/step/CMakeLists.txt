@@ -7,8 +7,9 @@ add_executable(tutti-step
   boost_json.cpp
   container.cpp
   daemon_link.cpp
-  external_id.cpp mask_file.cpp
+  external_id.cpp
   job_start.cpp
+  mask_file.cpp
   pod_init.cpp
   pod_install.cpp
   sandbox.cpp

@@ -79,7 +79,7 @@ private:
       if (!allowed && allowed.error().code == ec::forbidden)
         return warn("the workflow's owner lacks the role 'run' on the secret " + name);
     }
-    if (!may_view(name))
+    if (!may_view(name) || model::secret_reference{.secret = name}.is_wildcard())
       return;
     if (const auto value = context_.secrets.open(name);
         !value && value.error().code == ec::not_found)

@@ -21,6 +21,8 @@
 #include "runtime/engine/job/events_file.hpp"
 #include "runtime/engine/views/sources/run_events.hpp"
 
+#include <boost/json.hpp>
+
 #include <cstdlib>
 #include <deque>
 #include <filesystem>
@@ -291,16 +293,9 @@ result<engine::credentials> credential_part::look_up(const engine::credential_re
       out.files.emplace_back(name, std::move(*events));
       continue;
     }
-    auto value = secret_for(request, wanted);
-    if (!value)
-      return launch_refusal(value.error(),
+    if (auto added = add_secret(request, name, wanted, out); !added)
+      return launch_refusal(added.error(),
                             std::string{engine::secret_refusal} + "[" + wanted.secret + "]: ");
-    auto& list = wanted.as == model::secret_form::file ? out.files : out.variables;
-    list.emplace_back(name, wanted.prefix.value_or("") + *value);
-    if (!wanted.mask.value_or(true))
-      continue;
-    out.masked.push_back(std::move(*value));
-    out.masked_names.push_back(wanted.secret);
   }
   if (!request.with_token)
     return out;
@@ -357,6 +352,51 @@ credential_part::events_file_for(const engine::credential_request& request) cons
   return read_shards(node_, [&](const engine::shard_reader& rows) {
     return engine::views::run_events_file(rows, {scope.workflow_id, scope.instance_id}, may_view);
   });
+}
+
+status credential_part::add_secret(const engine::credential_request& request,
+                                   const std::string& variable,
+                                   const model::secret_reference& reference,
+                                   engine::credentials& to) const {
+  if (reference.is_wildcard())
+    return add_matching_secrets(request, variable, reference, to);
+  auto value = secret_for(request, reference);
+  if (!value)
+    return value.error();
+  auto& list = reference.as == model::secret_form::file ? to.files : to.variables;
+  list.emplace_back(variable, reference.prefix.value_or("") + *value);
+  if (reference.mask.value_or(true)) {
+    to.masked.push_back(std::move(*value));
+    to.masked_names.push_back(reference.secret);
+  }
+  return unit{};
+}
+
+/// Requires the permission for the whole prefix, so that no secret is left out silently.
+status credential_part::add_matching_secrets(const engine::credential_request& request,
+                                             const std::string& variable,
+                                             const model::secret_reference& reference,
+                                             engine::credentials& to) const {
+  constexpr std::size_t values_max_bytes = std::size_t{512} << 10U;
+  const auto prefix = reference.secret.substr(0, reference.secret.size() - 1);
+  const auto allowed
+    = require_of_owner(request, {access::role::run, access::resource::secret, reference.secret});
+  const auto values = allowed ? secrets_->open_all(prefix, values_max_bytes) : allowed.error();
+  if (!values)
+    return values.error();
+  boost::json::object file;
+  for (const auto& [name, value] : *values) {
+    boost::system::error_code invalid;
+    boost::json::parse(boost::json::serialize(file[name] = value), invalid);
+    if (invalid)
+      return bad_request("[" + name + "] is not UTF-8, so it cannot be in a JSON file");
+    if (reference.mask.value_or(true)) {
+      to.masked.push_back(value);
+      to.masked_names.push_back(prefix + name);
+    }
+  }
+  to.files.emplace_back(variable, boost::json::serialize(file));
+  return unit{};
 }
 
 result<std::string> credential_part::secret_for(const engine::credential_request& request,

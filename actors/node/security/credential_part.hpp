@@ -69,6 +69,11 @@ private:
   status add_connection(const engine::credential_request& request, const std::string& variable,
                         const std::string& name, engine::credentials& to) const;
   result<std::string> events_file_for(const engine::credential_request& request) const;
+  status add_secret(const engine::credential_request& request, const std::string& variable,
+                    const model::secret_reference& reference, engine::credentials& to) const;
+  status add_matching_secrets(const engine::credential_request& request,
+                              const std::string& variable, const model::secret_reference& reference,
+                              engine::credentials& to) const;
   result<std::string> secret_for(const engine::credential_request& request,
                                  const model::secret_reference& wanted) const;
   engine::default_environment server_variables(bool is_local) const;

@@ -95,9 +95,9 @@ result<std::vector<wanted_tag>> tags_of(const step_memory& mem, const engine_opt
   add_own_tags(mem, options, out);
   if (auto& own = mem.definition().tags)
     for (auto& x : *own)
-      out.push_back({permit_tag_of(mem, x), std::nullopt, 0});
+      out.push_back({permit_tag_of(mem, x), std::nullopt, 0, model::permit_weight(x).value_or(1)});
   for (auto& x : mem.state.template_tags)
-    out.push_back({permit_tag_of(mem, x), std::nullopt, 0});
+    out.push_back({permit_tag_of(mem, x), std::nullopt, 0, model::permit_weight(x).value_or(1)});
   for (const auto& tag : out)
     if (auto allowed = require_tag_right(mem, options, tag.name); !allowed)
       return error{allowed.error().code,
