@@ -15,7 +15,7 @@ from harness import PATIENCE
 import tutti
 from tutti._compile.code import CodeReferences
 from tutti._compile.definition import compile_workflow
-from tutti._project.export import _Bundler
+from tutti._project.export import Bundler
 
 _PARALLEL_RUNS = 4
 
@@ -81,7 +81,7 @@ def shared_bundle(compiled):
     code = CodeReferences(bundled_params=[params for code in codes for params in code.bundled_params],
                           python_settings=[settings for code in codes for settings in code.python_settings],
                           names={name for code in codes for name in code.names})
-    return _Bundler().link(replace(compiled[0], code=code)).bundle.data
+    return Bundler().link(replace(compiled[0], code=code)).bundle.data
 
 
 def compare(node, seeds, directory):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import io
 import os
+import pathlib
 import zipfile
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 import tutti
@@ -48,11 +50,23 @@ def _listed(names: list[str]) -> str:
     return ", ".join(names[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
 
 
-def _package_files() -> dict[str, str]:
-    """A step runs with the version of this package that traced it, and nodes need none installed."""
+def _add_entry(archive: zipfile.ZipFile, name: str, content: bytes, is_executable: bool = False) -> None:
+    entry = zipfile.ZipInfo(name)
+    entry.create_system = 3
+    entry.external_attr = (0o100755 if is_executable else 0o100644) << 16
+    archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
+
+
+@functools.cache
+def package_archive() -> bytes:
+    """The start of every bundle. A step runs with the version of this package that traced it, and nodes need none installed."""
     package = os.path.dirname(tutti.__file__)
     paths = [os.path.join(directory, name) for directory, _, names in os.walk(package) for name in names if not name.endswith(".pyc")]
-    return {f"{LIBRARY_DIRECTORY}/tutti/{os.path.relpath(path, package)}": path for path in paths}
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        for path in sorted(paths):
+            _add_entry(archive, f"{LIBRARY_DIRECTORY}/tutti/{os.path.relpath(path, package)}", pathlib.Path(path).read_bytes())
+    return buffer.getvalue()
 
 
 def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
@@ -65,28 +79,23 @@ def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
 
 
 def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, bytes], whole_project: bool,
-                 outside: Mapping[str, str] | None = None, left_out: Iterable[str] = ()) -> Bundle:
-    """`required` files are included even if they are ignored. `outside` are files from outside `root`, by their names in the bundle.
+                 outside: Mapping[str, str] | None = None, left_out: Iterable[str] = (), omitted: Collection[str] = (),
+                 listed: ProjectFiles | None = None) -> Bundle:
+    """`required` files are included even if they are ignored or `omitted`. `outside` are files from outside `root`, by their names in the bundle.
 
-    `left_out` is what the caller's own listings have left out."""
-    listed = list_files(root) if whole_project else ProjectFiles()
-    project = {os.path.relpath(path, root): path for path in (*listed.included, *required)} | dict(outside or {})
+    `left_out` is what the caller's own listings have left out. `listed` is `list_files(root)`, if the caller has it."""
+    listed = (listed or list_files(root)) if whole_project else ProjectFiles()
+    included = [path for path in listed.included if path not in omitted]
+    project = {os.path.relpath(path, root): path for path in (*included, *required)} | dict(outside or {})
     for name in (LOCK_NAME, "uv.lock"):  # Only the exported lock decides about the environment.
         project.pop(name, None)
     if len(project) > _FILES_MAX - 1000 or sum(map(os.path.getsize, project.values())) > _UNPACKED_BYTES_MAX:
         raise _too_large(root, project, f"exceed {_FILES_MAX - 1000} files or {_UNPACKED_BYTES_MAX >> 20} MiB")
-    files = project | _package_files()
-    buffer = io.BytesIO()
-    with zipfile.ZipFile(buffer, "w") as archive:
-        for name in sorted({*files, *generated}):
-            entry = zipfile.ZipInfo(name)
-            entry.create_system = 3
-            entry.external_attr = (0o100755 if name in project and os.stat(project[name]).st_mode & 0o100 else 0o100644) << 16
-            if name in generated:
-                archive.writestr(entry, generated[name], zipfile.ZIP_DEFLATED)
-            else:
-                with open(files[name], "rb") as file:
-                    archive.writestr(entry, file.read(), zipfile.ZIP_DEFLATED)
+    buffer = io.BytesIO(package_archive())
+    with zipfile.ZipFile(buffer, "a") as archive:
+        for name in sorted({*project, *generated}.difference(archive.namelist())):
+            content = generated[name] if name in generated else pathlib.Path(project[name]).read_bytes()
+            _add_entry(archive, name, content, name in project and bool(os.stat(project[name]).st_mode & 0o100))
             if buffer.tell() > _BYTES_MAX:
                 break
     data = buffer.getvalue()

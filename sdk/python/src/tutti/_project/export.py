@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from types import ModuleType
 from typing import Any
@@ -12,8 +13,8 @@ from tutti._api.workflow import Workflow
 from tutti._compile.definition import Compiled, compile_workflow
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
 from tutti._project.environment import describe_environment
-from tutti._project.imports import scan_imports
-from tutti._project.layout import find_root, import_directories, list_files
+from tutti._project.imports import Imports, scan_imports
+from tutti._project.layout import ProjectFiles, find_root, import_directories, list_files
 from tutti._project.lock import LOCK_NAME, Lock, UnusableWorkspaceLock, find_lock
 from tutti._project.metadata import metadata_files
 from tutti._project.pickled import pickled_files, pickled_objects
@@ -31,7 +32,7 @@ class Exported:
     notices: list[str] = field(default_factory=list)  # Lines for the person who pushes.
 
 
-def _compile_all(workflows: list[Workflow[..., Any]]) -> list[Compiled]:
+def compile_all(workflows: list[Workflow[..., Any]]) -> list[Compiled]:
     """Subworkflows come before their parents."""
     compiled: dict[str, Compiled] = {}
 
@@ -52,7 +53,7 @@ def _compile_all(workflows: list[Workflow[..., Any]]) -> list[Compiled]:
     return list(compiled.values())
 
 
-def _source_file(workflow: Workflow[..., Any]) -> str | None:
+def source_file(workflow: Workflow[..., Any]) -> str | None:
     """None in a notebook, and for a workflow from an installed package."""
     path = getattr(sys.modules.get(workflow.function.__module__), "__file__", None)
     return os.path.abspath(path) if path and os.path.isfile(path) and is_user_file(os.path.abspath(path)) else None
@@ -110,8 +111,14 @@ def _images(compiled: Compiled) -> list[str | None]:
     return [image(params) for params in compiled.code.bundled_params if "python" in params]
 
 
-class _Bundler:
-    def __init__(self) -> None:
+class Bundler:
+    """`listings` has the files of projects that are already listed. Bundles have `omitted` files only if steps require them."""
+
+    def __init__(self, listings: Mapping[str, ProjectFiles] | None = None, omitted: Collection[str] = ()) -> None:
+        self._listings = listings or {}
+        self._omitted = omitted
+        self._imports: dict[object, Imports] = {}
+        self._bundles: dict[object, Bundle] = {}
         self._locks: dict[tuple[str, str | None], tuple[Lock | None, list[str]]] = {}
 
     def _lock(self, root: str, path: str | None, workspace: Workspace | None) -> tuple[Lock | None, list[str]]:
@@ -125,7 +132,9 @@ class _Bundler:
 
     def link(self, compiled: Compiled) -> Exported:
         code, workflow = compiled.code, compiled.workflow
-        path = _source_file(workflow)
+        if not code.bundled_params:
+            return Exported(compiled)
+        path = source_file(workflow)
         root = find_root(path) if path else os.getcwd()
         workspace = find_workspace(root)
         roots = [root, *(workspace.siblings if workspace else ())]
@@ -133,7 +142,9 @@ class _Bundler:
         modules = [sys.modules[module] for name in code.names if (module := resolve(name).__module__) in sys.modules]
         cell_modules = _cell_libraries(objects)
         cell_libraries = {module.__name__ for module in cell_modules if not is_user_file(getattr(module, "__file__", None) or "<frozen")}
-        imports = scan_imports(modules + cell_modules, roots, code.kinds, cell_libraries)
+        if (scanned := (root, frozenset(modules), frozenset(cell_modules), frozenset(code.kinds))) not in self._imports:
+            self._imports[scanned] = scan_imports(modules + cell_modules, roots, code.kinds, cell_libraries)
+        imports = self._imports[scanned]
         files = {file for file in imports.files if file.startswith(os.path.join(root, ""))}
         packages = {module_of_file(file)[1].partition(".")[0] for file in imports.files if os.path.basename(file) == "__init__.py"}
         left_out: list[str] = []
@@ -148,8 +159,11 @@ class _Bundler:
         if lock:
             generated[LOCK_NAME] = lock.content
         outside = _workspace_files(workspace, imports.files - files, lock, left_out) if workspace else {}
-        # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
-        bundle = build_bundle(root, files, generated, whole_project=path is not None, outside=outside, left_out=left_out)
+        if (contents := (path, frozenset(files), frozenset(generated.items()), frozenset(outside), frozenset(left_out))) not in self._bundles:
+            # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
+            self._bundles[contents] = build_bundle(root, files, generated, whole_project=path is not None, outside=outside, left_out=left_out,
+                                                   omitted=self._omitted, listed=self._listings.get(root))
+        bundle = self._bundles[contents]
         code.link(root, bundle.sha256, imports.preload)
         if not code.python_settings:
             return Exported(compiled, bundle, [*bundle.notices(), *(f"warning: {warning}" for warning in lock_warnings)])
@@ -159,5 +173,5 @@ class _Bundler:
 
 def export(workflows: list[Workflow[..., Any]]) -> list[Exported]:
     """In the order in which they must be pushed."""
-    bundler = _Bundler()
-    return [bundler.link(compiled) if compiled.code.bundled_params else Exported(compiled) for compiled in _compile_all(workflows)]
+    bundler = Bundler()
+    return [bundler.link(compiled) for compiled in compile_all(workflows)]

@@ -29,12 +29,19 @@ def _ancestors(directory: str) -> Iterator[str]:
         directory = os.path.dirname(directory)
 
 
+def _has_project_file(directory: str) -> bool:
+    """A workflow may also have that file name."""
+    return any(line.lstrip("{\"'").startswith("project") for line in _lines(directory, "tutti.yaml"))
+
+
 def find_root(path: str) -> str:
-    """The nearest directory with a pyproject.toml. For a script with inline metadata, or without a project, the file's own."""
+    """The nearest directory with a pyproject.toml, else with a project file. For a script with inline metadata, or without either, its own."""
     directory = module_of_file(path)[0]
     if script_metadata(path) is not None:
         return directory
-    return next((above for above in _ancestors(directory) if os.path.isfile(os.path.join(above, "pyproject.toml"))), directory)
+    ancestors = list(_ancestors(directory))
+    roots = [above for above in ancestors if os.path.isfile(os.path.join(above, "pyproject.toml"))]
+    return next(iter(roots or filter(_has_project_file, ancestors)), directory)
 
 
 def import_directories(root: str, path: str) -> list[str]:

@@ -6,6 +6,7 @@ import importlib
 import importlib.util
 import os
 import sys
+from types import ModuleType
 from typing import Any
 
 from tutti._api.workflow import Workflow
@@ -15,9 +16,7 @@ from tutti._values.names import module_of_file
 from tutti.errors import TuttiError
 
 
-def load_workflows(source: str) -> dict[str, Workflow[..., Any]]:
-    """The workflows that `FILE[:NAME]` defines, by their names in the file."""
-    path, name = source.rsplit(":", 1) if not source.endswith(".py") and ":" in source else (source, "")
+def _import_file(path: str) -> ModuleType:
     if not os.path.isfile(path):
         raise TuttiError("there is no such file")
     module_name = module_of_file(path)[1]
@@ -26,16 +25,39 @@ def load_workflows(source: str) -> dict[str, Workflow[..., Any]]:
         raise TuttiError(f"steps could not import this file as the module {module_name}, whose name is taken or has a dot; rename the file")
     workspace = find_workspace(root := find_root(path))
     directories = import_directories(root, path) + list(map(source_directory, workspace.siblings if workspace else ()))
-    # `python -m` adds the working directory, which a step would not have.
-    sys.path[:] = directories + [entry for entry in sys.path[:1] if entry != os.getcwd()] + sys.path[1:]
+    sys.path[:0] = directories
     sys.dont_write_bytecode = True
-    module = importlib.import_module(module_name)
+    return importlib.import_module(module_name)
+
+
+def _global_workflows(module: ModuleType | None) -> list[Workflow[..., Any]]:
+    """Also those in a list, tuple or dict."""
+    return [item for value in getattr(module, "__dict__", {}).values()
+            for item in (value.values() if type(value) is dict else value if type(value) in (list, tuple) else [value]) if isinstance(item, Workflow)]
+
+
+def created_workflows(path: str) -> list[Workflow[..., Any]]:
+    """The workflows that a file defines or gets from a factory, or else those that it imports."""
+    module = _import_file(path)
+
+    def is_imported(workflow: Workflow[..., Any]) -> bool:
+        origin = sys.modules.get(workflow.function.__module__)
+        return origin is not module and any(workflow is other for other in _global_workflows(origin))
+
+    workflows = _global_workflows(module)
+    return [workflow for workflow in workflows if not is_imported(workflow)] or workflows
+
+
+def load_workflows(source: str) -> dict[str, Workflow[..., Any]]:
+    """The workflows that `FILE[:NAME]` defines, by their names in the file."""
+    path, name = source.rsplit(":", 1) if not source.endswith(".py") and ":" in source else (source, "")
+    module = _import_file(path)
     workflows = {key: value for key, value in vars(module).items() if isinstance(value, Workflow)}
     if name:
         if name not in workflows:
             raise TuttiError(f"there is no workflow {name}; the file has {', '.join(workflows) or 'none'}")
         return {name: workflows[name]}
-    own = {key: value for key, value in workflows.items() if value.function.__module__ == module_name} or workflows
+    own = {key: value for key, value in workflows.items() if value.function.__module__ == module.__name__} or workflows
     if not own:
         raise TuttiError("the file defines no workflow; decorate a function with @tutti.workflow")
     return own

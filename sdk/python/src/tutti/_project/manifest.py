@@ -11,10 +11,10 @@ from typing import Any
 from tutti._api.workflow import Workflow
 from tutti._project.export import Exported
 
-_FORMAT = 1
+FORMAT = 1
 
 
-def _entry(exported: Exported, path: pathlib.Path) -> dict[str, Any]:
+def manifest_entry(exported: Exported, path: pathlib.Path) -> dict[str, Any]:
     compiled, bundle = exported.compiled, exported.bundle
     path.write_text(json.dumps(compiled.definition, indent=2), encoding="utf-8")
     blobs = []
@@ -22,7 +22,6 @@ def _entry(exported: Exported, path: pathlib.Path) -> dict[str, Any]:
         archive = path.with_name(f"{bundle.sha256}.zip")
         if not archive.exists():
             archive.write_bytes(bundle.data)
-            print(bundle.summary(), file=sys.stderr)
         blobs.append({"sha256": bundle.sha256, "size": len(bundle.data), "path": str(archive)})
     return {"id": compiled.workflow.id, "definition": compiled.definition, "definition_file": str(path), "blobs": blobs,
             "pins": [{"pointer": pointer, "workflow": child} for pointer, child in compiled.version_pointers()]}
@@ -34,8 +33,10 @@ def write_manifest(exported: list[Exported], named: Mapping[str, Workflow[..., A
     out.mkdir(parents=True, exist_ok=True)
     called = {child.id for entry in exported for child in entry.compiled.subworkflows}
     top_level = {workflow.id for workflow in named.values()} - called
-    manifest = {"format": _FORMAT, "main": top_level.pop() if len(top_level) == 1 else None, "names": list(named),
-                "workflows": [_entry(entry, out / f"workflow-{index}.json") for index, entry in enumerate(exported)]}
+    manifest = {"format": FORMAT, "main": top_level.pop() if len(top_level) == 1 else None, "names": list(named),
+                "workflows": [manifest_entry(entry, out / f"workflow-{index}.json") for index, entry in enumerate(exported)]}
+    for bundle in {entry.bundle.sha256: entry.bundle for entry in exported if entry.bundle}.values():
+        print(bundle.summary(), file=sys.stderr)
     for notice in dict.fromkeys(notice for entry in exported for notice in entry.notices):
         print(notice, file=sys.stderr)
     (out / "manifest.json").write_text(json.dumps(manifest), encoding="utf-8")

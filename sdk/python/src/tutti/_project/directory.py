@@ -1,0 +1,98 @@
+"""Exports all workflow files of a project. Each is loaded in a process of its own, so that no file changes what another one defines."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import sys
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from tutti._project.bundle import package_archive
+from tutti._project.export import Bundler, compile_all, source_file
+from tutti._project.layout import find_root, list_files
+from tutti._project.loader import created_workflows
+from tutti._project.manifest import FORMAT, manifest_entry
+from tutti._project.references import References
+from tutti._project.reporting import USER_ERROR, print_error
+from tutti.errors import TuttiError
+
+_PROCESSES_MAX = 8
+
+
+def _export_file(path: str, bundler: Bundler, out: pathlib.Path) -> None:
+    out.mkdir(parents=True)
+    sys.argv = [path]
+    workflows = created_workflows(path)
+    entries = []
+    for index, compiled in enumerate(compile_all(workflows)):
+        identity = json.dumps([source_file(compiled.workflow), compiled.definition])  # Before it names a bundle.
+        exported = bundler.link(compiled)
+        entries.append(manifest_entry(exported, out / f"workflow-{index}.json") | {
+            "file": path, "identity": identity, "notices": exported.notices,
+            "is_own": any(workflow.function is compiled.workflow.function for workflow in workflows)})
+    (out / "entries.json").write_text(json.dumps(entries), encoding="utf-8")
+
+
+def _start(path: str, work: Callable[[str], None]) -> int:
+    if process := os.fork():
+        return process
+    code = USER_ERROR
+    try:
+        try:
+            work(path)
+            code = 0
+        except (Exception, SystemExit) as error:
+            print_error(path, error)
+        sys.stdout.flush()
+        sys.stderr.flush()
+    finally:
+        os._exit(code)
+
+
+def _run_each(paths: Sequence[str], work: Callable[[str], None]) -> list[str]:
+    """Returns the paths whose process failed."""
+    pending, failed = list(reversed(paths)), []
+    running: dict[int, str] = {}
+    while pending or running:
+        if pending and len(running) < min(os.cpu_count() or 1, _PROCESSES_MAX):
+            path = pending.pop()
+            running[_start(path, work)] = path
+            continue
+        process, status = os.wait()
+        if (finished := running.pop(process, None)) and status != 0:
+            failed.append(finished)
+    return failed
+
+
+def _merged(entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Each file that calls a subworkflow has exported it. It keeps its first position, which is before all its callers."""
+    merged: dict[str, dict[str, Any]] = {}
+    for entry in entries:
+        first = merged.setdefault(entry["id"], entry)
+        if first["identity"] != entry["identity"]:
+            raise TuttiError(f"{first['file']} and {entry['file']} have different workflows with the ID {entry['id']}; give one another with id=")
+        if entry["is_own"] and not first["is_own"]:
+            merged[entry["id"]] = entry
+    return list(merged.values())
+
+
+def export_directory(root: str, paths: Sequence[str], definitions: Sequence[str], directory: str) -> dict[str, Any]:
+    """All paths are absolute. A bundle has only those of the `definitions` that its file could use."""
+    os.chdir(root)  # The definitions must not depend on where the command runs.
+    listings = {project: list_files(project) for project in set(map(find_root, paths))}
+    references = References((file for listed in listings.values() for file in listed.included), definitions)
+    package_archive()  # Compressed once, for all processes.
+    outputs = {path: pathlib.Path(directory, str(index)) for index, path in enumerate(paths)}
+    failed = _run_each(paths, lambda path: _export_file(path, Bundler(listings, references.unused_by(path)), outputs[path]))
+    if failed := [path for path in paths if path in failed or not (outputs[path] / "entries.json").exists()]:
+        raise TuttiError(f"cannot load {', '.join(os.path.relpath(path) for path in failed)}")
+    entries = {path: json.loads((out / "entries.json").read_bytes()) for path, out in outputs.items()}
+    workflows = _merged([entry for found in entries.values() for entry in found])
+    notices = [f"{os.path.relpath(path)}: warning: no global variable of this file is a workflow" for path in paths if not entries[path]]
+    for notice in dict.fromkeys(notices + [notice for entry in workflows for notice in entry["notices"]]):
+        print(notice, file=sys.stderr)
+    manifest = {"format": FORMAT, "workflows": [{key: entry[key] for key in ("id", "file", "definition", "blobs", "pins")} for entry in workflows]}
+    pathlib.Path(directory, "manifest.json").write_text(json.dumps(manifest), encoding="utf-8")
+    return manifest

@@ -1,0 +1,55 @@
+"""Which definition files of a project a workflow file could use. Its bundle leaves out the others, so that editing them does not change it."""
+
+from __future__ import annotations
+
+import ast
+import os
+import re
+from collections.abc import Iterable
+
+# Code with one of these names can compute the name of a module.
+_DYNAMIC = frozenset({"import_module", "__import__", "spec_from_file_location", "pkgutil", "runpy", "exec", "entry_points"})
+_ANY_MODULE = "*"
+
+
+def _mentioned_names(path: str) -> set[str]:
+    """The names in imports, also inside functions, and the words in strings."""
+    try:
+        with open(path, "rb") as file:
+            tree = ast.parse(file.read())
+    except (SyntaxError, ValueError):  # It may be written for the newer Python of the nodes.
+        return {_ANY_MODULE}
+    names: set[str] = set()
+    for node in ast.walk(tree):
+        text = node.value if isinstance(node, ast.Constant) else node.name if isinstance(node, ast.alias) else getattr(node, "module", None)
+        if isinstance(text, str):
+            names.update(re.findall(r"[\w-]+", text), re.findall(r"[\w.-]+", text))
+        if (text if isinstance(node, ast.alias) else getattr(node, "id", None) or getattr(node, "attr", None)) in _DYNAMIC:
+            names.add(_ANY_MODULE)
+    return names
+
+
+def _name_of(path: str) -> str:
+    directory, name = os.path.split(path)
+    return os.path.basename(directory) if name == "__init__.py" else name.removesuffix(".py")
+
+
+class References:
+    def __init__(self, files: Iterable[str], definitions: Iterable[str]) -> None:
+        self._definitions = frozenset(definitions)
+        modules = {path for path in (*files, *self._definitions) if path.endswith(".py")}
+        self._by_name = {_ANY_MODULE: modules}
+        for path in modules | self._definitions:
+            self._by_name.setdefault(_name_of(path), set()).add(path)
+
+    def unused_by(self, path: str) -> frozenset[str]:
+        reached, pending = {path}, [path]
+        while pending:
+            if (current := pending.pop()).endswith(".py"):
+                # Importing a module also runs the packages around it.
+                packages = {package for package in self._by_name[_ANY_MODULE]
+                            if package.endswith("/__init__.py") and current.startswith(package.removesuffix("__init__.py"))}
+                found = packages.union(*(self._by_name.get(name, ()) for name in _mentioned_names(current))) - reached
+                reached |= found
+                pending += found
+        return self._definitions - reached

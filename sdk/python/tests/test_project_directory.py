@@ -1,0 +1,77 @@
+"""The export of all Python files of a project. The reference is the export of each file alone."""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+import zipfile
+
+import pytest
+from test_project import export, write
+
+
+def flow(name, body="return 1", head="", call="work()"):
+    return f"import tutti\n{head}\n@tutti.step\ndef work() -> int:\n    {body}\n\n@tutti.workflow(id='p.{name}')\ndef main() -> int:\n    return {call}\n"
+
+
+def export_all(root, code=0):
+    out = root.with_name(root.name + "-all")
+    shutil.rmtree(out, ignore_errors=True)
+    files = sorted(str(path) for path in root.rglob("*.py") if "tutti" in path.read_text())
+    write(out, {"request.json": json.dumps({"files": files, "definitions": files + [str(path) for path in root.rglob("*.yaml")]})})
+    done = subprocess.run([sys.executable, "-m", "tutti", "export", root, "--out", out, "--request", out / "request.json"],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == code, done.stderr
+    return done.stderr if code else {entry["id"]: entry for entry in json.loads(done.stdout)["workflows"]}
+
+
+@pytest.fixture
+def root(tmp_path):
+    write(tmp_path / "p", {"tutti.yaml": "project: {name: p}"})
+    return tmp_path / "p"
+
+
+def test_each_file_defines_what_it_does_alone_also_in_another_checkout(root):
+    write(root, {"shared.py": "SEEN = []", **{f"{name}/flow.py": flow(name, head="import shared\nshared.SEEN.append(1)", call="work() + len(shared.SEEN)")
+                                             for name in "ab"}})
+    together, moved = export_all(root), export_all(shutil.copytree(root, root.with_name("moved")))
+    for name in "ab":
+        definitions = together[f"p.{name}"]["definition"], export(root, f"{name}/flow.py")["workflows"][0]["definition"]
+        assert len({re.sub(r"sha256:\w+", "", json.dumps(definition)) for definition in definitions}) == 1
+        assert moved[f"p.{name}"]["definition"] == definitions[0]
+
+
+def test_a_bundle_has_only_the_definitions_that_its_file_could_use(root):
+    write(root, {"alone.py": flow("alone"), "late.py": flow("late", "import helper"), "helper.py": "from alone import work", "w.yaml": "", "q.sql": "",
+                 "reads.py": flow("reads", "open('./w.yaml')"), "computed.py": flow("computed", "__import__(input())"),
+                 "a_parent.py": flow("parent", head="from late import main as child", call="child() + work()")})
+    exported = export_all(root)
+    names = {key: {name for name in zipfile.ZipFile(entry["blobs"][0]["path"]).namelist() if not name.startswith(".tutti")} ^ {"helper.py", "q.sql"}
+             for key, entry in exported.items()}
+    assert names == {"p.alone": {"alone.py"}, "p.late": {"late.py", "alone.py"}, "p.reads": {"reads.py", "w.yaml"},
+                     "p.parent": {"a_parent.py", "late.py", "alone.py"},
+                     "p.computed": {"a_parent.py", "late.py", "alone.py", "reads.py", "computed.py", "w.yaml"}}
+    assert list(exported)[:2] == ["p.late", "p.parent"]
+    assert exported["p.late"]["file"] == str(root / "late.py")
+
+
+def test_workflows_from_a_factory_are_exported_and_share_a_bundle(root):
+    factory = "\ndef make(name):\n    @tutti.workflow(id=name)\n    def made() -> int:\n        return work()\n    return made\n"
+    write(root, {"lib.py": flow("lib") + factory, "uses.py": flow("own", head="from lib import make\nALL = [make(f'p.{n}') for n in 'xy']")})
+    exported = export_all(root)
+    assert sorted(exported) == ["p.lib", "p.own", "p.x", "p.y"]
+    assert exported["p.x"]["blobs"] == exported["p.y"]["blobs"]
+
+
+def test_two_workflows_with_one_id_are_rejected(root):
+    write(root, {"a/flow.py": flow("same"), "b/flow.py": flow("same")})
+    assert "different workflows with the ID p.same" in export_all(root, code=2)
+
+
+def test_every_file_that_does_not_load_is_reported(root):
+    heads = {"a": "import missing", "b": "raise SystemExit(0)", "c": "import os; os._exit(0)", "d": "(", "good": ""}
+    write(root, {f"{name}.py": flow(name, head=head) for name, head in heads.items()})
+    errors = export_all(root, code=2)
+    assert "cannot load a.py, b.py, c.py, d.py\n" in errors
+    assert "No module named 'missing'" in errors
