@@ -144,3 +144,16 @@ TEST_CASE("B9: a retry policy that cannot be evaluated gives the default one") {
   w.done("a");
   CHECK(w.run() == "SUCCEEDED");
 }
+
+TEST_CASE("a total limits the retries of all kinds together") {
+  world w;
+  w.push(one_job("timeout: 5, retry: {total: 2, backoff: 1s}"));
+  w.start();
+  w.platform_error("a");
+  w.pass(1);
+  w.begins("a");
+  w.pass(5);
+  w.pass(1);
+  w.user_error("a");
+  CHECK(w.attempts("a") == "#1 PLATFORM_FAILED, #2 TIMEOUT_FAILED, #3 FATALLY_FAILED");
+}

@@ -127,15 +127,19 @@ public:
 
   void always() {
     std::size_t places = 0;
+    std::map<std::string, std::int64_t> extra_permits;
     each<engine::tag_request>('a', [&](auto, auto& x) {
       places += x.held ? x.tags.size() : 1;
       check_request(x);
+      for (const auto& [tag, weight] : x.weights)
+        if (x.held && std::ranges::count(x.tags, tag) != 0)
+          extra_permits[tag] += weight - 1;
     });
     each<engine::attempt_name>('l', [&](auto, auto&) { --places; });
     if (places != 0)
       say("the lines of tags and the requests for them do not agree");
     for (auto& [tag, x] : tags_) {
-      auto [used, waiting] = std::pair{count(tag, true), count(tag, false)};
+      auto [used, waiting] = std::pair{count(tag, true) + extra_permits[tag], count(tag, false)};
       if (used != x.used || waiting != x.waiting)
         say("tag " + tag + " counts " + std::to_string(x.used) + " holders and "
             + std::to_string(x.waiting) + " who wait; there are " + std::to_string(used) + " and "
@@ -182,7 +186,10 @@ private:
   void check_request(const engine::tag_request& x) {
     auto can_be_had = [&](const std::string& tag) {
       auto use = tags_.find(tag);
-      return (use == tags_.end() || use->second.has_room())
+      // Nobody overtakes a heavy request that waits for holders.
+      return (use == tags_.end()
+              || (use->second.has_room(x.weight(tag))
+                  && (use->second.heavy_waiting == 0 || use->second.used == 0)))
              && std::find(open_.begin(), open_.end(), tag) == open_.end();
     };
     if (!x.held && std::all_of(x.tags.begin(), x.tags.end(), can_be_had))

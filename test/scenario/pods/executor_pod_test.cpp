@@ -361,4 +361,20 @@ TEST_CASE("a jar can run in an executor pod") {
   CHECK(w.launches[0].argv.at(0) == "java");
 }
 
+TEST_CASE("a rescheduled step has no pod while it waits, and a new one for its next call") {
+  pod_world w;
+  w.start_job();
+  w.run_job();
+  const auto first = w.uuid();
+  w.done("a", {}, R"({"tutti_outcome": {"status": "rescheduled", "after": 30, "state": 1}})");
+  CHECK(w.deleted == std::vector{first});
+  w.report_exit(pod_phase::gone);
+  w.pass(30);
+  CHECK(w.uuid() != first);
+  w.run_job();
+  CHECK(w.launches.back().env.contains("TUTTI_CALL_STATE"));
+  w.report_job(job_phase::ended);
+  CHECK(w.attempts("a") == "#1 SUCCEEDED");
+}
+
 } // namespace tutti::scenario
