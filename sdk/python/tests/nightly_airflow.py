@@ -36,8 +36,9 @@ def tutti(node, python, tmp_path):
 
 
 def test_bash_dags_run_as_they_did_in_airflow(tutti, tmp_path):
-    files = json.loads(tutti("import", "airflow", DAGS / "complete.py"))
-    assert [(file["dag"], file["todo"]) for file in files] == [(name, []) for name in ("delta", "intervals", "manual", "orders", "preset")]
+    files = json.JSONDecoder().raw_decode(tutti("import", "airflow", DAGS / "complete.py", code=4))[0]
+    assert {file["dag"]: [item[:15] for item in file["todo"]] for file in files} == {
+        "delta": ["set the start o"], "intervals": ["check backfills"], "manual": [], "orders": [], "preset": []}
     assert "warning" not in tutti("validate", "workflows", "-o", "text")
     orders = (tmp_path / "workflows/orders.yaml").read_text()
     for line in ("catchup: latest", "timezone: Europe/Berlin", "timeout: 2h", "retry: {errors: 2, platform: 2, timeouts: 2, backoff: 1s}",
@@ -66,3 +67,24 @@ def test_every_other_task_fails_and_is_listed(tutti):
 def test_a_file_that_does_not_load_is_reported(tutti, tmp_path):
     (tmp_path / "broken.py").write_text("from airflow.sdk import DAG\nimport missing_module\n")
     assert "broken.py: error: ModuleNotFoundError" in tutti("import", "airflow", "broken.py", code=4)
+
+
+def test_values_from_the_moment_of_the_import_are_not_written(tutti, tmp_path, monkeypatch):
+    for name, value in {"AIRFLOW_VAR_KEY": "hunter2", "AIRFLOW_CONN_DB": "http://me:hunter2@db.invalid", "DB_URL": "db://me:hunter2@db.invalid"}.items():
+        monkeypatch.setenv(name, value)
+    report = tutti("import", "airflow", DAGS / "computed", "-o", "text", code=4)
+    written = "".join(path.read_text() for path in (tmp_path / "workflows").iterdir())
+    for step in ("today", "now", "pendulum", "strftime", "variable", "connection", "helper", "unset", "environment", "param", "lookup"):
+        assert f"  {step} (fails): set " in report
+    assert "hunter2" not in written + report
+    assert "command: echo constant" in written and "KEPT: constant" in written
+    assert "invalid" not in report
+
+
+def test_settings_that_are_left_out_and_invalid_files_are_reported(tutti, tmp_path):
+    report = tutti("import", "airflow", DAGS / "settings.py", "-o", "text", code=4)
+    for text in ("ended (fails)", "future (fails)", "relative (fails)", "parameter stage", "queue is", "pool_slots is", "fail_fast is",
+                 "weight_rule is", "is_paused_upon_creation is", "output_encoding is", "definition-max-bytes"):
+        assert text in report
+    assert "  plain" not in report
+    assert "no effect on runs: doc_md" in (tmp_path / "workflows/settings.yaml").read_text()

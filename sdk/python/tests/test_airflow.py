@@ -12,6 +12,8 @@ from front_ends import TABLE
 from harness import BIN
 
 from tutti._airflow.commands import convert_command
+from tutti._airflow.inputs import other_value
+from tutti._airflow.loader import LoadedDag
 from tutti._airflow.names import unique_ids
 from tutti._airflow.tasks import convert_task
 from tutti._airflow.templates import Reference
@@ -76,7 +78,7 @@ class CronTriggerTimetable(SimpleNamespace):
 def imported(directory, cron, zone, catchup=False, timeout=dt.timedelta(hours=1.5)):
     dag = SimpleNamespace(timetable=CronTriggerTimetable(expression=cron, timezone=zone), catchup=catchup, start_date=None, end_date=None,
                           description=None, tags=(), max_active_tasks=16, max_active_runs=1, dagrun_timeout=timeout, tasks=[task()])
-    (directory / "dag.yaml").write_text(convert_dag(dag, "dag", "ana").text)
+    (directory / "dag.yaml").write_text(convert_dag(LoadedDag(dag, dag, []), "dag", "ana").text)
     return json.loads(tutti("convert", directory / "dag.yaml").stdout)
 
 
@@ -104,6 +106,15 @@ def test_a_workflow_states_its_retries_catchup_and_concurrency(catchup, stored, 
 def test_a_priority_weight_becomes_a_priority(weight, priority, notes):
     job = convert_task(task(priority_weight=weight), {"a": "a"}, None)
     assert (job.keys.get("priority"), len(job.notes)) == (priority, notes)
+
+
+def test_a_range_that_wraps_around_is_listed(tmp_path):
+    assert imported(tmp_path, "0 22-2 * * 1-5", "UTC")["workflow"]["time_triggers"][0]["cron"] == "0 0,1,2,22,23 * * 1-5"
+
+
+@pytest.mark.parametrize("value", ["hunter2", "db://me:hunter2@host/x", '{"keys": ["hunter2"]}', {"key": "hunter2"}])
+def test_no_part_of_a_value_is_the_same_in_the_second_load(value):
+    assert "hunter2" not in str(other_value(value))
 
 
 def test_the_import_says_that_it_needs_airflow(tmp_path):

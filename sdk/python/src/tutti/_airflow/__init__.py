@@ -1,1 +1,1 @@
-"""`tutti import airflow`: converts DAGs to YAML workflows. Only `loader` imports Airflow."""
+"""`tutti import airflow`: converts DAGs to YAML workflows. Only `loader` and `inputs` import Airflow."""

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import shlex
+import subprocess
 import sys
 from pathlib import Path
 
@@ -21,6 +23,15 @@ def _write(files: dict[Path, Conversion], force: bool) -> None:
     for path, conversion in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(conversion.text, encoding="utf-8")
+
+
+def _validate(files: dict[Path, Conversion]) -> None:
+    """Adds the errors for which a push would be rejected."""
+    for path, conversion in files.items():
+        done = subprocess.run([os.environ.get("TUTTI_PROGRAM", "tutti"), "validate", "-o", "json", str(path.absolute())],
+                              capture_output=True, text=True, check=False)
+        errors = json.loads(done.stdout)[0]["errors"] if done.stdout else [done.stderr.strip()]
+        conversion.todo += [f"correct the file, which is invalid: {error}" for error in errors]
 
 
 def _print_report(files: dict[Path, Conversion], directory: Path) -> None:
@@ -44,17 +55,18 @@ def main() -> int:
     options = parser.parse_args()
     try:
         dags, errors = load_dags(options.path)
-        ids = unique_ids(options.prefix + dag.dag_id for dag in dags)
-        named = {ids[options.prefix + dag.dag_id]: dag for dag in dags}
+        ids = unique_ids(options.prefix + loaded.dag.dag_id for loaded in dags)
+        named = {ids[options.prefix + loaded.dag.dag_id]: loaded for loaded in dags}
         files = {options.out / f"{name}.yaml": convert_dag(dag, name, options.owner) for name, dag in named.items()}
         _write(files, options.force)
+        _validate(files)
     except (LoadError, OSError) as error:
         print(f"tutti import: {error}", file=sys.stderr)
         return 2
     for file, message in errors.items():
         print(f"{file}: error: {message}", file=sys.stderr)
     if options.json:
-        print(json.dumps([{"dag": named[path.stem].dag_id, "file": str(path), "todo": conversion.todo} for path, conversion in files.items()]))
+        print(json.dumps([{"dag": named[path.stem].dag.dag_id, "file": str(path), "todo": conversion.todo} for path, conversion in files.items()]))
     else:
         _print_report(files, options.out)
     return 4 if errors or any(conversion.todo for conversion in files.values()) else 0

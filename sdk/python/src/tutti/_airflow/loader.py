@@ -8,14 +8,23 @@ import os
 import sys
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
+
+from tutti._airflow.inputs import Inputs
+from tutti._trace.frames import is_user_file
 
 
 class LoadError(Exception):
     """Nothing can be loaded."""
 
 
-def load_dags(path: str | None) -> tuple[list[Any], dict[str, str]]:
+class LoadedDag(NamedTuple):
+    dag: Any
+    second: Any  # From the load with other inputs; None if that failed.
+    inputs: list[str]
+
+
+def load_dags(path: str | None) -> tuple[list[LoadedDag], dict[str, str]]:
     """Returns the DAGs in `path`, and the error of each file that could not be imported."""
     if path is not None and not os.path.exists(path):
         raise LoadError(f"'{path}' does not exist")
@@ -27,11 +36,19 @@ def load_dags(path: str | None) -> tuple[list[Any], dict[str, str]]:
         source = Path(path).resolve() if path else configured
         # DAG files import their helpers from the DAG directory.
         sys.path += [str(source if source.is_dir() else source.parent), str(configured)]
-        bag = bag_type(dag_folder=str(source))
+        inputs, known = Inputs(), set(sys.modules)
+        with inputs.intercepted(is_changed=False):
+            bag = bag_type(dag_folder=str(source))
+        for name in set(sys.modules) - known:  # The helper modules must run again too.
+            attributes = getattr(sys.modules[name], "__dict__", {})
+            if any(map(is_user_file, [attributes["__file__"]] if attributes.get("__file__") else getattr(attributes.get("__path__"), "_path", ()))):
+                del sys.modules[name]
+        with inputs.intercepted(is_changed=True):
+            second = bag_type(dag_folder=str(source))
     if not bag.dags and not bag.import_errors:
         raise LoadError(f"no DAG found in '{source}'")
     errors = {str(file): str(error).strip().splitlines()[-1] for file, error in bag.import_errors.items()}
-    return [bag.dags[name] for name in sorted(bag.dags)], errors
+    return [LoadedDag(dag, second.dags.get(name), sorted(inputs.read_by.get(dag.fileloc, ()))) for name, dag in sorted(bag.dags.items())], errors
 
 
 def _dag_bag_type() -> Any:

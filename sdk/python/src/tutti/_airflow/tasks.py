@@ -6,11 +6,12 @@ import re
 import shlex
 import textwrap
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 from typing import Any
 
 from tutti._airflow.commands import convert_command
 from tutti._airflow.names import duration, literal, valid_id
+from tutti._airflow.settings import unconverted_settings
 from tutti._airflow.templates import Templates, with_references
 from tutti._airflow.yaml_text import Inline
 
@@ -28,20 +29,6 @@ _OPERATOR_ADVICE = {
     "SparkSubmit": "a Spark step",
     "Http": "an http step",
     "TriggerDagRun": "a subworkflow step",
-}
-_SETTING_ADVICE = {
-    "on_failure_callback": "use on_failure",
-    "on_success_callback": "use on_success",
-    "on_retry_callback": "Tutti has no such hook",
-    "on_execute_callback": "add it to the command",
-    "email": "use on_failure with mail",
-    "sla": "use due",
-    "deadline": "use due",
-    "outlets": "use announce",
-    "wait_for_downstream": "set depends_on_past on the downstream jobs too",
-    "max_active_tis_per_dag": "use a tag limit",
-    "executor_config": "use job_memory_mb or node_labels",
-    "access_control": "use Tutti's access_control",
 }
 
 
@@ -62,17 +49,31 @@ def convert_task(task: Any, ids: dict[str, str], templates: Templates) -> Job:
         job.blockers.append(f"replace trigger_rule={rule} with failure_mode, if or a hook")
     if getattr(task, "_pre_execute_hook", None) or getattr(task, "_post_execute_hook", None):
         job.blockers.append("add pre_execute and post_execute to the command")
-    if job.blockers:
-        message = shlex.quote("TODO: " + "; ".join(job.blockers))
-        job.keys |= {"type": "shell", "command": f"echo {message} >&2; exit 1\n{job.keys.get('command', '')}".rstrip()}
+    _check_dates(job, task)
     _add_settings(job, task)
     if task.downstream_task_ids:
         job.keys["transition"] = sorted(ids[name] for name in task.downstream_task_ids)
     return job
 
 
-def unconverted_settings(dag_or_task: Any) -> list[str]:
-    return [f"{name} is not converted; {advice}" for name, advice in _SETTING_ADVICE.items() if getattr(dag_or_task, name, None)]
+def guarded_keys(job: Job) -> dict[str, Any]:
+    """A job with blockers fails before its command."""
+    if not job.blockers:
+        return job.keys
+    message = shlex.quote("TODO: " + "; ".join(job.blockers))
+    guard = {"type": "shell", "command": f"echo {message} >&2; exit 1\n{job.keys.get('command', '')}".rstrip()}
+    return {"id": job.keys["id"]} | guard | job.keys | guard
+
+
+def _check_dates(job: Job, task: Any) -> None:
+    start, end = getattr(task, "start_date", None), getattr(task, "end_date", None)
+    if end and end != task.dag.end_date:
+        job.blockers.append("replace the task's end_date with if")
+    if start and start != task.dag.start_date:
+        if start > datetime.now(timezone.utc):
+            job.blockers.append("replace the task's start_date with if")
+        elif task.dag.start_date:
+            job.notes.append("start_date is not converted; a backfill also runs this job for earlier dates")
 
 
 def _add_work(job: Job, task: Any, templates: Templates) -> None:
@@ -99,6 +100,8 @@ def _add_bash(job: Job, task: Any, templates: Templates) -> None:
         job.keys["env"] = env
     if task.cwd:
         job.keys["working_dir"] = with_references(templates.convert(str(task.cwd), task, job.blockers))
+        if not str(task.cwd).startswith(("/", "{{")):
+            job.blockers.append("replace the relative cwd with an absolute working_dir")
     if task.run_as_user:
         job.keys["run_as"] = literal(task.run_as_user)
     if "AIRFLOW_" in source:
@@ -116,6 +119,8 @@ def _without_indentation(command: str) -> str:
 
 def _add_settings(job: Job, task: Any) -> None:
     job.keys["retry"] = _retry(task)
+    if task.retries and (task.retries > _RETRIES_MAX or task.retry_delay > _DELAY_MAX or (task.retry_exponential_backoff or 0) % 1):
+        job.notes.append(f"check retry, which is limited to {_RETRIES_MAX} retries, a backoff of one day and a whole factor")
     if task.execution_timeout:
         job.keys["timeout"] = duration(task.execution_timeout)
     if task.depends_on_past:

@@ -38,6 +38,8 @@ class Templates:
     def __init__(self, dag: Any, has_interval: bool) -> None:
         self.params: dict[str, Any] = {}
         """The workflow parameters that the converted texts refer to."""
+        self.constrained: set[str] = set()
+        """Those of them whose values Airflow validates."""
         self._dag = dag
         self._end = "DATA_INTERVAL_END_TS" if has_interval else "RUN_TS"
         self._start = "DATA_INTERVAL_START_TS" if has_interval else "RUN_TS"
@@ -94,6 +96,9 @@ class Templates:
             return None
         if value != shared:
             return str(value)
+        schema = self._dag.params.get_param(name).schema
+        if schema.keys() - {"type", "title", "description", "description_md", "section", "examples"}:
+            self.constrained.add(name)
         name = f"param_{name}" if name in ("env", "priority") else name  # common names, and settings of every shell job
         if name in _RESERVED or not _PARAM_NAME.fullmatch(name):
             return None

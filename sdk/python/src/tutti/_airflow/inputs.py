@@ -1,0 +1,137 @@
+"""What DAG files read while they load: the clock, the environment, Variables and connections.
+
+Airflow reads these again for each task. A second load with other values shows which parts of a DAG depend on them."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import functools
+import importlib
+import json
+import os
+import string
+import sys
+import time
+import traceback
+from collections.abc import Callable, Iterator
+from typing import Any
+from unittest import mock
+
+from tutti._trace.frames import is_user_file
+
+_SHIFT = datetime.timedelta(days=500, hours=7, minutes=11, seconds=13)
+# Digits become letters, so that no address becomes that of another host.
+_OTHER_CHARACTERS = str.maketrans(string.ascii_letters + string.digits, string.ascii_letters[1:] + "a" + string.ascii_letters[:10])
+_GETTERS = [("airflow.sdk", "Variable", "get"), ("airflow.models", "Variable", "get"), ("airflow.sdk", "Connection", "get"),
+            ("airflow.models", "Connection", "get_connection_from_secrets"), ("airflow.sdk", "BaseHook", "get_connection")]
+_OUTSIDE_EVENTS = frozenset({"socket.connect", "socket.getaddrinfo", "socket.gethostbyname", "socket.sendto", "subprocess.Popen", "os.system"})
+
+
+def other_value(value: Any) -> Any:
+    """Has the same structure, but every part differs, because a file may use only the password of a URL."""
+    if isinstance(value, (int, float)):
+        return not value if isinstance(value, bool) else value + 1
+    if isinstance(value, dict):
+        return {key: other_value(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return list(map(other_value, value))
+    if hasattr(value, "conn_id"):
+        fields = {name: other_value(getattr(value, name)) for name in ("host", "login", "password", "schema", "port", "extra")
+                  if getattr(value, name)}
+        return type(value)(conn_id=value.conn_id, conn_type=value.conn_type, **fields)
+    if not isinstance(value, str):
+        return "1"
+    if os.path.isabs(value) and os.path.exists(value):  # The file may have to open it.
+        return "/." + value
+    with contextlib.suppress(ValueError):
+        return json.dumps(other_value(json.loads(value)))
+    return value.translate(_OTHER_CHARACTERS) + "x"
+
+
+def _later_clock() -> list[Any]:
+    real_datetime, real_time = datetime.datetime, time.time
+
+    def later_type(real: Any, **readers: Callable[..., Any]) -> Any:
+        like_real = type("LikeReal", (type,), {"__instancecheck__": lambda _, value: isinstance(value, real),
+                                               "__call__": lambda _, *args, **kwargs: real(*args, **kwargs)})
+        return like_real(real.__name__, (real,), {name: staticmethod(reader) for name, reader in readers.items()})
+
+    def now(tz: datetime.tzinfo | None = None) -> datetime.datetime:
+        return real_datetime.now(tz) + _SHIFT
+
+    def at_later_time(convert: Callable[[float], Any], seconds: float | None = None) -> Any:
+        return convert(time.time() if seconds is None else seconds)
+
+    return [mock.patch.multiple(datetime, date=later_type(datetime.date, today=lambda: now().date()), datetime=later_type(
+                real_datetime, now=now, today=now, utcnow=lambda: now(datetime.timezone.utc).replace(tzinfo=None))),
+            mock.patch.multiple(time, time=lambda: real_time() + _SHIFT.total_seconds(), gmtime=functools.partial(at_later_time, time.gmtime),
+                                localtime=functools.partial(at_later_time, time.localtime),
+                                strftime=lambda form, moment=None, real=time.strftime: real(form, moment or time.localtime()))]
+
+
+def _is_called_by_dag_file() -> bool:
+    """Directly or through a library, but not through Airflow or an import."""
+    for frame, _ in traceback.walk_stack(sys._getframe()):
+        if frame.f_globals.get("__name__", "").partition(".")[0] in ("airflow", "importlib"):
+            return False
+        if is_user_file(frame.f_code.co_filename):
+            return True
+    return False
+
+
+class Inputs:
+    def __init__(self) -> None:
+        self.read_by: dict[str, set[str]] = {}
+        """The kinds of input that each file has read, besides the clock."""
+        self._values: dict[str, Any] = {}
+        self._is_changed = False
+        sys.addaudithook(self._keep_inside)
+
+    @contextlib.contextmanager
+    def intercepted(self, is_changed: bool) -> Iterator[None]:
+        """The first load gets the real values. The second gets others, and therefore no network and no programs."""
+        with contextlib.ExitStack() as patches:
+            for patch in [*self._getter_patches(), self._environment_patch(), *(_later_clock() if is_changed else ())]:
+                patches.enter_context(patch)
+            patches.enter_context(mock.patch.object(self, "_is_changed", is_changed))
+            yield
+
+    def _keep_inside(self, event: str, _: object) -> None:
+        if self._is_changed and event in _OUTSIDE_EVENTS and any(is_user_file(frame.filename) for frame in traceback.extract_stack()):
+            raise RuntimeError(f"{event} is not available in the second load of the import")
+
+    def _record(self, kind: str) -> None:
+        for frame, _ in traceback.walk_stack(sys._getframe()):
+            self.read_by.setdefault(frame.f_code.co_filename, set()).add(kind)
+
+    def _getter_patches(self) -> Iterator[Any]:
+        def read(kind: str, real: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+            call = repr((kind, args, kwargs))
+            if self._is_changed:
+                return other_value(self._values[call])
+            self._record("Variables" if kind == "Variable" else "connections")
+            self._values[call] = real(*args, **kwargs)
+            return self._values[call]
+
+        for module, kind, method in _GETTERS:
+            with contextlib.suppress(ImportError, AttributeError):  # It depends on Airflow's version.
+                owner = getattr(importlib.import_module(module), kind)
+                yield mock.patch.object(owner, method, staticmethod(functools.partial(read, kind, getattr(owner, method))))
+
+    def _environment_patch(self) -> Any:
+        real = type(os.environ).__getitem__
+
+        def seen(value: Any) -> Any:
+            if not _is_called_by_dag_file():
+                return value
+            self._record("environment variables")
+            return other_value(value) if self._is_changed else value
+
+        def get(environment: Any, key: str, default: Any = None) -> Any:
+            try:
+                return seen(real(environment, key))
+            except KeyError:  # Airflow's workers may have it.
+                return seen(default)
+
+        return mock.patch.multiple(type(os.environ), __getitem__=lambda environment, key: seen(real(environment, key)), get=get)
