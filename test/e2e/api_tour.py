@@ -77,7 +77,8 @@ def operations(document):
 
 
 def start_cluster_of_one(folder):
-    return Node(folder, "--listen", free_address(), "--executor-listen", free_address(), "--shards", 4, *LOOPBACK)
+    return Node(folder, "--listen", free_address(), "--executor-listen", free_address(), "--shards", 4, *LOOPBACK,
+                "--identity-issuer", "https://tutti.example.com")
 
 
 @dataclasses.dataclass
@@ -299,6 +300,13 @@ def visit_blobs(call):
         call(f"download_{kind}", sha256=digest)
 
 
+def visit_environments(call):
+    call.node.ok("POST", "/projects", {"name": "stock"})
+    call("set_environment", {"ttl": "7d", "params": {"schema": "pr_42"}}, environmentName="stock@pr-42")
+    call("list_environments")
+    call.each("get_environment delete_environment", environmentName="stock@pr-42")
+
+
 def visit_trials(call):
     call("push_trial", {"workflow": {"id": "draft", "steps": [{"step": {"id": "load", "type": "NoOp"}}]}})
     trial = call("push_trial_yaml", ORDERS)["workflow_definition"]["metadata"]["workflow_id"]
@@ -318,6 +326,18 @@ def visit_roles(call):
     call("list_own_roles", scope="workflow:orders")
     call("check_right", role="run", scope="workflow:orders", user="bob")
     call("revoke_role", **grant)
+
+
+def visit_projects(call):
+    call("create_project", {"name": "finance", "description": "Closing the books", "max_slots": 20})
+    call("update_project", {"weight": 2, "max_priority": 50, "max_stored_bytes": 1 << 30}, project="finance")
+    call.node.push("workflow: {id: ledger, owner: ana, jobs: [job: {id: load, type: noop}]}")
+    call("move_into_project", {"workflow_id": "ledger"}, project="finance")
+    call("get_project", project="finance")
+    call("get_project_usage", project="finance")
+    call.each("list_projects get_identity_configuration list_identity_keys")
+    call("create_project", {"name": "scratch"})
+    call("delete_project", project="scratch")
 
 
 def visit_sinks(call):
@@ -409,7 +429,7 @@ def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
                   visit_services, visit_executors, visit_approvals, visit_blobs, visit_trials, visit_security, visit_sinks, visit_backups,
-                  visit_node):
+                  visit_environments, visit_projects, visit_node):
         visit(tour)
     return tour
 

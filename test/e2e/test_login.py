@@ -213,4 +213,5 @@ def test_generated_requests_without_a_login_get_nothing_but_401(node):
     for path, method, _ in operations(document):
         check(schema[path][method])
     # A webhook is authenticated by its signature.
-    assert public == {"/livez", "/readyz", "/actuator/health", "/auth/methods", "/.well-known/jwks.json", "/api/v3/hooks/{signalName}"}
+    assert public == {"/livez", "/readyz", "/actuator/health", "/auth/methods", "/.well-known/jwks.json", "/api/v3/hooks/{signalName}",
+                      "/.well-known/openid-configuration", "/.well-known/openid-jwks.json"}

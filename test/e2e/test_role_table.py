@@ -14,7 +14,7 @@ from role_harness import User, definition, grant
 ROLES = ("view", "run", "edit", "admin")
 SCOPES = {"cluster": "cluster", "namespace": "namespace:shop.", "group": "namespace:shop.", "workflow": "workflow:shop.orders",
           "signal": "signal:shop.*", "secret": "secret:shop.key", "type": "step-type:enrich", "metrics": "metrics",
-          "connection": "connection:shop.key"}
+          "connection": "connection:shop.key", "project": "project:team"}
 WORKFLOW = ("cluster", "namespace", "group", "workflow", "list")
 SIGNAL = ("cluster", "namespace", "group", "signal")
 
@@ -37,6 +37,11 @@ TABLE = [
     ("run on each workflow", USERS, "pause_workflows resume_workflows cancel_bulk_action"),
     ("view on each workflow", USERS, "list_bulk_actions get_bulk_action"),
     ("view on each signal", USERS, "list_partitions list_signal_names list_sources list_signal_declarations"),
+    ("none", USERS | {"anonymous", "step"}, "get_identity_configuration list_identity_keys"),
+    ("view on each project", USERS, "list_projects"),
+    ("view on project", from_role("view", "project", "cluster"), "get_project get_project_usage"),
+    ("edit on project", from_role("edit", "project"), "move_into_project"),
+    ("admin on cluster", {"cluster-admin"}, "create_project update_project delete_project"),
     ("view on each secret", USERS, "list_secrets"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, """validate_workflow validate_workflow_yaml get_version
         get_version_yaml list_versions get_overview get_timeline get_properties list_breakpoints list_paused_attempts
@@ -86,7 +91,7 @@ OPEN_TO_STEPS = """get_capabilities get_caller start_run get_version find_run_by
     renew_step_token upload_outputs announce_signal list_signal_instances get_signal_instance download_bundle download_blob"""
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
 
-VALUES = USUAL | {"workflowId": "shop.orders", "signalName": "shop.key", "name": "shop.key", "stepType": "enrich",
+VALUES = USUAL | {"workflowId": "shop.orders", "signalName": "shop.key", "name": "shop.key", "stepType": "enrich", "project": "team",
                   "bulkActionId": 999, "command": "shards", "subject": "guest", "role": "view", "scope": "workflow:shop.orders"}
 YAML = "workflow: {id: shop.orders, jobs: [{job: {id: load, type: noop}}]}"
 BODIES = {
@@ -123,6 +128,9 @@ def node(tmp_path_factory):
 @pytest.fixture(scope="module")
 def callers(node):
     add_workflow(node, "shop.orders")
+    node.ok("POST", "/projects", {"name": "team"})
+    # A project that has a workflow is not deleted.
+    node.ok("POST", "/workflows", definition("team.kept"))
     for place, scope in SCOPES.items():
         for role in ROLES:
             grant(node, f"group:of-group-{role}" if place == "group" else f"{place}-{role}", f"{role} {scope}")
