@@ -37,6 +37,22 @@ bool is_run_result(const node& x) {
   return model::parse_run_result(x.text).has_value();
 }
 
+bool is_trigger_rule(const node& x) {
+  return model::parse_trigger_rule(x.text).has_value();
+}
+
+bool is_step_lifecycle(const node& x) {
+  return model::parse_step_lifecycle(x.text).has_value();
+}
+
+bool is_result_source(const node& x) {
+  return model::parse_result_source(x.text).has_value();
+}
+
+bool is_list_of_job_ids(const node& x) {
+  return x.kind == node_kind::list && std::ranges::all_of(x.items, is_text_value);
+}
+
 bool is_failure_limit(const node& x) {
   return digits_at(x.text, 0) > 0 || x.text.starts_with('$') || x.text.starts_with('-')
          || lower(x.text) == "all";
@@ -231,6 +247,12 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "Maximum number of concurrent steps in one run",
    .example = "10",
    .schema = "{type: integer}"},
+  {.name = "result_from",
+   .fits = is_result_source,
+   .help = "With leaves, only the jobs without downstream jobs decide whether a run succeeds",
+   .example = "leaves",
+   .schema = "{enum: [all_steps, leaves, ALL_STEPS, LEAVES]}",
+   .yields_to_param = true},
   {.name = "alerting",
    .fits = has_members_of<model::alerting>,
    .home = member_home::properties,
@@ -316,6 +338,32 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "Expression. If it is false, the job is skipped and downstream jobs still run",
    .example = "extract__rows > 0",
    .schema = "{type: [string, boolean]}",
+   .yields_to_param = true},
+  {.name = "trigger_rule",
+   .scope = key_scope::any_job,
+   .fits = is_trigger_rule,
+   .help = "The outcomes of the upstream jobs with which this job runs",
+   .example = "all_done",
+   .schema
+   = "{enum: [all_success, all_failed, all_done, all_done_min_one_success, all_done_setup_success, "
+     "all_skipped, one_success, one_failed, one_done, none_failed, none_failed_min_one_success, "
+     "none_skipped, always, ALL_SUCCESS, ALL_FAILED, ALL_DONE, ALL_DONE_MIN_ONE_SUCCESS, "
+     "ALL_DONE_SETUP_SUCCESS, ALL_SKIPPED, ONE_SUCCESS, ONE_FAILED, ONE_DONE, NONE_FAILED, "
+     "NONE_FAILED_MIN_ONE_SUCCESS, NONE_SKIPPED, ALWAYS]}",
+   .yields_to_param = true},
+  {.name = "lifecycle",
+   .scope = key_scope::any_job,
+   .fits = is_step_lifecycle,
+   .help = "Makes the job a setup, or a teardown that also runs after failures",
+   .example = "teardown",
+   .schema = "{enum: [setup, teardown, required_teardown, SETUP, TEARDOWN, REQUIRED_TEARDOWN]}",
+   .yields_to_param = true},
+  {.name = "requires_success",
+   .scope = key_scope::any_job,
+   .fits = is_list_of_job_ids,
+   .help = "Upstream jobs that must have succeeded, whatever the trigger rule",
+   .example = "[extract]",
+   .schema = "{type: array, items: {type: string}}",
    .yields_to_param = true},
   {.name = "announce",
    .scope = key_scope::any_job,

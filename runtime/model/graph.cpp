@@ -1,3 +1,4 @@
+#include "runtime/model/rules/settings.hpp"
 #include "runtime/model/step_types/approval/approval.hpp"
 #include "runtime/model/validate.hpp"
 
@@ -227,6 +228,8 @@ flaw steps_flaw(const workflow& x, const limits& bounds) {
   if (auto found = unknown_successor(x.steps))
     return found;
   if (auto found = hook_flaw(x.steps, false))
+    return found;
+  if (auto found = rule_violation(x.steps))
     return found;
   if (auto found = secrets_flaw(x.steps); !found.empty())
     return found;

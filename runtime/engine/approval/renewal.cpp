@@ -229,11 +229,16 @@ private:
 
   /// A step that a restart names starts even if no transition selects it.
   status check_named_step(const approval_gate& gate) const {
-    if (named_ == compiled_workflow::npos || !gate.branches[named_]
-        || contains_approval(steps_[named_]))
+    if (named_ == compiled_workflow::npos)
       return unit{};
     const auto* before = earlier(named_);
-    const auto is_undecided = !earlier(gate.at) && gate.downstream[named_];
+    const auto* answer = earlier(gate.at);
+    const auto is_skipped_without_answer = gate.downstream[named_] && before && before->details
+                                           && before->details->propagates_skip
+                                           && !(answer && answer->status == step_status::succeeded);
+    if (!is_skipped_without_answer && (!gate.branches[named_] || contains_approval(steps_[named_])))
+      return unit{};
+    const auto is_undecided = !answer && gate.downstream[named_];
     if (!is_undecided && !(before && before->status == step_status::unsatisfied))
       return unit{};
     return with_reason(

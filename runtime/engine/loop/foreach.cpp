@@ -10,6 +10,7 @@
 #include "runtime/engine/messages/interval_algebra.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/param_rules.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/model/failure_limit.hpp"
 #include "runtime/model/ids.hpp"
@@ -105,6 +106,7 @@ status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target
   }
   loop.with_errors = std::move(before.with_errors);
   loop.with_errors.cut_above(loop.total);
+  loop.outcomes = std::move(before.outcomes);
   loop.target = target;
   loop.next = std::min(next_free(loop, 1) - 1, loop.total);
   loop.leaves = std::move(before.leaves);
@@ -303,6 +305,7 @@ void count_iterations(foreach_state& loop, const iterations_ended& report) {
   add_chunk_bits(loop.stopped, report.chunk, report.stopped & i->bits);
   add_chunk_bits(loop.timed_out, report.chunk, report.timed_out & i->bits);
   auto ended = i->bits & (report.succeeded | report.failed | report.stopped | report.timed_out);
+  record_outcomes(loop, report, ended);
   i->bits &= ~ended;
   for (auto bits = loop.again.empty() ? 0 : ended; bits != 0; bits &= bits - 1)
     loop.again.remove(report.chunk * chunk_size + std::countr_zero(bits) + 1);

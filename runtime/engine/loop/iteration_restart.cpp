@@ -10,6 +10,7 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/rules/restarts.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/run/version_change.hpp"
 #include "runtime/params/iterations.hpp"
@@ -266,7 +267,8 @@ restart_of_iteration(const loop_ptr& loop, std::int64_t iteration, std::int64_t 
     out.carried = steps_for_version(out.carried, from, to, replaced, restart);
   }
   if (out.policy != model::run_policy::restart_from_beginning)
-    out.start_steps = first_steps(out.carried, restart);
+    out.start_steps = restart_steps(loop->body->workflow, out.carried, restart,
+                                    loop->spec.versions == version_history::changed_now);
   if (retry != iteration_retry::none)
     widen_for_retry(out, retry, before.state.leaves);
   out.versions = before.run->spec.versions;

@@ -1,13 +1,26 @@
 #include "runtime/engine/loop/processor.hpp"
+#include "runtime/engine/messages/interval_algebra.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/run/changed_params.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/rules/evaluation.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/state.hpp"
 
 namespace tutti::engine {
+
+namespace {
+
+/// Of an iteration that has nothing left to run.
+outcome_set kept_outcomes(const run_context& run) {
+  return starts_with_rules(run) ? rule_evaluation{run, {}}.leaf_outcomes() & ~outcome_bit::pending
+                                : 0;
+}
+
+} // namespace
 
 status loop_processor::on(const run_iterations& x) {
   if (x.retry != iteration_retry::none)
@@ -140,6 +153,9 @@ status loop_processor::launch(const loop_ptr& loop, std::int64_t iteration,
     order.ended_as = model::run_status::failed;
     order.note = "The parameters of the restart cannot be used: " + ok.error().message;
   }
+  if (complete)
+    add_outcomes(mem_.state.unreported.outcomes, kept_outcomes({order.spec, loop->body, loop}),
+                 set_between(iteration, iteration));
   auto ended_as = order.ended_as;
   if (ended_as && !complete)
     mem_.state.unreported.values = order.spec.loop_values;

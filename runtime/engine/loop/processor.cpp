@@ -1,7 +1,9 @@
 #include "runtime/engine/loop/processor.hpp"
 
+#include "runtime/engine/messages/interval_algebra.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/asked_values.hpp"
 #include "runtime/engine/step/state.hpp"
 
@@ -56,6 +58,9 @@ status loop_processor::on(const run_ended& x) {
     report.cause_iteration = x.instance_id;
     report.cause = x.cause;
   }
+  if (x.outcomes != 0)
+    add_outcomes(mem_.state.unreported.outcomes, x.outcomes,
+                 set_between(x.instance_id, x.instance_id));
   if (x.with_errors)
     mem_.state.unreported.with_errors |= 1ULL << ((x.instance_id - 1) % chunk_size);
   return unit{};

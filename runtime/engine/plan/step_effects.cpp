@@ -4,6 +4,8 @@
 #include "runtime/engine/plan/reasons.hpp"
 #include "runtime/engine/run/progress.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/rules/evaluation.hpp"
+#include "runtime/model/rules/settings.hpp"
 
 #include <fmt/format.h>
 
@@ -29,21 +31,6 @@ struct successor_forecast {
   selection_forecast selected = selection_forecast::no;
 };
 
-std::vector<std::size_t> parents_first(const dag& graph) {
-  std::vector<std::size_t> order;
-  std::vector<std::size_t> waiting(graph.size());
-  for (std::size_t at = 0; at < graph.size(); ++at) {
-    waiting[at] = graph.parents[at].size();
-    if (waiting[at] == 0)
-      order.push_back(at);
-  }
-  for (std::size_t next = 0; next < order.size(); ++next)
-    for (const auto child : graph.children[order[next]])
-      if (--waiting[child] == 0)
-        order.push_back(child);
-  return order;
-}
-
 class effect_planner {
 public:
   effect_planner(const instance_memory& run, const std::vector<carried_step>& earlier,
@@ -59,6 +46,12 @@ public:
     const auto named = run.run->workflow->position(change.step_id);
     stops_all_ = change.stops_run || run.state.ending.has_value()
                  || (change.kills && has_mode(named, model::failure_mode::fail_immediately));
+    if (!run.uses_rules)
+      return;
+    auto briefs = current_briefs(run);
+    if (named != compiled_workflow::npos && run.state.launched)
+      briefs[named] = {.status = step_status::running};
+    rules_.emplace(*run.run, std::move(briefs));
   }
 
   result<std::vector<planned_step>> plan(const step_describer& describe) {
@@ -144,15 +137,17 @@ private:
   void plan_untouched(std::size_t at) {
     const auto before = planned_[at].status;
     if (before == step_status::unsatisfied)
-      set(at, step_effect::none, plan_reason::not_selected, "No transition selected it.");
+      set(at, step_effect::none, plan_reason::not_selected,
+          rules_ ? "It stays skipped." : "No transition selected it.");
     else if (is_complete(before))
       set(at, step_effect::keep, plan_reason::complete, "Its result is kept.");
     else
       set(at, step_effect::none, plan_reason::not_requested,
           fmt::format("The action does not name it, so it stays {}.", to_string(before)));
     const auto& progress = run_.steps[at];
-    forecasts_[at].blocks = progress.passed_through ? blocker_of(at).has_value()
-                                                    : progress.in_dag && !is_complete(before);
+    forecasts_[at].blocks = progress.passed_through
+                              ? blocker_of(at).has_value()
+                              : (progress.in_dag || rules_) && !is_complete(before);
   }
 
   std::optional<std::size_t> blocker_of(std::size_t at) const {
@@ -183,6 +178,8 @@ private:
       set(at, step_effect::none, plan_reason::run_stopped, "Its run is stopped before it starts.");
       return unit{};
     }
+    if (rules_ && plan_by_rules(at))
+      return unit{};
     if (blocker) {
       set(at, step_effect::none, plan_reason::upstream_incomplete,
           fmt::format("It needs step [{}], which stays incomplete.", steps_[*blocker].id));
@@ -194,11 +191,53 @@ private:
       return selected.error();
     forecast.selected = !selected || *selected ? selection_forecast::yes
                                                : selection_by_pending_parents(at);
+    if (rules_ && std::ranges::any_of(graph_.parents[at], [this](auto parent) {
+          return may_be_skipped(parent);
+        }))
+      forecast.selected = std::min(forecast.selected, selection_forecast::maybe);
     if (forecast.selected == selection_forecast::no)
       set(at, step_effect::none, plan_reason::not_selected, "No transition selects it.");
     else
       plan_start(at);
     return unit{};
+  }
+
+  bool may_be_skipped(std::size_t at) const {
+    return forecasts_[at].is_pending ? forecasts_[at].selected != selection_forecast::yes
+                                     : rules_->outcome_of(at) == outcome_bit::skipped;
+  }
+
+  /// False if the step is planned like one in a workflow without rules.
+  bool plan_by_rules(std::size_t at) {
+    const auto& verdict = rules_->verdict(at);
+    const auto rule = model::rule_of(steps_[at]);
+    const auto is_open = verdict.decision == rule_decision::wait;
+    const auto runs = verdict.decision == rule_decision::run;
+    if ((runs && verdict.needs_transition)
+        || (is_open && (!rule || (rule == model::trigger_rule::all_success && blocker_of(at)))))
+      return false;
+    auto& forecast = forecasts_[at];
+    forecast.blocks = verdict.decision == rule_decision::upstream_failed;
+    if (runs || is_open) {
+      forecast.selected = runs || runs_after_successes(at, *rule) ? selection_forecast::yes
+                                                                  : selection_forecast::maybe;
+      plan_start(at);
+    } else {
+      set(at, step_effect::none,
+          forecast.blocks ? plan_reason::upstream_incomplete : plan_reason::not_selected,
+          fmt::format("It does not run, because {}.", rules_->reason(at)));
+    }
+    return true;
+  }
+
+  /// Whether the step is certain to run if all planned steps succeed.
+  bool runs_after_successes(std::size_t at, model::trigger_rule rule) const {
+    const auto upstream = upstream_steps(graph_, at);
+    for (std::size_t other = 0; other < upstream.size(); ++other)
+      if (upstream[other]
+          && (forecasts_[other].blocks || may_be_skipped(other) || steps_[other].steps))
+        return false;
+    return apply_rule(rule, outcome_bit::succeeded) == rule_decision::run;
   }
 
   void plan_start(std::size_t at) {
@@ -242,6 +281,7 @@ private:
   const std::vector<model::step>& steps_;
   const dag& graph_;
   bool stops_all_ = false;
+  std::optional<rule_evaluation> rules_;
   std::vector<successor_forecast> forecasts_;
   std::vector<planned_step> planned_;
 };

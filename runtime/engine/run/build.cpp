@@ -12,6 +12,7 @@
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/restart_warnings.hpp"
+#include "runtime/engine/run/rules/restarts.hpp"
 #include "runtime/engine/run/scheduled_dates.hpp"
 #include "runtime/engine/run/signal_events.hpp"
 #include "runtime/engine/run/supplied_params.hpp"
@@ -409,7 +410,7 @@ result<run_spec> build_restart(const run_context& previous, const std::vector<ca
     const auto* config = request.restart ? &*request.restart : nullptr;
     spec.carried = request.version ? steps_for_version(view, old, definition, replaced, config)
                                    : view;
-    spec.start_steps = first_steps(spec.carried, config);
+    spec.start_steps = restart_steps(definition, spec.carried, config, request.version.has_value());
   }
   if (auto ok = check_params(spec, definition, &previous.params(), around); !ok)
     return ok.error();

@@ -1,5 +1,7 @@
 #include "runtime/engine/run/dag.hpp"
 
+#include "runtime/engine/run/rules/rule_graph.hpp"
+#include "runtime/model/rules/settings.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/facts.hpp"
 
@@ -229,7 +231,9 @@ result<workflow_ptr> compile(model::workflow definition) {
     return graph.error();
   auto asking_steps = std::any_of(definition.steps.begin(), definition.steps.end(),
                                   [](auto& x) { return asks(x); });
-  auto chain = is_chain(*graph);
+  auto chain = is_chain(*graph) && std::ranges::none_of(definition.steps, [](const auto& x) {
+                 return model::starts_early(x.trigger_rule);
+               });
   auto width = std::count_if(definition.steps.begin(), definition.steps.end(),
                              [](auto& x) { return x.type != model::step_type::noop; });
   if (chain && width > 1)
@@ -241,9 +245,27 @@ result<workflow_ptr> compile(model::workflow definition) {
   for (const auto& step : definition.steps)
     positions.emplace_back(std::hash<std::string_view>{}(step.id), positions.size());
   std::sort(positions.begin(), positions.end());
-  return std::make_shared<const compiled_workflow>(
+  auto compiled = std::make_shared<compiled_workflow>(
     compiled_workflow{std::move(definition), std::move(*graph), asking_steps, chain, width, hooks,
                       std::move(positions)});
+  if (has_rules(compiled->workflow))
+    compiled->rules = make_rule_graph(*compiled);
+  return workflow_ptr{std::move(compiled)};
+}
+
+std::vector<std::size_t> parents_first(const dag& graph) {
+  std::vector<std::size_t> order;
+  std::vector<std::size_t> waiting(graph.size());
+  for (std::size_t at = 0; at < graph.size(); ++at) {
+    waiting[at] = graph.parents[at].size();
+    if (waiting[at] == 0)
+      order.push_back(at);
+  }
+  for (std::size_t next = 0; next < order.size(); ++next)
+    for (const auto child : graph.children[order[next]])
+      if (--waiting[child] == 0)
+        order.push_back(child);
+  return order;
 }
 
 std::vector<bool> upstream_steps(const dag& graph, std::size_t at) {

@@ -27,6 +27,11 @@ result<dag> make_dag(const std::string& workflow_id, const std::vector<model::st
 /// The steps that must be complete before the step `at` starts, by position.
 std::vector<bool> upstream_steps(const dag& graph, std::size_t at);
 
+/// All positions, each after those of its parents.
+std::vector<std::size_t> parents_first(const dag& graph);
+
+struct rule_graph;
+
 /// A definition with its graph: made once per version and shared.
 struct compiled_workflow {
   model::workflow workflow;
@@ -40,6 +45,8 @@ struct compiled_workflow {
   bool has_hooks = false; ///< some step has `runs_on`
   /// The hash of the id and the position of each step, sorted.
   std::vector<std::pair<std::size_t, std::size_t>> positions{};
+  /// Null unless the workflow has `result_from`, or a step has a trigger rule or a lifecycle.
+  std::shared_ptr<const rule_graph> rules{};
 
   /// Position of a step; `npos` if there is none of that id.
   std::size_t position(std::string_view step_id) const;

@@ -3,6 +3,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/processor.hpp"
+#include "runtime/engine/run/rules/evaluation.hpp"
 #include "runtime/engine/step/child_run.hpp"
 
 #include <algorithm>
@@ -45,9 +46,16 @@ void run_processor::end_if_done() {
     end_run(mem_.state.verdict.value_or(own_result()));
 }
 
+bool run_processor::succeeds_by_leaves() const {
+  return mem_.run->workflow->workflow.result_from && (mem_.state.verdict || !mem_.state.ending)
+         && rule_evaluation{*mem_.run, current_briefs(mem_)}.succeeds_by_leaves();
+}
+
 /// FAILED before TIMED_OUT before STOPPED before SUCCEEDED. A restart that found all
 /// steps complete has succeeded; a run that has steps and could begin none has failed.
 run_status run_processor::own_result() const {
+  if (succeeds_by_leaves())
+    return run_status::succeeded;
   auto any = false;
   auto timed_out = false;
   auto stopped = false;
@@ -72,7 +80,7 @@ run_status run_processor::own_result() const {
 
 /// The result of the instance: that of this run, with the steps of earlier runs that it keeps.
 run_status run_processor::overall_result(run_status own) const {
-  if (model::is_fresh(mem_.run->policy()))
+  if (model::is_fresh(mem_.run->policy()) || succeeds_by_leaves())
     return own;
   std::vector<step_brief> briefs;
   std::vector<bool> in_dag;
@@ -110,6 +118,7 @@ void run_processor::end_run(run_status own) {
   // A request with a precondition may still be repeated.
   std::erase_if(state.again, [](const auto& again) { return again.request_id.empty(); });
   state.events.clear();
+  state.started_by_rules = {};
   if (state.timeout_due != 0)
     disarm(timer_kind::run_timeout, state.timeout_due);
   state.timeout_due = 0;
@@ -140,6 +149,8 @@ void run_processor::tell_parent() {
   news.hooks_failed = hooks_failed();
   if (spec.iteration) {
     news.cause = failure_for_parent();
+    if (mem_.uses_rules)
+      news.outcomes = rule_evaluation{*mem_.run, current_briefs(mem_)}.leaf_outcomes() & ~outcome_bit::pending;
     news.with_errors = news.status == run_status::succeeded && has_ignored_failure();
     if (news.with_errors || news.status != run_status::succeeded)
       name_failed_job(mem_, news);

@@ -125,6 +125,8 @@ void run_processor::start_hooks() {
 
 /// Names the step that failed first.
 run_processor::result_cause run_processor::cause_of(run_status overall) const {
+  if (overall == run_status::succeeded)
+    return {.step_id = {}, .message = {}, .sentence = std::string{to_string(overall)}};
   std::string step_id;
   std::string why;
   const step_progress* first = nullptr;

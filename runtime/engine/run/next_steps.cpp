@@ -1,5 +1,6 @@
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/run/progress.hpp"
+#include "runtime/engine/run/rules/evaluation.hpp"
 #include "runtime/model/wording/plain_messages.hpp"
 
 namespace tutti::engine {
@@ -7,10 +8,45 @@ namespace tutti::engine {
 using model::step_status;
 
 void run_processor::start_all_ready() {
-  for (std::size_t i = 0; i < mem_.steps.size() && !mem_.state.verdict; ++i)
+  if (mem_.uses_rules && !mem_.state.verdict)
+    start_by_rules();
+  for (std::size_t i = 0; i < mem_.steps.size() && !mem_.uses_rules && !mem_.state.verdict; ++i)
     if (mem_.steps[i].in_dag && mem_.steps[i].parents_left == 0 && !mem_.steps[i].dormant)
       start_ready(i);
   end_if_done();
+}
+
+void run_processor::start_by_rules() {
+  const rule_evaluation rules{*mem_.run, current_briefs(mem_)};
+  for (std::size_t at = 0; at < mem_.steps.size(); ++at) {
+    const auto& verdict = rules.verdict(at);
+    if (verdict.decision != rule_decision::run && verdict.decision != rule_decision::skip)
+      continue;
+    mem_.state.started_by_rules.add(static_cast<std::int64_t>(at) + 1);
+    changed_ = true;
+    if (verdict.decision == rule_decision::run && verdict.needs_transition) {
+      start_ready(at);
+      continue;
+    }
+    start_step request;
+    request.ending = mem_.state.ending;
+    request.satisfied = verdict.decision == rule_decision::run;
+    if (!request.satisfied)
+      request.skip = step_skip{.self = true, .reason = rules.reason(at)};
+    send_start(at, std::move(request));
+  }
+}
+
+status run_processor::on(const loop_progressed& progress) {
+  if (!mem_.run || over())
+    return unit{};
+  const auto at = mem_.run->workflow->position(progress.step_id);
+  if (at == compiled_workflow::npos || mem_.steps[at].ended
+      || is_to_begin_again(mem_, progress.step_id, progress.attempt))
+    return unit{};
+  mem_.steps[at].brief.details = outcome_details{.iterations = progress.iterations};
+  start_all_ready();
+  return unit{};
 }
 
 /// The rows from which this memory was made may know more than was acted on.
@@ -70,7 +106,8 @@ status run_processor::on(const step_ended& x) {
     return unit{};
   auto& step = mem_.steps[at];
   step.ended = true;
-  step.brief = {x.status, x.attempt, x.start_time, x.end_time};
+  step.brief = {x.status, x.attempt, x.start_time, x.end_time, x.details};
+  mem_.uses_rules = mem_.uses_rules || x.details;
   --mem_.running;
   if (definition_at(at).runs_on) {
     end_if_done();
@@ -89,11 +126,11 @@ status run_processor::on(const step_ended& x) {
   if (is_complete(x.status)) {
     release_children(mem_, at, x.conditions);
     for (auto child : mem_.run->workflow->dag.children[at])
-      if (mem_.steps[child].in_dag && mem_.steps[child].parents_left == 0)
+      if (!mem_.uses_rules && mem_.steps[child].in_dag && mem_.steps[child].parents_left == 0)
         start_ready(child);
   }
   // Steps behind one that is passed through may be ready, too.
-  if (mem_.run->version_changed())
+  if (mem_.run->version_changed() || mem_.uses_rules)
     start_all_ready();
   end_if_done();
   return unit{};
@@ -101,12 +138,16 @@ status run_processor::on(const step_ended& x) {
 
 void run_processor::remember_params(const step_ended& x) {
   // Only a complete step is final: any other may be restarted in this run, with other values.
-  if (is_complete(x.status)
+  // A step with a trigger rule can read the status of those too.
+  const auto has_rules = mem_.run->workflow->rules != nullptr;
+  if ((is_complete(x.status) || has_rules)
       && ((x.params && !x.params->empty()) || x.status == step_status::skipped
           || mem_.run->workflow->asks_of_steps)) {
     // Steps that were started hold the old list, so a new one is made.
     auto next = mem_.params ? std::make_shared<step_params>(*mem_.params)
                             : std::make_shared<step_params>();
+    if (has_rules)
+      std::erase_if(*next, [&](const auto& known) { return known.step_id == x.step_id; });
     next->push_back({x.step_id, x.params, x.status, x.end_time, x.attempt, x.step_uuid});
     mem_.params = std::move(next);
   }

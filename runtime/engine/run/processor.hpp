@@ -17,6 +17,7 @@ public:
   run_processor(instance_memory& memory, const surroundings& ctx);
 
   status on(const step_ended& x);
+  status on(const loop_progressed& progress);
   status on(const create_run& x);
   status on(const launch_run& x);
   status on(const terminate_run& x);
@@ -57,6 +58,7 @@ private:
 
   void act_on_loaded_steps();
   void start_all_ready();
+  void start_by_rules();
   void start_ready(std::size_t at);
   void send_start(std::size_t at, start_step&& request);
   void remember_params(const step_ended& x);
@@ -75,6 +77,7 @@ private:
   void end_run(model::run_status own);
   model::run_status own_result() const;
   model::run_status overall_result(model::run_status own) const;
+  bool succeeds_by_leaves() const;
   bool has_ignored_failure() const;
   void tell_parent();
   void tell_step();

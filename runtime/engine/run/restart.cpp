@@ -11,6 +11,7 @@
 #include "runtime/engine/run/progress.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/restart_warnings.hpp"
+#include "runtime/engine/run/rules/restarts.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/trial/single_step_run.hpp"
 #include "runtime/params/limits.hpp"
@@ -188,6 +189,11 @@ status run_processor::restart_step(const restart_instance& x) {
   if (auto ok = check_restart_in_progress(*mem_.run, {id, 0, *x.restart, x.run_params, x.caller});
       !ok)
     return refuse(ok.error());
+  if (const auto* later = started_downstream_step(mem_, at))
+    return refuse(with_reason(bad("Cannot restart step [" + id + "] now: the downstream step ["
+                                  + later->id
+                                  + "] has already started. Restart it after the run has finished."),
+                              error_reason::invalid_state));
   auto& progress = mem_.steps[at];
   if (!progress.started) {
     const auto is_ready = progress.dormant && progress.parents_left == 0 && mem_.state.launched;

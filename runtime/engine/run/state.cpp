@@ -1,4 +1,6 @@
 #include "runtime/engine/approval/asked_again.hpp"
+#include "runtime/engine/run/rules/evaluation.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/state.hpp"
 
 #include "runtime/base/invariant.hpp"
@@ -46,6 +48,7 @@ void set_up_steps(instance_memory& mem) {
                          ? steps_from(*mem.run->workflow, spec.start_steps)
                          : std::vector<bool>{};
   const auto& awaited = reached.empty() ? in_dag : reached;
+  mem.uses_rules = starts_with_rules(*mem.run);
   mem.steps.assign(graph.size(), {});
   for (std::size_t i = 0; i < graph.size(); ++i) {
     auto& step = mem.steps[i];
@@ -117,6 +120,9 @@ void take_progress(instance_memory& mem, std::size_t at, const step_state& state
                 state.state.end_time.value_or(0)};
   step.ended = is_terminal(status) && !is_retryable(status)
                && !is_to_begin_again(mem, mem.run->workflow->workflow.steps[at].id, state.attempt);
+  if (step.ended || !is_terminal(status))
+    step.brief.details = outcome_details_of(state, mem.run->workflow->rules != nullptr);
+  mem.uses_rules = mem.uses_rules || step.brief.details;
   if (!step.ended) {
     ++mem.running;
     return;
@@ -155,7 +161,8 @@ status read_progress(instance_memory& mem, const row_reader& reader) {
   if (!ok)
     return ok;
   for (std::size_t i = 0; i < steps.size(); ++i)
-    if ((latest[i].attempt != 0 || is_to_begin_again(mem, steps[i].id, 0))
+    if ((latest[i].attempt != 0 || is_to_begin_again(mem, steps[i].id, 0)
+         || mem.state.started_by_rules.contains(static_cast<std::int64_t>(i) + 1))
         && !is_copied_step(spec, steps[i].id))
       take_progress(mem, i, latest[i]);
   return unit{};

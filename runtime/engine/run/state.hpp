@@ -22,6 +22,7 @@ struct step_brief {
   std::int64_t attempt = 0;
   std::int64_t start_time = 0;
   std::int64_t end_time = 0;
+  std::optional<outcome_details> details{};
 
   bool operator==(const step_brief&) const = default;
 
@@ -30,7 +31,7 @@ struct step_brief {
     using model::field;
     return field_list(field(1, "status", &self::status), field(2, "attempt", &self::attempt),
                       field(3, "start_time", &self::start_time),
-                      field(4, "end_time", &self::end_time));
+                      field(4, "end_time", &self::end_time), field(760, "details", &self::details));
   }
 };
 
@@ -58,6 +59,9 @@ struct run_state {
   /// That have started hooks; until the run ends.
   std::vector<start_event_hooks> events{};
   std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
+  /// The positions, from 1, of the steps that a `rule_evaluation` has started; until the run ends.
+  /// A restarted step or iteration can undo the cause before such a step has a row.
+  interval_set started_by_rules{};
 
   bool operator==(const run_state&) const;
 
@@ -73,6 +77,7 @@ struct run_state {
                       field(10, "own_status", &self::own_status),
                       field(11, "ended_by", &self::ended_by), field(12, "again", &self::again),
                       field(591, "timeouts_extended_until", &self::timeouts_extended_until),
+                      field(760, "started_by_rules", &self::started_by_rules),
                       field(400, "events", &self::events), field(70, "verdict", &self::verdict));
   }
 };
@@ -107,6 +112,7 @@ struct instance_memory {
   std::shared_ptr<step_params> params; ///< of completed steps
   std::vector<std::uint64_t> waiters;  ///< clients that wait for the end
   bool from_rows = false;              ///< made from rows, and nothing was handled since
+  bool uses_rules = false;             ///< a `rule_evaluation` decides which steps start
 };
 
 /// Makes the memory of a run from its rows and those of its steps.

@@ -5,6 +5,7 @@
 #include "runtime/engine/run/changed_params.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/param_rules.hpp"
+#include "runtime/engine/run/rules/restarts.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/params/run_functions.hpp"
 
@@ -141,6 +142,8 @@ void leave_out_complete_steps(const run_context& run, std::vector<bool>& in_dag)
     return !earlier || !model::is_complete(earlier->status)
            || (asks_again(run.spec, id) && !(requested && *requested == id));
   });
+  const auto undecided = steps_to_decide_again(run);
+  named.insert(named.end(), undecided.begin(), undecided.end());
   const auto again = steps_from(*run.workflow, named);
   for (const auto& earlier : run.spec.carried)
     if (const auto at = run.workflow->position(earlier.step_id);

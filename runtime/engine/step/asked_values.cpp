@@ -29,7 +29,8 @@ bool is_flawless(const run_state& run) {
   return run.status == model::run_status::succeeded
          && std::none_of(run.steps.begin(), run.steps.end(), [](const auto& x) {
               return x.status == model::step_status::completed_with_error
-                     || x.status == model::step_status::skipped;
+                     || x.status == model::step_status::skipped
+                     || (x.details && x.details->propagates_skip);
             });
 }
 
@@ -68,7 +69,7 @@ result<bool> step_is_gap(entity_id step, const latest_run& latest, const row_rea
     return attempt.error();
   const auto ended_as = attempt->state.status;
   return ended_as != model::step_status::succeeded
-         && !(latest.flawless && ended_as == model::step_status::unsatisfied);
+         && !(latest.flawless && ended_as == model::step_status::unsatisfied && !attempt->skip);
 }
 
 /// A loop param, or `loop_index`, as a step of an iteration saw it. `loops` is a cache by run.

@@ -1,3 +1,4 @@
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/approval/nested.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/step/key_reports.hpp"
@@ -22,6 +23,7 @@ void step_processor::on(const start_step& x) {
     return;
   }
   mem_.state.satisfied = x.satisfied;
+  mem_.state.skip = x.skip;
   mem_.state.attempt = 1;
   mem_.state.retry = x.hook_params.empty() ? initial_retry() : initial_hook_retry();
   mem_.state.hook_params = x.hook_params;
@@ -62,9 +64,18 @@ void step_processor::begin_attempt() {
   move(step_status::created);
   if (mem_.state.again && mem_.state.again->attempt == mem_.state.attempt)
     note(model::log_level::info, restart_note(mem_.state.again->caller));
+  const auto& skip = mem_.state.skip;
+  // The steps after the loop or subworkflow would take its success for an approval.
+  if (skip && contains_approval(mem_.definition()) && (mem_.run->loop || mem_.run->spec.is_child)) {
+    mem_.state.ignore_failure_mode = mem_.state.satisfied = true;
+    return fail_at_once("An approval in a loop or subworkflow cannot be skipped, but " + skip->reason
+                          + ". Restart the step to ask, or give it a condition with `if`",
+                        failure_reason::invalid_step);
+  }
   if (!mem_.state.satisfied) {
     note(model::log_level::info,
-         "Step condition is unsatisfied because no predecessors can reach it.");
+         skip ? "The step is skipped because " + skip->reason + "."
+              : "Step condition is unsatisfied because no predecessors can reach it.");
     end(step_status::unsatisfied);
     return;
   }

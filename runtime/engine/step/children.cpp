@@ -5,6 +5,7 @@
 #include "runtime/engine/loop/retry_queue.hpp"
 #include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/loop/while.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/precondition.hpp"
@@ -109,6 +110,8 @@ void step_processor::on_foreach_iterations(const iterations_ended& x) {
   auto& loop = *mem_.state.loop;
   auto failed_before = failure_limit_reached(loop);
   auto too_many_before = too_many_leaves();
+  const auto is_watched = has_early_successor(mem_);
+  const auto outcomes_before = is_watched ? iteration_outcomes(loop) : 0;
   if (x.first_dropped != 0)
     subtract_dropped(mem_, x, ctx_, out_);
   else
@@ -127,8 +130,12 @@ void step_processor::on_foreach_iterations(const iterations_ended& x) {
     terminate_loop(mem_, {stop_kind::kill, "maestro", true, "An iteration has failed."}, out_);
   }
   launch_iterations(mem_, ctx_, out_);
-  if (!loop_is_over(mem_))
+  if (!loop_is_over(mem_)) {
+    if (is_watched && iteration_outcomes(loop) != outcomes_before)
+      send(run_of(mem_.id),
+           loop_progressed{mem_.id.step_id, mem_.state.attempt, iteration_outcomes(loop)});
     return;
+  }
   if (mem_.state.ending)
     end_as_asked();
   else

@@ -8,6 +8,7 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/param_receivers.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/rules/restarts.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/params/defaults.hpp"
 
@@ -199,6 +200,9 @@ result<std::string> reason_to_start_over(const step_memory& mem, const earlier_a
       && names_step(*mem.run, mem.state.again, mem.id.step_id))
     return std::string{"The step runs from the beginning, because it had succeeded and the restart "
                        "names it."};
+  if (const auto* repeated = repeated_upstream_step(*mem.run, mem.position(), before.run_id);
+      repeated != nullptr && !targets_runs_below(mem))
+    return "The step runs from the beginning, because step [" + repeated->id + "] has run again.";
   const auto old = load_attempt_params(mem.id, before, reader);
   if (!old)
     return old.error();

@@ -21,7 +21,7 @@ bool is_legal_step(step_status from, step_status to) {
     case created:
       return from == not_created;
     case unsatisfied:
-      return from == created;
+      return from == created || from == running;
     case initialized:
       return from == created;
     case waiting_for_signals:

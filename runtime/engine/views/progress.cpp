@@ -1,3 +1,5 @@
+#include "runtime/base/wait_reasons.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
@@ -59,6 +61,10 @@ json::object step_json(const model::step& definition, const step_state& attempt)
   if (status == step_status::completed_with_error || model::is_retryable(status)
       || (model::is_terminal(status) && !model::is_complete(status)))
     add_code(out, failure_code(attempt));
+  if (attempt.skip && status == step_status::unsatisfied) {
+    out["message"] = text(last_message(attempt.timeline));
+    add_code(out, wait_reason::skipped);
+  }
   if (attempt.loop)
     out["foreach"] = loop_json(*attempt.loop);
   if (attempt.repeat)
@@ -85,6 +91,8 @@ const carried_step* carried(const run_view& view, std::size_t at) {
 json::object carried_json(const model::step& definition, const carried_step& x) {
   json::object out{{"step_id", text(definition.id)}, {"type", text(to_string(definition.type))}};
   out["status"] = text(to_string(x.status));
+  if (x.details && x.details->propagates_skip)
+    add_code(out, wait_reason::skipped);
   put_time(out, "start_time", x.start_time);
   put_time(out, "end_time", x.end_time);
   return out;
@@ -108,11 +116,16 @@ json_result progress(const shard_reader& from, const run_name& name, time_ms now
   put_time(out, "end_time", view->state.end_time);
   out["now"] = now;
   json::array steps;
-  for (std::size_t i = 0; i < attempts->size(); ++i)
+  const auto rules = evaluate_attempts(*view->run, *attempts);
+  for (std::size_t i = 0; i < attempts->size(); ++i) {
     if (auto* old = carried(*view, i))
       steps.push_back(carried_json(view->steps()[i], *old));
     else if (!view->steps()[i].runs_on || (*attempts)[i].attempt != 0)
       steps.push_back(step_json(view->steps()[i], (*attempts)[i]));
+    if (rules && !view->steps()[i].runs_on && rules->outcome_of(i) == outcome_bit::upstream_failed
+        && steps.back().at("status") == "NOT_CREATED")
+      add_code(steps.back().as_object(), wait_reason::upstream_failed);
+  }
   out["steps"] = std::move(steps);
   return json::value(std::move(out));
 }

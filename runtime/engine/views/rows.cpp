@@ -3,6 +3,7 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/engine/loop/foreach.hpp"
+#include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/views/run_pages.hpp"
 #include "runtime/model/json.hpp"
@@ -186,7 +187,8 @@ result<step_state> read_attempt(const shard_reader& from, const entity_id& step,
 
 step_brief brief_of(const step_state& attempt) {
   auto& state = attempt.state;
-  return {state.status, attempt.attempt, state.start_time.value_or(0), state.end_time.value_or(0)};
+  return {state.status, attempt.attempt, state.start_time.value_or(0), state.end_time.value_or(0),
+          outcome_details_of(attempt, false)};
 }
 
 run_name run_of_iteration(const foreach_state& loop, std::int64_t number) {

@@ -94,7 +94,7 @@ bool is_telling(const run_view& view, std::size_t at, const step_state& attempt)
     return true;
   auto succeeded = view.state.status == model::run_status::succeeded;
   if (attempt.attempt == 0)
-    return view.state.launched && !succeeded;
+    return view.state.launched && (!succeeded || view.run->workflow->rules);
   return !model::is_complete(attempt.state.status);
 }
 
@@ -176,7 +176,7 @@ result<reason> main_reason(const shard_reader& from, const run_view& view,
                   .step_id = {},
                   .message = failure_message(view.state.timeline),
                   .code = final_code(view.state.status)};
-  if (over && weight <= 1)
+  if (over && (weight <= 1 || view.state.status == model::run_status::succeeded))
     return ended_run(view, attempts);
   if (weight == 0)
     return reason{

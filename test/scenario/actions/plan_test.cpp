@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <random>
+#include <set>
 
 // Plans and preconditions. The reference for a plan is what its action then does.
 
@@ -450,8 +451,9 @@ namespace {
 /// Random workflows with branches, a loop and a subworkflow, and random actions on them.
 class plan_generator {
 public:
-  plan_generator(world& w, std::uint64_t seed)
+  plan_generator(world& w, std::uint64_t seed, bool with_rules)
     : w_(w),
+      with_rules_(with_rules),
       name_("wf" + std::to_string(seed)),
       random_(seed) {}
 
@@ -482,9 +484,16 @@ private:
   std::string transitions(int from) {
     std::string out;
     for (auto to = from + 1; to < step_count_; ++to)
-      if (dice(3) == 0)
-        out += fmt::format("\"{}s{}\", ", dice(4) == 0 ? "IF p == 'a' THEN " : "", to);
-    return out.empty() ? "" : "transition: [" + out + "]";
+      if (dice(with_rules_ ? 2 : 3) == 0) {
+        out += fmt::format("\"{}s{}\", ", dice(4) == 0 && !with_rules_ ? "IF p == 'a' THEN " : "",
+                           to);
+        has_parent_.insert(to);
+      }
+    std::string rule;
+    if (has_parent_.erase(from) > 0 && with_rules_ && dice(3) != 0)
+      rule = fmt::format("trigger_rule: {}, ",
+                         to_string(static_cast<model::trigger_rule>(dice(13))));
+    return out.empty() ? rule : rule + "transition: [" + out + "]";
   }
 
   void push() {
@@ -584,6 +593,8 @@ private:
   }
 
   world& w_;
+  bool with_rules_;
+  std::set<int> has_parent_;
   std::string name_;
   std::mt19937_64 random_;
   int step_count_ = 3 + dice(4);
@@ -597,11 +608,11 @@ private:
 TEST_CASE("what random actions run is exactly their plan") {
   world w;
   const auto* more = std::getenv("TUTTI_PLAN_SEEDS"); // NOLINT(concurrency-mt-unsafe)
-  const auto seeds = more ? std::stoull(more) : 40;
+  const auto seeds = more ? std::stoull(more) : 60;
   auto compared = 0ULL;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     INFO("seed " << seed);
-    compared += static_cast<unsigned>(plan_generator{w, seed}.run());
+    compared += static_cast<unsigned>(plan_generator{w, seed, seed % 3 == 0}.run());
   }
   // Refusing everything must not pass.
   CHECK(compared > seeds * 3);

@@ -143,7 +143,9 @@ private:
                  && (has_any(gate.downstream) || level_.guards_outer_steps)
                ? fmt::format("the steps after step [{}] run again", id_of(gate.at))
                : std::string{};
-    if ((gate.branches[named_] && status_of(named_) == step_status::unsatisfied)
+    const auto is_passed_by = gate.downstream[named_]
+                              && status_of(gate.at) == step_status::unsatisfied;
+    if (((gate.branches[named_] || is_passed_by) && status_of(named_) == step_status::unsatisfied)
         || (gate.downstream[named_] && !model::is_complete(status_of(gate.at))))
       return fmt::format("step [{}] would start whatever precedes it", id);
     if (!gate.covered[named_] || !was_executed(gate.at))

@@ -158,6 +158,9 @@ void reduce_to_step(model::workflow& definition, const step_inputs& inputs) {
   for (auto& step : definition.steps) {
     step.transition = {};
     step.run_if.reset();
+    step.trigger_rule.reset();
+    step.lifecycle.reset();
+    step.requires_success.reset();
     step.failure_mode.reset();
     if (step.id != inputs.step_id)
       step.transition.successors.set(inputs.step_id, "true");
