@@ -91,6 +91,10 @@ bool gives(const grant& held, const right& wanted, const workflow_facts& facts) 
              || (wanted.on != resource::secret && wanted.on != resource::step_type
                  && wanted.on != resource::connection);
     case resource::project:
+      // With `run` on a secret, anyone could print it from a workflow of their own.
+      if (held.level == role::run && wanted.level == role::run
+          && (wanted.on == resource::secret || wanted.on == resource::connection))
+        return false;
       return project_scope_covers(name, wanted, facts.owner);
     case resource::name_space:
       return (wanted.on == resource::name_space || wanted.on == resource::workflow

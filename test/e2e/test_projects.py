@@ -69,7 +69,7 @@ def test_a_project_has_no_secret_outside_its_prefix(node, team, editor, secret):
 
 
 @pytest.mark.parametrize(("held", "wanted", "role"), [
-    ("edit project:P", "workflow:P.a", "edit"), ("run project:P", "connection:P/db", "run"), ("view project:P", "signal:P.a", "view"),
+    ("edit project:P", "workflow:P.a", "edit"), ("run project:P", "connection:P/db", "view"), ("view project:P", "signal:P.a", "view"),
     ("edit project:P", "secret:env--P--dev.db", "edit"), ("edit project:P", "project:P@dev", "edit"),
     ("admin project:P", "workflow:Px.a", "none"), ("admin project:P", "secret:P*", "none"), ("admin project:P", "step-type:P.a", "none"),
     ("edit project:P@pr-*", "project:P@pr-1", "edit"), ("edit project:P@pr-*", "project:P@staging", "none"),
