@@ -54,6 +54,7 @@ nav:
           - guide/jupyter.md
           - guide/workflows.md
           - guide/trials.md
+          - guide/environments.md
           - guide/schedules.md
           - guide/pipelines.md
           - guide/passing-data.md
@@ -68,6 +69,7 @@ nav:
           - guide/rollups.md
           - guide/lineage.md
           - guide/secrets.md
+          - guide/cloud-identity.md
           - guide/connections.md
           - guide/sql.md
           - guide/spark.md
@@ -110,6 +112,7 @@ nav:
           - operate/security.md
           - operate/login.md
           - operate/roles.md
+          - operate/projects.md
           - operate/isolation.md
   - Reference:
       - reference/cli.md
