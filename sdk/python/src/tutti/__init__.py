@@ -23,10 +23,12 @@ _EXPORTS = {
     "ProbeResult": "client.responses",
     "PushPlan": "client.plans",
     "Reason": "client.responses",
+    "Reschedule": "_api.endings",
     "Run": "client.sync_client",
     "RunFailed": "errors",
     "RunStatus": "client.responses",
     "SignalEvent": "_api.signal_event",
+    "Skip": "_api.endings",
     "Source": "_api.source",
     "SourceCheck": "_api.source",
     "SourceEvent": "_api.source",
@@ -79,6 +81,8 @@ if TYPE_CHECKING:
     from tutti._api.control import repeat as repeat
     from tutti._api.control import run_date as run_date
     from tutti._api.control import run_time as run_time
+    from tutti._api.endings import Reschedule as Reschedule
+    from tutti._api.endings import Skip as Skip
     from tutti._api.events import events as events
     from tutti._api.job import Job as Job
     from tutti._api.options import StepOptions as StepOptions

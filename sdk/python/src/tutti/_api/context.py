@@ -34,6 +34,25 @@ class Context:
         self.fence = 0
         self.attachments: dict[str, bytes] = {}
         self._external_id = ""
+        self._call: tuple[int, Any] = (1, None)
+        self._skipped_steps: list[str] = []
+
+    @property
+    def call(self) -> int:
+        """The number of this call, from 1. It rises with each `tutti.Reschedule`."""
+        return (direct_call.get() or self._call)[0]
+
+    @property
+    def state(self) -> Any:
+        """The `state` that the previous call has passed to `tutti.Reschedule`, or None."""
+        return (direct_call.get() or self._call)[1]
+
+    def skip_downstream(self, *step_ids: str) -> None:
+        """Skips the steps with these IDs if this call succeeds. In a plain call of a workflow, they still run."""
+        self._skipped_steps += step_ids
+
+    def mask(self, value: str) -> None:
+        """Masks `value` like a secret of the step, from now until this call ends. Raises TuttiError in a worker."""
 
     @property
     def stopping(self) -> bool:
@@ -105,6 +124,8 @@ def _file_name(title: str) -> str:
 # A worker sets the context of each job. A step's process has one context, which its threads see too.
 job_context: ContextVar[Context | None] = ContextVar("tutti_context", default=None)
 _process_context = Context()
+# The number and the state of a call that no server has made.
+direct_call: ContextVar[tuple[int, Any] | None] = ContextVar("tutti_direct_call", default=None)
 
 
 def set_process_context(context: Context) -> None:

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import copy
 import sys
+import time
 from collections.abc import Callable, Coroutine
 from contextvars import ContextVar
 from types import FrameType
 from typing import Any
 
 from tutti._api.active import running_traces
+from tutti._api.context import direct_call
+from tutti._api.endings import Reschedule
 from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._values.codec import Codec
 from tutti._values.conversion import as_annotated
@@ -97,9 +100,23 @@ def call_workflow(function: Callable[..., Any], args: tuple[Any, ...], kwargs: d
         return result
 
 
+def _call_until_done(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+    number, state = 1, None
+    while True:
+        token = direct_call.set((number, state))
+        try:
+            return _call(function, args, kwargs, is_workflow=False)
+        except Reschedule as request:
+            outcome = request.outcome
+        finally:
+            direct_call.reset(token)
+        number, state = number + 1, outcome["state"]
+        time.sleep(outcome["after"] if "after" in outcome else max(outcome["at"] / 1000 - time.time(), 0))
+
+
 def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
     """The result is encoded and decoded, so that a test sees what the next step would."""
-    result = _call(function, args, kwargs, is_workflow=False)
+    result = _call_until_done(function, args, kwargs)
     schema = result_schema(function)
     try:
         outputs = to_outputs(result, schema, _codec, inline=False)

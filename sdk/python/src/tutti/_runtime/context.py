@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import os
 import time
 from typing import TYPE_CHECKING, Any
 
 from tutti._api.context import Context
+from tutti._values.secrets import secrets_of_step
 
 if TYPE_CHECKING:
     from tutti._api.signal_event import SignalEvent
@@ -30,6 +32,14 @@ class StepContext(Context):
         self.uuid = os.environ.get("TUTTI_STEP_UUID", "")
         self.params = params
         self._external_id = os.environ.get("TUTTI_EXTERNAL_ID", "")
+        self.masked_values = secrets_of_step()
+        if call := os.environ.get("TUTTI_CALL"):
+            self._call = (int(call), json.loads(os.environb.get(b"TUTTI_CALL_STATE", b"null")))
+
+    def mask(self, value: str) -> None:
+        self.masked_values.add(value.encode())
+        with open(os.environ["TUTTI_MASK_FILE"], "a", encoding="utf-8") as file:
+            file.write(json.dumps(value) + "\n")
 
     def _attach(self, name: str, content: bytes) -> None:
         with open(os.path.join(os.environ["TUTTI_ATTACHMENTS"], name), "wb") as file:

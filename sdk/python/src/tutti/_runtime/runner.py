@@ -13,6 +13,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from tutti._api.context import set_process_context
+from tutti._api.endings import Ending
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, work_entries
 from tutti._runtime.plan import Evaluator, identity, is_input
@@ -23,7 +24,6 @@ from tutti._values.exact import EXACT
 from tutti._values.names import resolve
 from tutti._values.params import Param, to_outputs
 from tutti._values.schema import Schema
-from tutti._values.secrets import secrets_of_step
 from tutti.errors import EncodingError, TuttiError
 
 # Written by tutti._project.bundle: the directories of the bundle that hold importable modules.
@@ -45,8 +45,8 @@ def rehearse() -> None:
     """Runs the common code of a step without effects, in a warm parent after its imports."""
     package, server = sys.modules["tutti"], StepServer(for_results=True)
     package.workflow(identity)
-    StepContext({CONTEXT_PARAM: "step/1/0/0"})
-    codec = Codec(server, trust=True, for_steps=True, secrets=secrets_of_step())
+    context = StepContext({CONTEXT_PARAM: "step/1/0/0"})
+    codec = Codec(server, trust=True, for_steps=True, secrets=context.masked_values)
     plan = json.loads('{"args": {"value": ["input", "value", "int", "trusted"]}, "returns": "int"}')
     with unwinding_on_sigterm():
         function = package.step(_load("tutti._runtime.plan:identity")).function
@@ -179,8 +179,8 @@ def _print_warnings(codec: Codec, plan: dict[str, Any], params: dict[str, Any], 
             print(f"warning: {warning}", file=sys.stderr)
 
 
-def _write_outputs(outputs: dict[str, Param]) -> None:
-    text = _OUTPUT_ENCODER.encode({"params": outputs})
+def _write_outputs(outputs: dict[str, Param], outcome: dict[str, Any] | None = None) -> None:
+    text = _OUTPUT_ENCODER.encode({"params": outputs, "tutti_outcome": outcome} if outcome else {"params": outputs})
     if len(text) > _OUTPUT_CHARS_MAX:
         raise EncodingError(f"the result has {len(text)} characters, but the limit is {_OUTPUT_CHARS_MAX} if a loop, a condition or another "
                             "step type reads it. Return less, such as IDs or batches of items to loop over")
@@ -197,16 +197,19 @@ def main(params: dict[str, Any]) -> None:
     if settings.get("reuse") and not is_reused:
         print("warning: reuse has no effect, because the step has started in a new interpreter instead of a warm one", file=sys.stderr)
     _extend_import_path()
-    set_process_context(StepContext(params))
+    set_process_context(context := StepContext(params))
     show_log_records()
     inputs, server, entries = settings.get("args") or {}, StepServer(for_results=True), work_entries()
     # Without a plan, the readers of the result can be steps of any type.
     codec = Codec(server, trust=bool(plan), for_steps=bool(plan) and not plan.get("as_text"), joins=not plan.get("whole_blobs"),
-                  secrets=secrets_of_step())
+                  secrets=context.masked_values)
     try:
         with unwinding_on_sigterm():
             function = _load(plan.get("function", settings["function"]))
             outputs = _run_planned(function, plan, inputs, server, codec) if plan else _run_declared(function, inputs, codec)
+        outcome = {"skip_downstream": context._skipped_steps} if context._skipped_steps else None
+    except Ending as ending:
+        outputs, outcome = {}, ending.outcome
     except FileNotFoundError as error:
         _explain_missing_file(error)
         raise
@@ -214,7 +217,7 @@ def main(params: dict[str, Any]) -> None:
         _explain_missing_module(error)
         raise
     _print_warnings(codec, plan, params, entries)
-    if outputs:
-        _write_outputs(outputs)
+    if outputs or outcome:
+        _write_outputs(outputs, outcome)
     if is_reused:
         server.close()

@@ -39,6 +39,10 @@ class Secrets:
         self._values = list(values)
         self._patterns: set[bytes] | None = None
 
+    def add(self, value: bytes) -> None:
+        self._values.append(value)
+        self._patterns = None
+
     def occur_in(self, data: bytes | mmap.mmap) -> bool:
         if self._patterns is None:
             self._patterns = {pattern for value in self._values for pattern in _spellings(value)}

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 import traceback
 from collections.abc import Callable, Coroutine
 from typing import Any, Protocol
 
 from tutti._api.context import Context, job_context
+from tutti._api.endings import Ending
 from tutti._api.signal_event import SignalEvent
 from tutti._http.blobs import ServerStore
 from tutti._http.connection import Connection
@@ -40,7 +42,8 @@ class JobContext(Context):
         self.instance_id = job["defining_instance_id"]
         self.step_id = job["step_id"]
         self.attempt = job["step_attempt_id"]
-        self.params = job["params"]
+        self.params = params = dict(job["params"])
+        self._call = (params.pop("tutti_call", 1), json.loads(params.pop("tutti_call_state", "null")))
         self.uuid = f"{job['job']}/{self.attempt}"
         self.secrets = job.get("secrets", {})
         self.fence = job["fence"]
@@ -63,6 +66,9 @@ class JobContext(Context):
         if not 0 <= fraction <= 1:
             raise ValueError(f"progress must be between 0 and 1, found {fraction}")
         self._channel.update({"progress": float(fraction), **({"message": message} if message else {})})
+
+    def mask(self, value: str) -> None:
+        raise TuttiError("a worker cannot mask further values; only the secrets of its step are masked")
 
     def _store_external_id(self, value: str) -> None:
         self._channel.update({"external_id": value})
@@ -97,7 +103,7 @@ def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Setting
     codec = Codec(store, for_steps=False, secrets=Secrets(value.encode(errors="replace") for value in secrets))
     token = job_context.set(context)
     try:
-        result = function(**decode_arguments(function, job["params"], codec, strict=False))
+        result = function(**decode_arguments(function, context.params, codec, strict=False))
         if isinstance(result, Coroutine):
             result = run_coroutine(result)
         if context.stopping:
@@ -107,7 +113,12 @@ def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Setting
             context.log(f"warning: in the result, {loss}")
         # An output would have to take the type of a parameter with its name.
         values = {name: param["value"] for name, param in outputs.items() if name == "value" or name not in job["params"]}
+        values.pop("tutti_outcome", None)  # A field of the result is data.
+        if context._skipped_steps:
+            values["tutti_outcome"] = {"skip_downstream": context._skipped_steps}
         return {"status": "succeeded", "outputs": values}
+    except Ending as ending:
+        return {"status": "released"} if context.stopping else {"status": "succeeded", "outputs": {"tutti_outcome": ending.outcome}}
     except BaseException as error:
         return {"status": "released"} if context.stopping else _failure(error, context)
     finally:

@@ -47,6 +47,11 @@ public final class Job {
     return Optional.of(Json.string(fields, "external_id")).filter(id -> !id.isEmpty());
   }
 
+  /** The state that the previous call has passed to {@link Outcome.Reschedule}. */
+  public <R extends Record> Optional<R> state(Class<R> type) {
+    return Optional.ofNullable(Json.GSON.fromJson(Json.string(params(), "tutti_call_state"), type));
+  }
+
   /** Stores the ID of work in another system, so that a retry can attach to it. */
   public void reportExternalId(String id) {
     report(Json.object("external_id", id));

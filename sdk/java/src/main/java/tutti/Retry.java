@@ -16,6 +16,11 @@ public final class Retry {
     return new Retry(Json.object("errors", limit));
   }
 
+  /** A policy with this number of retries for all kinds of failure together. */
+  public static Retry total(int limit) {
+    return new Retry(Json.object("total", limit));
+  }
+
   /** Sets the number of retries after a platform failure, such as the loss of a node. The default is 10. */
   public Retry platform(int limit) {
     return with("platform", limit);

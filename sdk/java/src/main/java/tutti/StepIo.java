@@ -4,6 +4,7 @@ import com.google.gson.JsonParser;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 
 /** The parameters and outputs of a program that runs as a {@link Scope#jar} step. */
 public final class StepIo {
@@ -14,9 +15,14 @@ public final class StepIo {
     return Json.toRecord(JsonParser.parseString(Files.readString(file("TUTTI_PARAMS"))).getAsJsonObject(), type);
   }
 
-  /** Reports the components of a record as the step's outputs. */
+  /** Reports the components of a record as the step's outputs, or an {@link Outcome}. */
   public static void outputs(Record outputs) throws IOException {
-    Files.writeString(file("TUTTI_OUTPUT"), Json.GSON.toJson(outputs));
+    Files.writeString(file("TUTTI_OUTPUT"), Json.GSON.toJson(Outcome.toOutputs(outputs)));
+  }
+
+  /** The state that the previous call has passed to {@link Outcome.Reschedule}. */
+  public static <R extends Record> Optional<R> state(Class<R> type) {
+    return Optional.ofNullable(Json.GSON.fromJson(System.getenv("TUTTI_CALL_STATE"), type));
   }
 
   private static Path file(String variable) {

@@ -217,7 +217,7 @@ public final class Worker implements AutoCloseable {
   private static JsonObject success(Record outputs) {
     JsonObject result;
     try {
-      result = Json.object("status", "succeeded", "outputs", outputs);
+      result = Json.object("status", "succeeded", "outputs", outputs == null ? null : Outcome.toOutputs(outputs));
     } catch (JsonParseException | IllegalArgumentException error) {
       throw new NonRetryableException("the outputs cannot be written as JSON: " + error.getMessage(), error);
     }
@@ -230,7 +230,7 @@ public final class Worker implements AutoCloseable {
   /** The code of a step. An exception fails the attempt, and the step's retry policy applies. */
   @FunctionalInterface
   public interface Handler<I> {
-    /** Returns the outputs, or null if there are none. */
+    /** Returns the outputs, an {@link Outcome}, or null if there are none. */
     Record handle(I input, Job job) throws Exception;
   }
 

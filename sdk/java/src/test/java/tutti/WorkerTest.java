@@ -66,6 +66,24 @@ class WorkerTest {
     }
   }
 
+  @Test
+  void rescheduledJobReceivesItsStateAndSkipsAStep() {
+    var workflow = Workflow.named("sensor");
+    Task work = define(workflow);
+    var words = work.output("words", Type.STRINGS);
+    workflow.worker("unwanted", "nobody").after(work);
+    workflow.worker("behind", "nobody").after(workflow.worker("optional", "sensor").param("number", Value.of(0)));
+    try (Worker worker = TestNode.CLIENT.worker("sensor", Request.class, (request, job) -> {
+      if (request.number() == 0) {
+        return new Outcome.Skip("nothing to do");
+      }
+      return job.state(Response.class).<Record>map(state -> new Outcome.SkipDownstream(List.of("unwanted"), state))
+          .orElse(new Outcome.Reschedule(Duration.ZERO, new Response(0, List.of("$a")), "not yet"));
+    }).start()) {
+      assertEquals(List.of("$a"), TestNode.run(workflow).get(words));
+    }
+  }
+
   record Shipment(LocalDate day, Optional<String> note, Optional<Long> count) {}
 
   @Test
