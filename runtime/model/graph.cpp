@@ -24,9 +24,9 @@ bool is_loop(const step& x) {
 }
 
 std::size_t count(const std::vector<step>& steps) {
-  auto n = steps.size();
+  std::size_t n = 0;
   for (const auto& x : steps)
-    n += count(body_of(x));
+    n += (x.runs_on ? 0 : 1) + count(body_of(x));
   return n;
 }
 

@@ -29,7 +29,8 @@ json::object state_entry_json(std::string_view key, const state_entry& entry) {
   json::object out{{"key", text(key)},
                    {"version", entry.version},
                    {"modify_time", entry.modify_time}};
-  out["value"] = model::parse_text(entry.value_json).value_or(json::value{});
+  if (auto value = model::parse_text(entry.value_json))
+    out["value"] = std::move(*value);
   if (entry.expire_time != 0)
     out["expire_time"] = entry.expire_time;
   return out;
