@@ -7,8 +7,10 @@
 #include "actors/executors/scheduler/process_language.hpp"
 #include "config/options/node_options.hpp"
 #include "runtime/base/error_reasons.hpp"
+#include "runtime/dsl/documents/document.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/dsl/json_forms/expansion.hpp"
+#include "runtime/dsl/projects/project_file.hpp"
 #include "runtime/dsl/script_files.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -73,9 +75,10 @@ result<std::string> read_script(const std::filesystem::path& name) {
   return text;
 }
 
-/// Packs a directory, which is relative to the file. @returns the digest
-result<std::string> add_bundle(definition_file& file, const std::string& directory) {
-  auto packed = files::pack_bundle(std::filesystem::path{file.name}.parent_path() / directory);
+/// @param directory the path as the definition has it
+result<code_bundle> pack_code_bundle(const std::filesystem::path& path,
+                                     const std::string& directory) {
+  auto packed = files::pack_bundle(path);
   if (!packed)
     return packed.error();
   auto summary = "bundle " + directory + ": "
@@ -93,8 +96,23 @@ result<std::string> add_bundle(definition_file& file, const std::string& directo
     summary.append(name).append(&name == &packed->reported.back()
                                   ? ". Add NAME to .tuttiignore, or !NAME to keep one"
                                   : ", ");
-  file.bundles.push_back({packed->sha256, std::move(packed->bytes), std::move(summary)});
-  return packed->sha256;
+  return code_bundle{packed->sha256, std::make_shared<const std::string>(std::move(packed->bytes)),
+                     std::move(summary)};
+}
+
+/// Packs a directory, which is relative to the file. @returns the digest
+result<std::string> add_bundle(definition_file& file, const std::string& directory,
+                               bundle_cache& bundles) {
+  const auto path = std::filesystem::path{file.name}.parent_path() / directory;
+  std::error_code missing;
+  auto& bundle = bundles[std::filesystem::canonical(path, missing)];
+  if (!bundle.bytes) {
+    auto packed = pack_code_bundle(path, directory);
+    if (!packed)
+      return packed.error();
+    bundle = *std::move(packed);
+  }
+  return file.bundles.emplace_back(bundle).sha256;
 }
 
 bool is_definition_name(std::string_view name) {
@@ -162,24 +180,31 @@ result<definition_file> read_definition_text(const std::string& name) {
 }
 
 result<definition_file> read_definition(const std::string& name) {
-  auto written = read_definition_text(name);
-  if (!written)
-    return written;
-  auto file = *std::move(written);
-  if (file.json || file.kind())
+  auto file = read_definition_text(name);
+  if (!file)
     return file;
+  if (name.ends_with(dsl::project_file_name) && dsl::has_root_key(file->text, "project"))
+    return bad_request("'" + name + "' is a project file; name its directory instead");
+  bundle_cache bundles;
+  if (!file->kind())
+    complete_definition(*file, bundles);
+  return file;
+}
+
+void complete_definition(definition_file& file, bundle_cache& bundles) {
+  if (file.json)
+    return;
   auto whole = dsl::inline_script_files(file.text, [&](const std::string& script) {
-    return read_script(std::filesystem::path{name}.parent_path() / script);
+    return read_script(std::filesystem::path{file.name}.parent_path() / script);
   });
   if (whole)
     whole = dsl::resolve_bundles(*whole, [&](const std::string& directory) {
-      return add_bundle(file, directory);
+      return add_bundle(file, directory, bundles);
     });
   if (!whole)
     file.incomplete = whole.error();
   else if (*whole != file.text)
     file.written = std::exchange(file.text, *std::move(whole));
-  return file;
 }
 
 bool is_folder(const std::string& name) {

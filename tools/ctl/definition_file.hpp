@@ -7,6 +7,8 @@
 
 #include <boost/json/fwd.hpp>
 
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,10 +19,13 @@ namespace tutti::ctl {
 /// An archive of code, which is uploaded to the workflow before its definition is pushed.
 struct code_bundle {
   std::string sha256{};
-  std::string bytes{};
+  std::shared_ptr<const std::string> bytes{};
   /// What was packed and what was left out; may be empty.
   std::string summary{};
 };
+
+/// Lets many definitions share a bundle that is packed or read once.
+using bundle_cache = std::map<std::string, code_bundle>;
 
 /// A place in a JSON definition for the version of a workflow that is pushed before it.
 struct version_pin {
@@ -64,6 +69,9 @@ result<definition_file> read_definition(const std::string& name);
 
 /// The same, but the text stays as it is written.
 result<definition_file> read_definition_text(const std::string& name);
+
+/// Puts the scripts and bundles into the text of a file.
+void complete_definition(definition_file& file, bundle_cache& bundles);
 
 /// Whether the word names a file rather than a workflow on the server.
 bool names_file(const std::string& word);

@@ -2,15 +2,13 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "tools/ctl/child_process.hpp"
+#include "tools/ctl/python_kind.hpp"
 
-#include <fcntl.h>
-#include <spawn.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <csignal>
 #include <fstream>
 #include <sstream>
 
@@ -22,60 +20,22 @@ constexpr std::int64_t manifest_format = 1;
 /// The exit code of the SDK for an error in the user's file.
 constexpr int export_rejected = 2;
 
-enum class interpreter_output : std::uint8_t {
-  none,
-  errors,
-  all
-};
-
-/// The SDK exports locks with the bundled uv if the user has no other.
-std::string bundled_uv_variable(const surroundings& around) {
-  return "TUTTI_BUNDLED_UV=" + around.program_folder + "/tutti-uv";
-}
-
-/// @param variable `NAME=value`, added to this program's environment
-/// @returns the exit code; 128 and the signal if it was killed
-result<int> run_interpreter(std::vector<std::string> words, interpreter_output shown,
-                            std::string variable = {}) {
-  std::vector<char*> variables;
-  for (auto* const* inherited = environ; *inherited != nullptr; ++inherited)
-    variables.push_back(*inherited);
-  if (!variable.empty())
-    variables.push_back(variable.data());
-  variables.push_back(nullptr);
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (auto& word : words)
-    argv.push_back(word.data());
-  argv.push_back(nullptr);
-  posix_spawn_file_actions_t files;
-  ::posix_spawn_file_actions_init(&files);
-  if (shown != interpreter_output::all)
-    ::posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-  if (shown == interpreter_output::none)
-    ::posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
-  // The child must not inherit the signals that this program blocks.
-  sigset_t none;
-  ::sigemptyset(&none);
-  posix_spawnattr_t attributes;
-  ::posix_spawnattr_init(&attributes);
-  ::posix_spawnattr_setsigmask(&attributes, &none);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-  pid_t child = 0;
-  const auto failure = ::posix_spawnp(&child, argv[0], &files, &attributes, argv.data(),
-                                      variables.data());
-  ::posix_spawnattr_destroy(&attributes);
-  ::posix_spawn_file_actions_destroy(&files);
-  if (failure != 0)
-    return bad_request("cannot run the Python interpreter '" + words[0]
-                       + "': " + std::generic_category().message(failure)
-                       + "; activate a virtual environment, or set TUTTI_PYTHON");
-  int outcome = 0;
-  while (::waitpid(child, &outcome, 0) < 0)
-    if (errno != EINTR)
-      return error{ec::io,
-                   "cannot wait for '" + words[0] + "': " + std::generic_category().message(errno)};
-  return WIFEXITED(outcome) ? WEXITSTATUS(outcome) : 128 + WTERMSIG(outcome);
+child_variables package_variables(const invocation& call, const python_package& package) {
+  // Locks are exported with the bundled uv if the user has no other.
+  child_variables variables{{"TUTTI_BUNDLED_UV", call.around.program_folder + "/tutti-uv"},
+                            {"TUTTI_PROGRAM", call.around.program_folder + "/tutti"}};
+  if (package.calls_server)
+    variables.insert({{"TUTTI_SERVER", call.server},
+                      {"TUTTI_CONTEXT", call.context_name},
+                      {"TUTTI_ENV", call.environment},
+                      {"TUTTI_USER", call.user_named ? call.user : ""},
+                      {"TUTTI_TOKEN", call.login.token},
+                      {"TUTTI_CA_FILE", call.login.ca_file},
+                      {"TUTTI_CA_PEM", call.login.ca_pem},
+                      {"TUTTI_CLIENT_CERT", call.login.cert_file},
+                      {"TUTTI_CLIENT_KEY", call.login.key_file},
+                      {"TUTTI_TLS_SERVER_NAME", call.login.server_name}});
+  return variables;
 }
 
 /// Anyone can create `/tmp/.venv`, which must not run as the user of a file in `/tmp`.
@@ -86,25 +46,40 @@ bool is_trusted_directory(const std::filesystem::path& directory) {
          && (entry.st_uid == ::geteuid() || entry.st_uid == 0);
 }
 
-/// An unrelated package on the package index is also imported as `tutti`.
-bool has_sdk(const std::string& python) {
-  const auto code = run_interpreter(
-    {python, "-c", "import importlib.util as u, sys; sys.exit(not u.find_spec('tutti._trace'))"},
-    interpreter_output::none);
-  return code && *code == 0;
+status require_package(const std::string& python, const python_package& package) {
+  const auto code = run_child(
+    {python, "-c", "import importlib.util as u, sys; sys.exit(not u.find_spec(sys.argv[1]))",
+     std::string{package.probe}},
+    child_output::none);
+  if (!code)
+    return bad_request("cannot run the Python interpreter '" + python + "': " + code.error().message
+                       + "; activate a virtual environment, or set TUTTI_PYTHON");
+  if (*code == 0)
+    return unit{};
+  return bad_request(
+    std::string{package.title} + " (the distribution " + std::string{package.distribution}
+    + ") is not installed for '" + python + "'. Install its wheel, or the directory "
+    + std::string{package.source_directory} + " of Tutti's sources: " + python
+    + " -m pip install PATH. To use another interpreter, activate its virtual environment or set "
+      "TUTTI_PYTHON");
 }
 
-error export_failure(const std::string& python, const std::string& argument, int code) {
-  if (!has_sdk(python))
-    return bad_request(
-      "the Python SDK (the distribution tutti-workflows) is not installed for '" + python
-      + "'. Install its wheel, or the directory sdk/python of Tutti's sources: " + python
-      + " -m pip install PATH. To use another interpreter, activate its virtual environment or set "
-        "TUTTI_PYTHON");
-  auto message = "cannot load the workflows of " + argument;
-  if (code != export_rejected)
+struct export_call {
+  python_package package;
+  std::string python;
+  std::string argument;
+  json_value request{}; ///< null unless the argument is a directory
+};
+
+error export_failure(const export_call& what, const result<int>& code) {
+  if (auto installed = require_package(what.python, what.package); !installed)
+    return installed.error();
+  if (!code)
+    return code.error();
+  auto message = "cannot load the workflows of " + what.argument;
+  if (*code != export_rejected)
     return {ec::unprocessable,
-            message + ": '" + python + "' exited with code " + std::to_string(code)};
+            message + ": '" + what.python + "' exited with code " + std::to_string(*code)};
   return with_reason({ec::unprocessable, std::move(message)}, error_reason::invalid_definition);
 }
 
@@ -117,52 +92,78 @@ result<std::string> read_exported_file(const std::filesystem::path& path) {
   return std::move(bytes).str();
 }
 
-result<definition_file> exported_definition(const json_value& workflow,
-                                            const std::string& argument) {
-  definition_file file{.name = argument,
+/// @param bundles those that were read before, by digest
+result<definition_file> exported_definition(const json_value& workflow, const export_call& what,
+                                            bundle_cache& bundles) {
+  definition_file file{.name = what.request.is_null() ? what.argument : text_of(workflow, "file"),
                        .text = compact(member(workflow, "definition")),
                        .json = true,
                        .traced = true};
   for (const auto& blob : elements_of(workflow, "blobs")) {
-    auto bytes = read_exported_file(text_of(blob, "path"));
-    if (!bytes)
-      return bytes.error();
-    file.bundles.push_back({.sha256 = text_of(blob, "sha256"), .bytes = std::move(*bytes)});
+    auto& bundle = bundles[text_of(blob, "sha256")];
+    if (!bundle.bytes) {
+      auto bytes = read_exported_file(text_of(blob, "path"));
+      if (!bytes)
+        return bytes.error();
+      bundle = {.sha256 = text_of(blob, "sha256"),
+                .bytes = std::make_shared<const std::string>(std::move(*bytes))};
+    }
+    file.bundles.push_back(bundle);
   }
   for (const auto& pin : elements_of(workflow, "pins"))
     file.pins.push_back({text_of(pin, "pointer"), text_of(pin, "workflow")});
   return file;
 }
 
-result<definition_set> export_into(const surroundings& around,
-                                   const std::filesystem::path& directory,
-                                   const std::string& python, const std::string& argument) {
-  const auto operand = argument.starts_with('-') ? "./" + argument : argument;
-  const auto code
-    = run_interpreter({python, "-m", "tutti", "export", operand, "--out", directory.string()},
-                      interpreter_output::errors, bundled_uv_variable(around));
-  if (!code)
-    return code.error();
-  if (*code != 0)
-    return export_failure(python, argument, *code);
+result<definition_set> export_into(const invocation& call, const std::filesystem::path& directory,
+                                   const export_call& what) {
+  const auto operand = what.argument.starts_with('-') ? "./" + what.argument : what.argument;
+  std::vector<std::string> words{what.python,       "-m",    std::string{what.package.module},
+                                 "export",          operand, "--out",
+                                 directory.string()};
+  if (!what.request.is_null()) {
+    words.insert(words.end(), {"--request", (directory / "request.json").string()});
+    if (!(std::ofstream{words.back()} << compact(what.request)).flush())
+      return error{ec::io, "cannot write " + words.back()};
+  }
+  const auto code = run_child(std::move(words), child_output::errors,
+                              package_variables(call, what.package));
   const auto text = read_exported_file(directory / "manifest.json");
-  if (!text)
-    return export_failure(python, argument, 0);
+  if (!code || *code != 0 || !text)
+    return export_failure(what, code);
   const auto manifest = read_json(*text);
   if (!manifest || number_of(*manifest, "format") != manifest_format
-      || elements_of(*manifest, "workflows").empty())
+      || !member(*manifest, "workflows").is_array())
     return bad_request(
-      "the Python SDK of '" + python
+      std::string{what.package.title} + " of '" + what.python
       + "' does not match this version of tutti; install the same version of both");
   definition_set exported;
   if (member(*manifest, "main").is_null())
     exported.choices = strings_of(*manifest, "names");
+  bundle_cache bundles;
   for (const auto& workflow : elements_of(*manifest, "workflows")) {
-    auto file = exported_definition(workflow, argument);
+    auto file = exported_definition(workflow, what, bundles);
     if (!file)
       return file.error();
     exported.files.push_back(std::move(*file));
   }
+  return exported;
+}
+
+result<definition_set> run_export(const invocation& call, const export_call& what) {
+  std::error_code why;
+  auto directory = (std::filesystem::temp_directory_path(why) / "tutti-export-XXXXXX").string();
+  if (why || !::mkdtemp(directory.data()))
+    return error{ec::io,
+                 "cannot create a temporary directory: " + std::generic_category().message(errno)};
+  const auto clean_up = [directory] {
+    std::error_code ignored;
+    std::filesystem::remove_all(directory, ignored);
+  };
+  call.around.interrupts.set(clean_up);
+  auto exported = export_into(call, directory, what);
+  call.around.interrupts.clear();
+  clean_up();
   return exported;
 }
 
@@ -201,34 +202,64 @@ std::string python_interpreter(const surroundings& around, const std::filesystem
   return "python3";
 }
 
-result<int> run_sdk_module(const surroundings& around, const std::string& module,
-                           const std::vector<std::string>& arguments) {
-  const auto python = python_interpreter(around, "./file");
-  if (!has_sdk(python))
-    return export_failure(python, module, 0);
+exit_code run_python_command(const invocation& call, const python_package& package,
+                             const std::string& module, const std::vector<std::string>& arguments) {
+  const auto python = python_interpreter(call.around, "./file");
+  if (const auto installed = require_package(python, package); !installed)
+    return report_usage(call, installed.error().message);
   std::vector<std::string> words{python, "-m", module};
   words.insert(words.end(), arguments.begin(), arguments.end());
-  return run_interpreter(std::move(words), interpreter_output::all, bundled_uv_variable(around));
+  const auto code = run_child(std::move(words), child_output::all,
+                              package_variables(call, package));
+  if (!code)
+    return report(call, code.error());
+  for (const auto known : {exit_code::ok, exit_code::usage, exit_code::unreachable})
+    if (*code == static_cast<int>(known))
+      return known;
+  return exit_code::refused;
 }
 
-result<definition_set> export_python_workflows(const surroundings& around,
+result<definition_set> export_python_workflows(const invocation& call,
                                                const std::string& argument) {
   const auto file = python_file_of(argument).value_or(argument);
-  std::error_code why;
-  if (!std::filesystem::is_regular_file(file, why))
+  if (std::error_code why; !std::filesystem::is_regular_file(file, why))
     return bad_request("file '" + file + "' does not exist");
-  auto directory = (std::filesystem::temp_directory_path(why) / "tutti-export-XXXXXX").string();
-  if (why || !::mkdtemp(directory.data()))
-    return error{ec::io,
-                 "cannot create a temporary directory: " + std::generic_category().message(errno)};
-  const auto clean_up = [directory] {
-    std::error_code ignored;
-    std::filesystem::remove_all(directory, ignored);
+  const auto source = read_definition_text(file);
+  const auto has_dags = source && python_kind_of(source->text) == python_kind::dags;
+  auto exported = run_export(call, {has_dags ? airflow_package : sdk_package,
+                                    python_interpreter(call.around, file), argument});
+  if (exported && exported->files.empty())
+    return error{ec::unprocessable, argument + " defines no workflow or DAG"};
+  return exported;
+}
+
+result<definition_set> export_python_directory(const invocation& call,
+                                               const python_package& package,
+                                               const directory_export& request) {
+  if (request.files.empty())
+    return definition_set{};
+  std::error_code why;
+  const auto root = std::filesystem::canonical(request.directory, why);
+  if (why)
+    return bad_request("directory '" + request.directory.string()
+                       + "' cannot be read: " + why.message());
+  const auto absolute = [&](const std::vector<std::string>& names) {
+    boost::json::array paths;
+    for (const auto& name : names)
+      paths.emplace_back((root / name).string());
+    return paths;
   };
-  around.interrupts.set(clean_up);
-  auto exported = export_into(around, directory, python_interpreter(around, file), argument);
-  around.interrupts.clear();
-  clean_up();
+  const auto has_project = !request.project.empty();
+  auto exported = run_export(
+    call,
+    {package, python_interpreter(call.around, root / "file"), root.string(),
+     boost::json::object{{"files", absolute(request.files)},
+                         {"definitions", absolute(request.definitions)},
+                         {"project", has_project ? json_value(request.project) : json_value()},
+                         {"prefix", has_project ? request.project + "." : ""}}});
+  if (exported)
+    for (auto& file : exported->files)
+      file.name = request.directory / std::filesystem::path{file.name}.lexically_relative(root);
   return exported;
 }
 

@@ -8,8 +8,24 @@
 #include <string>
 #include <vector>
 
-/// Workflows that are written in Python. The SDK traces them: `python -m tutti export`.
+/// Workflows that are written in Python. A package compiles them: `python -m MODULE export`.
 namespace tutti::ctl {
+
+struct python_package {
+  std::string_view module;
+  std::string_view probe; ///< a module that only this package has
+  std::string_view title;
+  std::string_view distribution;
+  std::string_view source_directory;
+  bool calls_server = false;
+};
+
+/// An unrelated package on the package index is also imported as `tutti`.
+inline constexpr python_package sdk_package{"tutti", "tutti._trace", "the Python SDK",
+                                            "tutti-workflows", "sdk/python"};
+inline constexpr python_package airflow_package{
+  "tutti_airflow", "tutti_airflow", "Tutti's package for Airflow DAGs",
+  "tutti-airflow", "sdk/airflow",   true};
 
 /// The file of an argument `FILE.py` or `FILE.py:NAME`; nothing for any other argument.
 std::optional<std::string> python_file_of(const std::string& argument);
@@ -18,14 +34,25 @@ std::optional<std::string> python_file_of(const std::string& argument);
 /// the file or above it, the virtual environment that `tutti` is installed in, or `python3`.
 std::string python_interpreter(const surroundings& around, const std::filesystem::path& file);
 
-/// Runs a module of the SDK with the interpreter for the current directory, and with the standard
-/// streams of this process. @returns its exit code
-result<int> run_sdk_module(const surroundings& around, const std::string& module,
-                           const std::vector<std::string>& arguments);
+/// Runs a module of the package as the command, with the interpreter for the current directory and
+/// the standard streams of this process.
+exit_code run_python_command(const invocation& call, const python_package& package,
+                             const std::string& module, const std::vector<std::string>& arguments);
 
-/// Runs the user's file. If that fails, the SDK has printed why, and the error has the reason
-/// `invalid_definition`.
-result<definition_set> export_python_workflows(const surroundings& around,
-                                               const std::string& argument);
+/// Runs the user's file, which has workflows or Airflow DAGs. If that fails, the package has
+/// printed why, and the error has the reason `invalid_definition`.
+result<definition_set> export_python_workflows(const invocation& call, const std::string& argument);
+
+struct directory_export {
+  std::filesystem::path directory;
+  std::vector<std::string> files;         ///< to load; relative to the directory
+  std::vector<std::string> definitions{}; ///< files that a bundle does not need
+  std::string project{};
+};
+
+/// The same for several files. Each definition has the name `directory/FILE`.
+result<definition_set> export_python_directory(const invocation& call,
+                                               const python_package& package,
+                                               const directory_export& request);
 
 } // namespace tutti::ctl

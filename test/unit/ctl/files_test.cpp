@@ -45,9 +45,10 @@ TEST_CASE("an upload continues where the server says, and gives up if it never a
   server.answer(put, 202, R"({"complete":false,"offset":0})");
   server.answer(put, 202, R"({"complete":false,"offset":2})");
   server.answer(put, 200, R"({"complete":true})");
-  CHECK(upload_bundle({server.url(), "ann"}, "wf", "d", "abc").has_value());
+  CHECK(upload_blob({server.url(), "ann"}, "/api/v3/workflows/wf", "d", "abc").has_value());
   CHECK(server.last(put).body == "c");
   fake_server forgetful;
   forgetful.answer(put, 202, R"({"complete":false,"offset":0})");
-  CHECK_FALSE(upload_bundle({forgetful.url(), "ann"}, "wf", "d", "abc").has_value());
+  CHECK_FALSE(
+    upload_blob({forgetful.url(), "ann"}, "/api/v3/workflows/wf", "d", "abc").has_value());
 }

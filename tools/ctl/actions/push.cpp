@@ -1,18 +1,20 @@
 #include "tools/ctl/actions/push.hpp"
 
 #include "actors/api/workflows/written_source.hpp"
+#include "actors/executors/files/file_system.hpp"
 #include "actors/http/utf8.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/blob/reasons.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "tools/ctl/actions/send_definition.hpp"
+#include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/blobs.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/python_export.hpp"
 
 #include <algorithm>
-#include <fstream>
 
 namespace tutti::ctl {
 
@@ -26,7 +28,8 @@ status upload_bundles(const invocation& call, const server_link& link, const def
   for (const auto& bundle : file.bundles) {
     if (!bundle.summary.empty())
       call.err() << "tutti: " << one_line(bundle.summary) << "\n";
-    if (auto uploaded = upload_bundle(link, workflow_id, bundle.sha256, bundle.bytes); !uploaded)
+    if (auto uploaded = upload_blob(link, workflow_path(workflow_id), bundle.sha256, *bundle.bytes);
+        !uploaded)
       return uploaded;
   }
   return unit{};
@@ -40,7 +43,7 @@ void apply_pins(json_value& definition, const definition_file& file,
       const auto pushed = pushed_version(response);
       boost::json::error_code missing;
       if (auto* place = definition.find_pointer(pin.pointer, missing);
-          place && pushed.workflow_id == pin.workflow_id)
+          place && model::plain_name(pushed.workflow_id) == pin.workflow_id)
         *place = pushed.version;
     }
 }
@@ -53,15 +56,7 @@ void warn_about_source(const invocation& call, const std::string& name, std::str
 void add_python_source(const invocation& call, json_value& definition,
                        const std::string& argument) {
   const std::filesystem::path path = python_file_of(argument).value_or("");
-  std::ifstream in{path, std::ios::binary};
-  std::string text(dsl::size_limit + 1, '\0');
-  in.read(text.data(), std::ssize(text));
-  text.resize(static_cast<std::size_t>(in.gcount()));
-  if (text.size() > dsl::size_limit || !http::is_utf8(text))
-    warn_about_source(call, argument,
-                      "the file is not stored as the source of this version, because it is larger "
-                      "than 1 MiB or is not UTF-8");
-  else if (!text.empty() && definition.is_object())
+  if (const auto text = python_source_of(call, argument); !text.empty() && definition.is_object())
     definition.as_object()["tutti_source"] = boost::json::object{{"language", "python"},
                                                                  {"name", path.filename().string()},
                                                                  {"text", text}};
@@ -186,7 +181,7 @@ push_outcome push_each(const invocation& call, const definition_set& definitions
 
 result<definition_set> load_definitions(const invocation& call, const std::string& argument) {
   if (python_file_of(argument))
-    return export_python_workflows(call.around, argument);
+    return export_python_workflows(call, argument);
   auto file = read_definition(argument);
   if (!file)
     return file.error();
@@ -203,6 +198,16 @@ result<definition_set> load_main_definition(const invocation& call, const std::s
   for (const auto& name : definitions->choices)
     message.append(" ").append(argument).append(":").append(name);
   return bad_request(std::move(message));
+}
+
+std::string python_source_of(const invocation& call, const std::string& argument) {
+  auto source = files::read_small_file(python_file_of(argument).value_or(""), dsl::size_limit);
+  if (source && http::is_utf8(*source))
+    return *std::move(source);
+  warn_about_source(call, argument,
+                    "the file is not stored as the source of this version, because it is larger "
+                    "than 1 MiB or is not UTF-8");
+  return {};
 }
 
 exit_code report_load_error(const invocation& call, const error& why) {

@@ -13,6 +13,9 @@ result<definition_set> load_definitions(const invocation& call, const std::strin
 /// Also fails if the file has no single main workflow.
 result<definition_set> load_main_definition(const invocation& call, const std::string& argument);
 
+/// The content of `FILE.py[:NAME]`. Empty, with a warning, if the server cannot store it.
+std::string python_source_of(const invocation& call, const std::string& argument);
+
 exit_code report_load_error(const invocation& call, const error& why);
 
 struct push_outcome {

@@ -5,6 +5,7 @@
 #include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/output/plan_pages.hpp"
+#include "tools/ctl/project/loading.hpp"
 
 #include <algorithm>
 #include <map>
@@ -14,7 +15,10 @@ namespace tutti::ctl {
 namespace {
 
 /// Workflows come after what they use, and before the sources whose first events start them.
-result<std::vector<definition_file>> read_directory(const std::string& directory) {
+result<std::vector<definition_file>> read_directory(const invocation& call,
+                                                    const std::string& directory) {
+  if (auto dags = load_dag_directory(call, directory); !dags || !dags->empty())
+    return dags;
   const auto names = definitions_in(directory);
   if (!names)
     return names.error();
@@ -128,7 +132,7 @@ exit_code plan_directory(const invocation& call, const std::vector<definition_fi
 exit_code push_directory(const invocation& call, const std::string& directory) {
   if (call.given.has("plan") || call.given.has("expected-version"))
     return report_usage(call, "--plan and --expected-version apply to a file, not a directory");
-  const auto files = read_directory(directory);
+  const auto files = read_directory(call, directory);
   if (!files)
     return report_load_error(call, files.error());
   const auto valid = check_directory(call, *files);

@@ -2,7 +2,6 @@
 
 #include "actors/executors/blobs/sha256.hpp"
 #include "runtime/model/blob.hpp"
-#include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/start_run.hpp"
 
 #include <algorithm>
@@ -11,13 +10,12 @@
 
 namespace tutti::ctl {
 
-status upload_bundle(const server_link& link, const std::string& workflow_id,
-                     const std::string& sha256, std::string_view bytes) {
+status upload_blob(const server_link& link, const std::string& owner_path,
+                   const std::string& sha256, std::string_view bytes, const std::string& query) {
   // A node that has lost the upload asks for the first piece again.
   constexpr int restarts_max = 3;
-  const auto target = workflow_path(workflow_id) + "/blobs/" + client::percent_encode(sha256)
-                      + "?size=" + std::to_string(bytes.size()) + "&upload=" + new_uuid()
-                      + "&offset=";
+  const auto target = owner_path + "/blobs/" + client::percent_encode(sha256) + "?size="
+                      + std::to_string(bytes.size()) + "&upload=" + new_uuid() + query + "&offset=";
   std::int64_t offset = 0;
   for (int restarts = 0; restarts <= restarts_max;) {
     const std::string piece{

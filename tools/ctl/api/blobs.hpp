@@ -10,9 +10,11 @@
 /// Transfers to and from the blob store, in pieces.
 namespace tutti::ctl {
 
-/// Sends one piece only if the workflow has the bundle already.
-status upload_bundle(const server_link& link, const std::string& workflow_id,
-                     const std::string& sha256, std::string_view bytes);
+/// Sends one piece only if the owner has the blob already.
+/// `owner_path` is the route of a workflow or project. `query` is empty or starts with `&`.
+status upload_blob(const server_link& link, const std::string& owner_path,
+                   const std::string& sha256, std::string_view bytes,
+                   const std::string& query = {});
 
 /// Writes the blob at `target` to `out`. Fails if the bytes have another digest.
 status download_blob(const server_link& link, const std::string& target, std::int64_t size,

@@ -26,12 +26,7 @@ exit_code handle_import_airflow(const invocation& call) {
     arguments.emplace_back("--json");
   if (!call.given.words.empty())
     arguments.insert(arguments.end(), {"--", call.given.words.back()});
-  const auto code = run_sdk_module(call.around, "tutti._airflow", arguments);
-  if (!code)
-    return report_usage(call, code.error().message);
-  if (*code == static_cast<int>(exit_code::usage))
-    return exit_code::usage;
-  return *code == 0 ? exit_code::ok : exit_code::refused;
+  return run_python_command(call, sdk_package, "tutti._airflow", arguments);
 }
 
 } // namespace

@@ -8,6 +8,8 @@
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/plan_pages.hpp"
+#include "tools/ctl/project/directory_scan.hpp"
+#include "tools/ctl/project/push_project.hpp"
 
 namespace tutti::ctl {
 
@@ -58,6 +60,12 @@ exit_code print_push_plans(const invocation& call, const definition_set& definit
 }
 
 exit_code handle_push(const invocation& call) {
+  if (is_project_directory(call.given.words.front()))
+    return push_project(call, call.given.words.front());
+  for (const std::string name : {"prune", "ttl", "triggers", "expected-deployment"})
+    if (call.given.has(name))
+      return report_usage(call,
+                          "--" + name + " requires a directory with the project file tutti.yaml");
   if (is_folder(call.given.words.front()))
     return push_directory(call, call.given.words.front());
   const auto definitions = load_definitions(call, call.given.words.front());
@@ -95,22 +103,30 @@ command push_command() {
   return {
     .name = "push",
     .group = command_group::define,
-    .summary = "store a definition as a new workflow version",
+    .summary = "store a definition as a new workflow version, or deploy a project",
     .arguments = {"FILE|DIR", 1, 1},
     .flags = {{"dry-run", 0, "", "show the plan and change nothing"},
               {"plan", 0, "ID", "fail unless the plan of that dry run still holds"},
-              {"expected-version", 0, "N", "fail unless N is the latest version; 0: none exists"}},
+              {"expected-version", 0, "N", "fail unless N is the latest version; 0: none exists"},
+              {"prune", 0, "", "project: retire objects whose files were removed"},
+              {"ttl", 0, "DURATION", "project: delete the environment after this time, or none"},
+              {"triggers", 0, "", "project: turn on the triggers of the environment"},
+              {"expected-deployment", 0, "N", "project: fail unless N is the latest deployment"}},
     .help
     = "  FILE is YAML, JSON or Python; - is standard input. FILE.py pushes all its workflows, and\n"
       "  FILE.py:NAME one with its subworkflows. A definition with an error is rejected. Script\n"
       "  files and bundle directories are read relative to FILE, and bundles are uploaded.\n"
       "  Triggers that the new version removes are reported on standard error. A file with the\n"
       "  root key connection, signal, source or sink stores such an object.\n"
-      "  A DIR stands for all .yaml, .yml and .json files in it and its subdirectories. All are\n"
-      "  validated before the first is pushed, and unchanged ones create no new version.\n",
+      "  A DIR with the project file tutti.yaml is deployed as a whole: workflows, Airflow DAGs,\n"
+      "  job templates, connections, signals and sources. --env deploys it to an environment.\n"
+      "  Any other DIR stands for all .yaml, .yml and .json files in it and its subdirectories,\n"
+      "  or for its Airflow DAGs if none of those is a definition. All are validated before the\n"
+      "  first is pushed, and unchanged ones create no new version.\n",
     .examples = "  tutti push backfill.yaml\n"
                 "  tutti push flow.py:sweep\n"
                 "  tutti push workflows/ --dry-run\n"
+                "  tutti push . --prune --env pr-42 --ttl 7d\n"
                 "  generate | tutti push -\n",
     .run = handle_push,
   };

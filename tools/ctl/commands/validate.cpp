@@ -4,6 +4,8 @@
 #include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
+#include "tools/ctl/project/directory_scan.hpp"
+#include "tools/ctl/project/push_project.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -42,9 +44,8 @@ result<findings> examine_remotely(const server_link& link, const definition_file
 }
 
 /// Without a `server`, the check is local.
-result<check_result> check_file(const invocation& call, const server_link* server,
-                                const std::string& name) {
-  const auto definitions = load_definitions(call, name);
+result<check_result> check_file(const server_link* server, const std::string& name,
+                                const result<definition_set>& definitions) {
   if (!definitions && definitions.error().code == ec::unprocessable)
     return check_result{name, diagnostics_of({definitions.error().message}), {}};
   if (!definitions)
@@ -95,20 +96,57 @@ void hint_at_same_id(check_result& x, std::map<std::string, std::string>& first_
                         .front());
 }
 
-/// The files that the words name; a folder stands for all definitions in it.
-result<std::vector<std::string>> files_of(const std::vector<std::string>& words) {
-  std::vector<std::string> names;
-  for (const auto& word : words) {
-    if (!is_folder(word)) {
-      names.push_back(word);
-      continue;
+result<std::vector<check_result>> check_project_files(const invocation& call, bool remote,
+                                                      const std::string& directory) {
+  const auto project = load_project(call, directory);
+  const auto errors = project ? check_project(call, *project, remote) : project.error();
+  if (!errors)
+    return errors.error();
+  std::map<std::string, findings> by_file;
+  for (const auto& [name, mistakes] : *errors)
+    by_file[name].mistakes = mistakes;
+  // After an error, the other files may not have been checked.
+  if (errors->empty())
+    for (const auto& file : project->files) {
+      auto& hints = by_file[file.name].hints;
+      if (const auto kind = dsl::document_kind_in(file.text); kind && *kind == "workflow")
+        std::ranges::move(hints_of(file), std::back_inserter(hints));
     }
-    auto inside = definitions_in(word);
-    if (!inside)
-      return inside.error();
-    names.insert(names.end(), inside->begin(), inside->end());
-  }
-  return names;
+  std::vector<check_result> all;
+  all.reserve(by_file.size());
+  for (const auto& [name, found] : by_file)
+    all.push_back({name, found.mistakes, found.hints});
+  return all;
+}
+
+/// A directory stands for what `tutti push` would take from it.
+result<std::vector<check_result>> check_argument(const invocation& call, const server_link* server,
+                                                 const std::string& argument) {
+  if (is_project_directory(argument))
+    return check_project_files(call, server != nullptr, argument);
+  std::vector<check_result> all;
+  std::optional<error> failure;
+  const auto add = [&](const std::string& name, const result<definition_set>& definitions) {
+    if (auto checked = failure ? *failure : check_file(server, name, definitions))
+      all.push_back(*std::move(checked));
+    else
+      failure = checked.error();
+  };
+  if (!is_folder(argument))
+    add(argument, load_definitions(call, argument));
+  else if (const auto dags = load_dag_directory(call, argument); !dags)
+    add(argument, dags.error());
+  else if (!dags->empty())
+    for (const auto& dag : *dags)
+      add(dag.name, definition_set{.files = {dag}});
+  else if (const auto names = definitions_in(argument))
+    for (const auto& name : *names)
+      add(name, load_definitions(call, name));
+  else
+    return names.error();
+  if (failure)
+    return *failure;
+  return all;
 }
 
 /// Mistakes are text wherever they go, as the errors of all verbs are.
@@ -127,24 +165,23 @@ exit_code handle_validate(const invocation& call) {
   const auto link = call.link();
   boost::json::array all;
   bool valid = true;
-  const auto names = files_of(call.given.words);
-  if (!names)
-    return report_usage(call, names.error().message);
   std::map<std::string, std::string> first_files;
-  for (const auto& name : *names) {
-    auto checked = check_file(call, remote ? &link : nullptr, name);
+  for (const auto& argument : call.given.words) {
+    auto results = check_argument(call, remote ? &link : nullptr, argument);
     // A file that cannot be read is a mistake on the command line; a silent server is not.
-    if (!checked && checked.error().code == ec::bad_request)
-      return report_usage(call, checked.error().message);
-    if (!checked)
-      return report(call, checked.error());
-    hint_at_same_id(*checked, first_files);
-    if (call.given.has("strict"))
-      std::ranges::move(std::exchange(checked->hints, {}), std::back_inserter(checked->mistakes));
-    valid = valid && checked->mistakes.empty();
-    if (call.json)
-      all.push_back(as_json(*checked));
-    say(call, *checked, remote);
+    if (!results && results.error().code == ec::bad_request)
+      return report_usage(call, results.error().message);
+    if (!results)
+      return report(call, results.error());
+    for (auto& checked : *results) {
+      hint_at_same_id(checked, first_files);
+      if (call.given.has("strict"))
+        std::ranges::move(std::exchange(checked.hints, {}), std::back_inserter(checked.mistakes));
+      valid = valid && checked.mistakes.empty();
+      if (call.json)
+        all.push_back(as_json(checked));
+      say(call, checked, remote);
+    }
   }
   if (call.json)
     call.out() << pretty(all);
@@ -162,8 +199,8 @@ command validate_command() {
     .flags = {{"remote", 0, "", "validate on the server"},
               {"strict", 0, "", "treat warnings as errors"}},
     .help
-    = "  FILE is YAML, JSON or FILE.py[:NAME]. A DIR stands for all .yaml, .yml and .json files\n"
-      "  in it and its subdirectories. Validation runs locally. With --remote or --server it runs\n"
+    = "  FILE is YAML, JSON or FILE.py[:NAME]. A DIR stands for the files that 'tutti push'\n"
+      "  would take from it. Validation runs locally. With --remote or --server it runs\n"
       "  on the server, which also applies its own limits and job templates. Errors have the form\n"
       "  FILE:LINE:COLUMN: error: MESSAGE. Warnings point out what is valid but probably\n"
       "  unintended, such as a misspelled key that becomes a param.\n",

@@ -124,24 +124,6 @@ std::string difference_text(const json_value& difference) {
                                 : side("before") + " -> " + side("after"));
 }
 
-std::string planned_changes_table(const json_value& plan, const look& how) {
-  table changes{.head = {"CHANGE", "PART", "NAME", "DETAILS"}, .rows = {}};
-  for (const auto& change : elements_of(plan, "changes")) {
-    changes.rows.push_back({one_line(lower(text_of(change, "kind"))),
-                            one_line(lower(text_of(change, "part"))),
-                            one_line(text_of(change, "name")), ""});
-    for (const auto& difference : elements_of(change, "differences"))
-      if (auto& details = changes.rows.back().back(); details.empty())
-        details = difference_text(difference);
-      else
-        changes.rows.push_back({"", "", "", difference_text(difference)});
-  }
-  if (changes.rows.empty())
-    return {};
-  wrap_last_column(changes, how);
-  return render(changes, how);
-}
-
 std::string next_start_line(const json_value& plan) {
   const auto next = number_of(plan, "next_start_time");
   const auto previous = number_of(plan, "previous_next_start_time");
@@ -164,6 +146,24 @@ std::string action_plan_page(const json_value& plan, const look& how) {
   else if (admission == "STOPPED")
     page += "The run strategy stops the new run.\n";
   return page + plan_conclusion(plan);
+}
+
+std::string planned_changes_table(const json_value& plan, const look& how) {
+  table changes{.head = {"CHANGE", "PART", "NAME", "DETAILS"}, .rows = {}};
+  for (const auto& change : elements_of(plan, "changes")) {
+    changes.rows.push_back({one_line(lower(text_of(change, "kind"))),
+                            one_line(lower(text_of(change, "part"))),
+                            one_line(text_of(change, "name")), ""});
+    for (const auto& difference : elements_of(change, "differences"))
+      if (auto& details = changes.rows.back().back(); details.empty())
+        details = difference_text(difference);
+      else
+        changes.rows.push_back({"", "", "", difference_text(difference)});
+  }
+  if (changes.rows.empty())
+    return {};
+  wrap_last_column(changes, how);
+  return render(changes, how);
 }
 
 std::string push_plan_page(const json_value& plan, const look& how) {

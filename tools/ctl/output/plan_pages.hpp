@@ -12,6 +12,9 @@ namespace tutti::ctl {
 /// Of an `ActionPlan`.
 std::string action_plan_page(const json_value& plan, const look& how);
 
+/// Of the field `changes`; empty if there are none.
+std::string planned_changes_table(const json_value& plan, const look& how);
+
 /// Of a `PushPlan`.
 std::string push_plan_page(const json_value& plan, const look& how);
 

@@ -1,0 +1,84 @@
+#include "tools/ctl/project/deployment_requests.hpp"
+
+#include "tools/ctl/output/deployment_pages.hpp"
+
+#include <thread>
+
+namespace tutti::ctl {
+
+namespace {
+
+/// Updates the response. Only the request's own response has the list of changes.
+status await_deployment(const server_link& link, const deployment_target& target,
+                        json_value& response) {
+  using namespace std::chrono_literals;
+  const auto deadline = std::chrono::steady_clock::now() + 10min;
+  while (text_of(response, "status") == "APPLYING") {
+    if (std::chrono::steady_clock::now() > deadline)
+      return error{ec::timeout, "it has not finished within ten minutes"};
+    std::this_thread::sleep_for(250ms);
+    const auto now = link.send_again("GET", target.route("/" + text_of(response, "number")), {},
+                                     {});
+    if (!now)
+      return now.error();
+    for (const auto* name : {"status", "end_time", "failures"})
+      response.as_object()[name] = member(*now, name);
+  }
+  return unit{};
+}
+
+} // namespace
+
+std::string deployment_target::project_path() const {
+  return "/api/v3/projects/" + client::percent_encode(project);
+}
+
+std::string deployment_target::route(const std::string& suffix) const {
+  return project_path() + "/deployments" + suffix
+         + (environment.empty() ? "?" : "?environment=" + client::percent_encode(environment));
+}
+
+result<deployment_target> deployment_target_of(const std::string& project,
+                                               const std::string& environment) {
+  auto name = environment.substr(environment.starts_with(project + "@") ? project.size() + 1 : 0);
+  if (name.find('@') != std::string::npos || name.empty() != environment.empty())
+    return bad_request("'" + environment + "' is not an environment of the project " + project);
+  return deployment_target{project, std::move(name)};
+}
+
+std::string deployment_options(const arguments& given) {
+  std::string query;
+  for (const auto& [option, name] :
+       {std::pair{"dry-run", "dry_run"}, {"prune", "prune"}, {"triggers", "triggers"}})
+    if (given.has(option))
+      query.append("&").append(name).append("=true");
+  for (const auto& [option, name] :
+       {std::pair{"ttl", "ttl"}, {"expected-deployment", "expected_number"}, {"commit", "commit"}})
+    if (given.has(option))
+      query.append("&").append(name).append("=").append(client::percent_encode(given.text(option)));
+  return query;
+}
+
+exit_code finish_deployment(const invocation& call, const deployment_target& target,
+                            json_value response) {
+  for (const auto& warning : strings_of(response, "warnings"))
+    call.err() << "tutti: warning: " << one_line(warning) << "\n";
+  for (const auto& change : elements_of(response, "changes"))
+    for (const auto& warning : strings_of(change, "warnings"))
+      call.err() << one_line(text_of(change, "path")) << ": warning: " << one_line(warning) << "\n";
+  if (const auto finished = await_deployment(call.link(), target, response); !finished)
+    return report_with_suggestion(
+      call,
+      {finished.error().code, "deployment " + text_of(response, "number")
+                                + " was accepted and continues on the server, but "
+                                + finished.error().message},
+      "tutti deployment list " + target.project
+        + (target.environment.empty() ? "" : " --env " + target.environment));
+  print(call, response, deployment_result_page(response, call.how));
+  const auto outcome = text_of(response, "status");
+  return outcome == "APPLIED" || outcome == "UNCHANGED" || outcome == "PLANNED"
+           ? exit_code::ok
+           : exit_code::run_failed;
+}
+
+} // namespace tutti::ctl

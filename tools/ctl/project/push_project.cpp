@@ -1,0 +1,129 @@
+#include "tools/ctl/project/push_project.hpp"
+
+#include "actors/api/deployments/documents.hpp"
+#include "actors/executors/blobs/sha256.hpp"
+#include "actors/executors/scheduler/process_language.hpp"
+#include "runtime/base/reason.hpp"
+#include "runtime/engine/blob/reasons.hpp"
+#include "runtime/engine/deployment/reasons.hpp"
+#include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/api/blobs.hpp"
+#include "tools/ctl/project/deployment_requests.hpp"
+#include "tools/ctl/project/manifest.hpp"
+
+#include <set>
+
+namespace tutti::ctl {
+
+namespace {
+
+status upload_project_blob(const server_link& link, const deployment_target& target,
+                           const std::string& sha256, std::string_view bytes) {
+  return upload_blob(link, target.project_path(), sha256, bytes,
+                     target.environment.empty()
+                       ? ""
+                       : "&environment=" + client::percent_encode(target.environment));
+}
+
+status upload_missing_bundles(const invocation& call, const deployment_target& target,
+                              const local_project& project, const error& rejection) {
+  const auto fields = read_json(rejection.fields);
+  if (!fields)
+    return rejection;
+  const auto digests = strings_of(*fields, "sha256s");
+  std::set<std::string> missing(digests.begin(), digests.end());
+  const auto link = call.link();
+  for (const auto& file : project.files)
+    for (const auto& bundle : file.bundles) {
+      if (missing.erase(bundle.sha256) == 0)
+        continue;
+      if (!bundle.summary.empty())
+        call.err() << one_line(file.name) << ": " << one_line(bundle.summary) << "\n";
+      if (auto uploaded = upload_project_blob(link, target, bundle.sha256, *bundle.bytes);
+          !uploaded)
+        return uploaded;
+    }
+  return unit{};
+}
+
+/// Bundles are uploaded only if the server has accepted all else. A repeated request is harmless.
+result<json_value> send_project(const invocation& call, const deployment_target& target,
+                                const local_project& project, const std::string& options) {
+  constexpr std::size_t inline_max_bytes = std::size_t{1} << 20U;
+  const auto link = call.link();
+  auto body = manifest_of(call, project);
+  if (body.size() > inline_max_bytes) {
+    const auto sha256 = blobs::sha256_hex(body);
+    if (const auto uploaded = upload_project_blob(link, target, sha256, body); !uploaded)
+      return uploaded.error();
+    body = compact(boost::json::object{{"manifest_sha256", sha256}});
+  }
+  auto response = link.send_again("POST", target.route() + options, body, "application/json");
+  if (response || response.error().reason != error_reason::bundle_not_found)
+    return response;
+  if (const auto uploaded = upload_missing_bundles(call, target, project, response.error());
+      !uploaded)
+    return uploaded.error();
+  return link.send_again("POST", target.route() + options, body, "application/json");
+}
+
+exit_code report_project_errors(const invocation& call, const file_errors& errors) {
+  auto summary = with_reason({ec::unprocessable, "nothing was deployed"},
+                             error_reason::invalid_deployment);
+  for (const auto& [name, all] : errors)
+    if (call.json && call.form_named)
+      for (const auto& found : all)
+        summary.details.push_back(diagnostic_line(name, "error", found));
+    else
+      print_diagnostics(call, name, "error", all);
+  return report(call, summary);
+}
+
+} // namespace
+
+exit_code push_project(const invocation& call, const std::string& directory) {
+  if (call.given.has("plan") || call.given.has("expected-version"))
+    return report_usage(
+      call,
+      "--plan and --expected-version apply to a file; for a project, use --expected-deployment");
+  if (call.environment.empty() && (call.given.has("ttl") || call.given.has("triggers")))
+    return report_usage(call, "--ttl and --triggers require --env");
+  const auto project = load_project(call, directory);
+  if (!project)
+    return report_load_error(call, project.error());
+  if (!project->errors.empty())
+    return report_project_errors(call, project->errors);
+  const auto target = deployment_target_of(project->name, call.environment);
+  if (!target)
+    return report_usage(call, target.error().message);
+  if (project->files.empty() && !call.given.has("prune"))
+    return report_usage(call, "the project in '" + directory + "' has no definitions");
+  auto response = send_project(call, *target, *project, deployment_options(call.given));
+  if (!response && response.error().reason == error_reason::invalid_deployment)
+    return report_project_errors(call, errors_by_file(*project, response.error()));
+  if (!response)
+    return report(call, response.error());
+  if (auto* fields = response->if_object())
+    (*fields)["ignored"] = boost::json::array(project->ignored.begin(), project->ignored.end());
+  return finish_deployment(call, *target, *std::move(response));
+}
+
+result<file_errors> check_project(const invocation& call, const local_project& project,
+                                  bool remote) {
+  if (!project.errors.empty())
+    return project.errors;
+  if (project.files.empty())
+    return bad_request("the project in '" + project.directory.string() + "' has no definitions");
+  if (!remote) {
+    const auto valid = http::check_manifest(manifest_of(call, project), *actors::process_language(),
+                                            wall_clock_ms());
+    return valid ? file_errors{} : errors_by_file(project, valid.error());
+  }
+  const auto target = deployment_target_of(project.name, call.environment);
+  const auto plan = target ? send_project(call, *target, project, "&dry_run=true") : target.error();
+  if (!plan && plan.error().reason != error_reason::invalid_deployment)
+    return plan.error();
+  return plan ? file_errors{} : errors_by_file(project, plan.error());
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,15 @@
+#pragma once
+
+#include "tools/ctl/project/loading.hpp"
+
+namespace tutti::ctl {
+
+/// Deploys a directory that has a project file.
+exit_code push_project(const invocation& call, const std::string& directory);
+
+/// The errors for which a push would be rejected, as far as they can be found without a server
+/// unless `remote` is set. Fails if the server cannot check the project.
+result<file_errors> check_project(const invocation& call, const local_project& project,
+                                  bool remote);
+
+} // namespace tutti::ctl
