@@ -183,7 +183,7 @@ STATEMENTS = [
 ]
 UNSUPPORTED = [
     ("try:\n    V = risky(T, I)\nexcept Exception:\n    V = K", "int"), ("try:\n    V = L[0]\nexcept IndexError:\n    V = K", "int"),
-    ("try:\n    risky(T, I)\nfinally:\n    say(T, K)", ""), ("with resource(T):\n    risky(T, I)", ""),
+    ("V = 0\ntry:\n    V = risky(T, I)\nfinally:\n    say(T, V)", ""), ("try:\n    risky(T, I)\nfinally:\n    return K, []", ""),
     ("with contextlib.suppress(Exception):\n    risky(T, I)", ""), ("V = 0\nfor X in tutti.each(L):\n    V += 1", "int"),
     ("V = 0\nfor X in L:\n    V = 1", "int"), ("V = 0\nfor X in tutti.each(L):\n    if X > K:\n        V = 1\n    else:\n        say(T, V)", ""),
     ("V = []\nfor X in L:\n    if X not in V:\n        V.append(X)", "list"), ("W = set()\nfor X in L:\n    W.add(1)\nV = len(W)", "int"),
@@ -201,6 +201,17 @@ UNSUPPORTED = [
     ("V = []\n@tutti.step\ndef W() -> None:\n    V.append(1)\nW()", "list"),
     ("V = [*L]\nfor X in V:\n    if X > 2:\n        V.append(0)", "list"),
     ("V = []\nfor X in L:\n    V.insert(0, X)", "list"), ("match maybe(T, I):\n    case None:\n        V = K\n    case _:\n        V = 9", "int"),
+]
+CLEANUPS = [
+    ("try:\n    V = risky(T, I)\n    BODY\nfinally:\n    say(T, K)", "int"), ("try:\n    BODY\n    risky(T, I)\nfinally:\n    BODY", ""),
+    ("with resource(T):\n    BODY\n    V = risky(T, I)", "int"), ("risky(T, I)\ntry:\n    BODY\nfinally:\n    say(T, I)", ""),
+    ("try:\n    V = L[0]\nfinally:\n    say(T, K)", "int"), ("try:\n    BODY\nfinally:\n    risky(T, I)\n    say(T, K)", ""),
+    ("try:\n    with resource(T):\n        risky(T, I)\n    say(T, K)\nfinally:\n    say(T, K)", ""),
+    ("if C:\n    try:\n        risky(T, I)\n    finally:\n        say(T, K)\nelse:\n    BODY", ""),
+    ("try:\n    if risky(T, I) > 6:\n        return K, []\n    say(T, K)\nfinally:\n    say(T, K)", ""),
+    ("for X in L:\n    try:\n        risky(T, X)\n    finally:\n        say(T, X)", ""),
+    ("for X in (1, n):\n    with resource(T):\n        risky(T, X)", ""),
+    ("try:\n    V = [risky(T, X) for X in tutti.each(L)]\nfinally:\n    say(T, K)", "list"),
 ]
 # Each test doubles the paths through the function, of which a workflow can have 256.
 _TESTS_MAX = 5
@@ -272,11 +283,13 @@ class _Writer:
         return text
 
 
-def program(seed):
+def program(seed, with_cleanup=False):
     rng = random.Random(seed)
     name, scope, supported = f"p{seed}", _Scope(), rng.random() < 0.75
     writer = _Writer(name, rng)
     kinds = [STATEMENTS] * rng.randint(1, 2) + ([] if supported else [UNSUPPORTED])
+    if with_cleanup:
+        kinds, supported = [CLEANUPS, rng.choice([CLEANUPS, STATEMENTS])], True
     rng.shuffle(kinds)
     lines = [writer.statement(scope, 2, templates) for templates in kinds] + [f"return {scope.ints[-1]}, {scope.lists[-1]}"]
     body = textwrap.indent("\n".join(lines), "    ")

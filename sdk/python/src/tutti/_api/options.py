@@ -57,6 +57,8 @@ class StepOptions(TypedDict, total=False):
     warm: bool
     reuse: bool
     working_dir: str
+    trigger_rule: Literal["all_success", "all_failed", "all_done", "all_done_min_one_success", "all_skipped", "one_success", "one_failed",
+                          "one_done", "none_failed", "none_failed_min_one_success", "none_skipped", "always"]
     depends_on_past: bool
     wait_timeout: Duration
     on_failure: Hooks
@@ -83,6 +85,7 @@ class WorkflowOptions(TypedDict, total=False):
     on_stop: Hooks
     on_exit: Hooks
     timeout: Duration
+    result_from: Literal["all_steps", "leaves"]
     due: str
     on_late: Hooks
     priority: int

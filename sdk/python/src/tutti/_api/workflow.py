@@ -76,6 +76,7 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
         on_signal: A signal, or a list of signals that must all have a new event. A dict names the parameters that become arguments.
         on_failure, on_success, on_stop, on_exit: Steps or messages that run after the other steps.
         timeout: The duration after which a run is stopped.
+        result_from: With `leaves`, only the steps without downstream steps decide whether a run succeeds.
         due: The time by which a run should have finished.
         on_late: Like `on_failure`, as soon as a run is expected to miss `due`.
         priority: The default priority of the steps, from -100 to 100. Default: 0.
@@ -84,7 +85,7 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
         step_concurrency: The maximum number of concurrent steps, and of concurrent iterations in each loop. Default: 20.
         retention: How long finished runs are kept, such as `{"max_age": timedelta(days=90)}`.
         access_control: Who may see, run and change the workflow.
-        step_defaults: Options of `tutti.step` for all steps, except hooks, `depends_on_past` and `wait_timeout`.
+        step_defaults: Options of `tutti.step` for all steps, except hooks, `trigger_rule`, `depends_on_past` and `wait_timeout`.
         shell: The shell of all shell steps, such as "bash -eo pipefail".
         properties, extra: Further fields of `properties` and of `workflow` in the JSON definition.
 

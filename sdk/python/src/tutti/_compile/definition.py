@@ -17,6 +17,7 @@ from tutti._compile.names import assign_names
 from tutti._compile.reads import GATE_PARAM, OrderConflict, Reads
 from tutti._compile.steps import Json, StepWriter
 from tutti._compile.workflow_options import signal_sources, workflow_json
+from tutti._trace.cleanups import check_cleanups
 from tutti._trace.expr import Argument
 from tutti._trace.frames import function_location
 from tutti._trace.graph import Node
@@ -51,6 +52,9 @@ def _connect(steps: dict[Node, Json], gates: dict[Node, Json], upstream: dict[No
         source.setdefault("transition", {"successors": {}})["successors"][target["id"]] = condition
 
     for node, step in steps.items():
+        if node.has_rule and any(other in gates for other in (node, *upstream[node])):
+            raise DefinitionError("a step with trigger_rule cannot be inside `if`, or directly after a step that is. Use `try` and `finally`",
+                                  node.location)
         if node in gates:
             add_edge(gates[node], step, GATE_PARAM)
         for source in upstream[node]:
@@ -94,6 +98,7 @@ def _compile_steps(workflow: Workflow[..., Any], arguments: dict[str, Argument],
     if not nodes:
         raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step",
                               function_location(workflow.function))
+    check_cleanups(nodes, workflow.settings.get("step_defaults", {}).get("failure_mode", ""))
     nodes = lower(nodes + hook_nodes(workflow, arguments, nodes), list(arguments))
     code = CodeReferences()
     return nodes, _write_steps(nodes, list(arguments), workflow.settings.get("step_defaults", {}), code), code
@@ -106,7 +111,7 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
         raise DefinitionError("a workflow must be a plain function. Call async steps without `await`", location)
     defaults = workflow.settings.get("step_defaults", {})
     check_options(defaults, StepOptions)
-    if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout"}:
+    if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout", "trigger_rule"}:
         raise DefinitionError(f"step_defaults cannot have {min(per_step)}; set it on each step", location)
     try:
         schemas = workflow_schemas(function)

@@ -125,7 +125,7 @@ class Fingerprints:
         if node not in self._waits:
             calls: set[str] = set()
             for step in sorted(node.after, key=self._positions.__getitem__):
-                if step.kind == "evaluate":
+                if step.kind in ("evaluate", "marker"):
                     calls |= self._upstream(step)
                 else:
                     calls.add(text_digest([self._call(step), self._arguments(step) if step.kind in ("foreach", "while") else ()]))

@@ -122,7 +122,7 @@ class _Lowering:
 
     def _insert(self, kind: Kind, name: str, expr: Expr, schema: Schema, beside: Node) -> Output:
         """Adds a step that runs whenever `beside` does."""
-        key = (kind, expr, schema, beside.parent, beside.condition)
+        key = (kind, expr, schema, beside.parent, beside.condition, beside.cleans_up)
         if key not in self._inserted:
             node = Node(kind, name, beside.parent, beside.location, schema, condition=beside.condition, after=set(beside.after))
             node.is_named_last = kind == "evaluate" and name != "collect" and is_computable(expr, exact=False) and expr.schema == schema

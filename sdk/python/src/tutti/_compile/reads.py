@@ -126,7 +126,7 @@ class Reads:
                 return
 
     def direct_upstream(self, nodes: list[Node]) -> dict[Node, list[Node]]:
-        """For each step, the steps that it waits for, without those that another of them already waits for."""
+        """For each step, the steps that it waits for, without those that another of them already needs. A trigger rule counts all."""
         try:
             ordered = list(graphlib.TopologicalSorter({node: self._upstream[node] for node in nodes}).static_order())
         except graphlib.CycleError as error:
@@ -134,5 +134,6 @@ class Reads:
                                 error.args[1][0].location) from None
         indirect: dict[Node, set[Node]] = {}
         for node in ordered:
-            indirect[node] = {step for direct in self._upstream[node] for step in self._upstream[direct] | indirect[direct]}
+            indirect[node] = {step for direct in self._upstream[node] if not (node.has_rule or direct.has_rule)
+                              for step in self._upstream[direct] | indirect[direct]}
         return {node: sorted(self._upstream[node] - indirect[node], key=lambda step: step.id) for node in nodes}

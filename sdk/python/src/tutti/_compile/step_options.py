@@ -66,6 +66,7 @@ _FIELDS: dict[str, Callable[[Any], Any]] = {
     "wait_timeout": duration_json,
     "depends_on_past": bool,
     "failure_mode": str.upper,
+    "trigger_rule": str.upper,
     "tags": tag_list,
     "description": str,
     "secrets": lambda secrets: {name: {"secret": entry} if isinstance(entry, str) else dict(entry) for name, entry in secrets.items()},

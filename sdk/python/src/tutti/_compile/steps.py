@@ -217,6 +217,10 @@ class StepWriter:
             limit = {name: duration_json(value) for name, value in node.options.items()}
             dependency = {"name": escape(node.target), "match_params": match, **({"any_date_format": True} if match else {})}
             return {"type": "NoOp", "signal_dependencies": [dependency], **limit}
+        if setup := node.options.get("teardown_of"):
+            return {"type": "NoOp", "lifecycle": "TEARDOWN", "requires_success": [setup.id]}
+        if node.options.get("is_setup"):
+            return {"type": "NoOp", "lifecycle": "SETUP"}
         if node.kind == "announce":
             return {"type": "NoOp", "signal_outputs": [{"name": escape(node.target), "params": params}]}
         if node.kind == "next" and node.parent:

@@ -27,7 +27,8 @@ _DEFAULT_CONCURRENCY = 20
 _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
 
 # Options that become a field of `workflow`, and those that become a field of `properties`.
-_FIELDS: dict[str, Callable[[Any], Any]] = {"name": str, "description": str, "tags": tag_list, "timeout": duration_json}
+_FIELDS: dict[str, Callable[[Any], Any]] = {"name": str, "description": str, "tags": tag_list, "timeout": duration_json,
+                                            "result_from": str.upper}
 _PROPERTIES: dict[str, Callable[[Any], Any]] = {
     "owner": str,
     "due": str,

@@ -9,8 +9,8 @@ from typing import Any, Literal
 from tutti._values.schema import NONE, Schema
 
 # `evaluate` and `split` are Python steps of this package, for expressions that the engine cannot evaluate. `value` is a NoOp that holds a
-# value, and `next` is the NoOp that sets the state of a while loop.
-Kind = Literal["python", "evaluate", "split", "worker", "job", "workflow", "foreach", "while", "next", "value", "wait_for", "announce"]
+# value, and `next` is the NoOp that sets the state of a while loop. tutti._trace.cleanups describes `marker`.
+Kind = Literal["python", "evaluate", "split", "worker", "job", "workflow", "foreach", "while", "next", "value", "wait_for", "announce", "marker"]
 
 
 @dataclass(frozen=True)
@@ -47,6 +47,8 @@ class Node:
     is_inline: bool = False  # A loop that calls no steps. It is no step itself: whatever reads its results computes them.
     has_effects: bool = False  # A loop with a call that later calls wait for.
     is_named_last: bool = False  # A step that must not take an ID from the steps that earlier releases made of the same function.
+    inside: frozenset[Node] = frozenset()  # The first markers of the `try` statements whose bodies have the step.
+    cleans_up: frozenset[Node] = frozenset()  # The same for their `finally` parts.
 
     # Set when the paths are merged.
     args: dict[str, Expr] = field(default_factory=dict)
@@ -66,6 +68,11 @@ class Node:
     def loops(self) -> list[Node]:
         """The loops around the step, outermost first."""
         return [*self.parent.loops, self.parent] if self.parent else []
+
+    @property
+    def has_rule(self) -> bool:
+        """Whether the step can run although an upstream step has not succeeded."""
+        return "trigger_rule" in self.options or "teardown_of" in self.options
 
     def __repr__(self) -> str:
         return f"<{self.kind} {self.id or self.name}>"

@@ -6,6 +6,7 @@ import contextlib
 import enum
 import functools
 import operator
+import sys
 from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Callable, Iterator
 from types import FunctionType
@@ -79,6 +80,11 @@ def managed(manager: Any) -> Any:
 
 def managed_async(manager: Any) -> Any:
     return AsyncManaged(tracer, manager) if (tracer := current_tracer()) else manager
+
+
+def at_try(event: str, line: int) -> None:
+    if tracer := current_tracer():
+        getattr(tracer.cleanups, event)(sys._getframe(1), line)
 
 
 def awaited(value: Any) -> Any:

@@ -36,6 +36,8 @@ class _Wrapper:
             tracer.shared.program.adopt(type(manager))
         self._tracer, self._manager = tracer, manager
         self._state = Manager(user_location(), lambda: _reaction(tracer, manager, self._exit)[0])
+        if isinstance(manager, contextlib._GeneratorContextManager):
+            self._state.frame = getattr(manager.gen, "gi_frame", None)
 
     def note_entered(self) -> None:
         self._tracer.managers.append(self._state)

@@ -78,7 +78,8 @@ def _merge_node(node: Node, paths: list[Path]) -> None:
     loops = frozenset(node.loops)
     reached = [path for path in paths if node in path.calls]
     possible = [path for path in paths if node.parent is None or node.parent in path.calls]
-    condition = _fold(possible, lambda path: TRUE if node in path.calls else FALSE, loops)
+    # A step with a trigger rule cannot have a condition, and a marker does no harm on other paths.
+    condition = TRUE if node.kind == "marker" else _fold(possible, lambda path: TRUE if node in path.calls else FALSE, loops)
     node.condition = None if condition == TRUE else condition
     node.after = {upstream for path in reached for upstream in path.calls[node].after}
 

@@ -15,6 +15,7 @@ from typing import Any
 
 from tutti._api.active import active_tracer, running_traces
 from tutti._trace import intercept
+from tutti._trace.cleanups import check_failure
 from tutti._trace.effects import DEPENDS_ON_RUN, changed_message, restore_environment, watch_effects
 from tutti._trace.expr import Expr
 from tutti._trace.frames import format_location, function_location, is_user_file
@@ -34,6 +35,7 @@ from tutti.errors import DefinitionError, DefinitionWarning, TuttiError
 
 PATHS_MAX = 256
 _ROUNDS_MAX = 50
+_FAILURES_MAX = 2000
 _WITHOUT_SOURCE = "the source of this function is not available or has changed since its import, so the values that it passes to " \
                   "libraries are not checked. Define it in a file or a notebook, and import it again"
 _lock = threading.RLock()  # A trace replaces the code of the user's functions.
@@ -68,8 +70,9 @@ def _add_result(tracer: Tracer, function: Callable[..., Any], value: Any) -> Non
         raise DefinitionError(f"{function.__name__} is annotated to return None, but returns a value", location)
 
 
-def _try_path(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared, answers: list[bool], passes: int) -> Tracer:
-    tracer = Recorder(shared, answers, passes, sys._getframe())
+def _try_path(function: Callable[..., Any], arguments: Mapping[str, Expr], shared: Shared, answers: list[bool], passes: int,
+              failure: tuple[Tracer, int] | None = None) -> Tracer:
+    tracer = Recorder(shared, answers, passes, sys._getframe(), failure)
     bound = inspect.signature(function).bind_partial()
     bound.arguments.update({name: Placeholder(expr) for name, expr in arguments.items()})
     shared.traces += 1
@@ -214,6 +217,17 @@ def _check_effects(tracers: list[Tracer]) -> None:
             raise DefinitionError(f"this {effect} {DEPENDS_ON_RUN}", location)
 
 
+def _check_failures(function: Callable[..., Any], arguments: Mapping[str, Expr], tracers: list[Tracer]) -> None:
+    failures = [(tracer, point) for tracer in tracers for point in range(len(tracer.cleanups.failure_points))]
+    if len(failures) > _FAILURES_MAX:
+        raise DefinitionError(f"the branches of this workflow have more than {_FAILURES_MAX} steps and expressions inside `try`. Move them into "
+                              "a subworkflow", failures[0][0].cleanups.failure_points[0][0].location)
+    for tracer, point in failures:
+        warned = dict(tracer.shared.warnings)
+        check_failure(tracer, _try_path(function, arguments, tracer.shared, [], tracer.passes, (tracer, point)), point)
+        tracer.shared.warnings = warned
+
+
 def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr], separates_branches: bool = False) -> list[Path]:
     """Each path is traced once more, with another pass through every loop. That reveals state that is hidden in libraries."""
     watch_effects()
@@ -226,6 +240,7 @@ def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr], sep
             _check_effects(tracers)
             for tracer in tracers:
                 _check_agreement(tracer, _trace_path(function, arguments, shared, list(tracer.decisions.values()), tracer.passes + 1))
+            _check_failures(function, arguments, tracers)
         finally:
             shared.program.close()
     if unused := shared.created_jobs - shared.called_jobs:

@@ -209,6 +209,15 @@ class Rewriter(ast.NodeTransformer):
 
     visit_With = visit_AsyncWith = _with
 
+    def visit_Try(self, node: ast.Try) -> Any:
+        self.generic_visit(node)
+        if node.handlers:
+            return node
+        enter, end_body, leave = (ast.copy_location(ast.Expr(_hook("at_try", node, event, node.lineno)), node)
+                                  for event in ("enter", "end_body", "leave"))
+        node.finalbody = [end_body, ast.copy_location(ast.Try(node.finalbody, [], [], [leave]), node)]
+        return [enter, node]
+
     def visit_Await(self, node: ast.Await) -> ast.AST:
         node.value = _hook("awaited", node, self.visit(node.value))
         return node

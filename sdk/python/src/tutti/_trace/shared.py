@@ -29,6 +29,7 @@ class Shared:
     reading_loops: set[tuple[Node, CodeType, str]] = field(default_factory=set)  # The loops around the reads of the latter.
     # What the paths through each loop do with these variables: the digest of the value if they only assign it, or else None.
     variable_uses: dict[Node, dict[tuple[CodeType, str], set[str | None]]] = field(default_factory=lambda: defaultdict(dict))
+    cleanup_sites: set[Hashable] = field(default_factory=set)  # The `try` statements that need markers.
     presets: Presets | None = None
     has_learned: bool = False
     traces: int = 0

@@ -13,6 +13,7 @@ from typing import Any, cast
 from tutti._api.active import active_tracer
 from tutti._trace.aliases import Aliases
 from tutti._trace.capture import capture, group_passes
+from tutti._trace.cleanups import Cleanups
 from tutti._trace.computable import can_fail, is_computable
 from tutti._trace.expr import COMPARISONS, Collection, Expr, Gather, Invocation, Item, Literal, Operation, Output, PartlyChanged, Splice, Unknown
 from tutti._trace.frames import call_position, calling_frames, error_at, error_here, format_location, is_user_file, user_location
@@ -69,6 +70,7 @@ class Manager:
 
     location: str
     can_swallow: Callable[[], bool]
+    frame: FrameType | None = None  # Of its generator.
     exits_on_failure: bool = False
     has_calls: bool = False
     is_exiting: bool = False
@@ -77,7 +79,10 @@ class Manager:
 class Tracer:
     """Answers the first tests of unknown values with `answers`, and all further ones with True."""
 
-    def __init__(self, shared: Shared, answers: Sequence[bool], passes: int, root: FrameType) -> None:
+    def __init__(self, shared: Shared, answers: Sequence[bool], passes: int, root: FrameType, failure: tuple[Tracer, int] | None = None) -> None:
+        """`failure` repeats the path of an earlier trace, with a failure at one of its `failure_points`."""
+        self.cleanups = Cleanups(self, failure[1] if failure else None)
+        self._earlier_decisions = failure[0].decisions if failure else {}
         self.shared = shared
         self.passes = passes
         self.scopes = [Scope(None)]
@@ -223,7 +228,7 @@ class Tracer:
             if frame.f_globals.get("__name__", "").startswith("asyncio."):
                 if is_step and frame.f_code.co_name == "wait":
                     raise error_here(f"asyncio.wait cannot catch the failure of {what}. To wait for all results, use asyncio.gather. {CATCH_IN_STEP}")
-            elif any(is_step or has_handlers for has_handlers in self.tries(frame)):
+            elif any(tries := self.tries(frame)) or (is_step and len(tries) > self.cleanups.protect(frame)):
                 raise error_at(f"`try` cannot catch the failure of {what}. {CATCH_IN_STEP}",
                                format_location(frame.f_code.co_filename, frame.f_lineno))
         if is_step and (name := next(filter(None, map(catching_library, calling_frames(self._root))), "")):
@@ -231,10 +236,11 @@ class Tracer:
         for manager in self.managers:
             if not manager.is_exiting and manager.can_swallow():
                 raise error_at(f"this context manager cannot catch the failure of {what}. {CATCH_IN_STEP}", manager.location)
-            if is_step and manager.is_exiting and manager.exits_on_failure and manager.has_calls:
+            if is_step and manager.is_exiting and manager.exits_on_failure and manager.has_calls and not self.cleanups.protect_exit(manager.frame):
                 raise error_at("this context manager calls a step when it exits, which would not run after a failure in the block. "
-                               "Give that step to the workflow as on_exit=", manager.location)
+                               "Use `try` and `finally`, or give that step to the workflow as on_exit=", manager.location)
             manager.has_calls |= not manager.is_exiting
+        self.cleanups.note_operation(is_step)
 
     def node(self, kind: Kind, name: str, identity: Hashable, **fields: Any) -> Node:
         """The node of this call, which other paths share. `identity` tells apart different calls from the same place."""
@@ -257,12 +263,14 @@ class Tracer:
 
     def record(self, node: Node, args: Mapping[str, Expr], after: Iterable[Any] = (), ordered: bool = False, after_all: bool = False) -> None:
         """With `after_all`, the call waits for all earlier ones. With `ordered`, all later ones also wait for it."""
-        if node.kind not in ("evaluate", "value"):
+        if node.kind not in ("evaluate", "value", "marker"):
             self._check_handlers("a step, which runs later", is_step=True)
+        self.cleanups.note_node(node)
+        is_effect = ordered and node.kind != "marker"
         for loop in self.open_loops:
-            if loop.is_inline or (ordered and not loop.has_effects):
+            if loop.is_inline or (is_effect and not loop.has_effects):
                 loop.is_inline, self.shared.has_learned = False, True
-                loop.has_effects |= ordered
+                loop.has_effects |= is_effect
         for expr in args.values():
             self.forget(expr)
         if ordered or after_all:
@@ -303,7 +311,7 @@ class Tracer:
             condition = self._evaluated(condition)
         if condition not in self.decisions:
             depth = len(self.decisions)
-            self.decisions[condition] = self._answers[depth] if depth < len(self._answers) else True
+            self.decisions[condition] = self._answers[depth] if depth < len(self._answers) else self._earlier_decisions.get(condition, True)
             self.decision_locations.append(user_location())
         return self.decisions[condition]
 
