@@ -4,6 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Writes the steps of a workflow or loop with their transitions.
@@ -40,6 +41,7 @@ final class GraphWriter {
       written.add(wrap(step.kind(), body));
     }
     for (Step<?> step : steps) {
+      checkRule(step, gates);
       String target = gates.containsKey(step) ? gateId(step) : step.id;
       for (Step<?> source : step.upstream) {
         connect(bodies.get(source), target, "true");
@@ -50,6 +52,18 @@ final class GraphWriter {
       }
     }
     return written;
+  }
+
+  /** A gate would count as an upstream step that has succeeded, or would not run after a failure. */
+  private static void checkRule(Step<?> step, Map<Step<?>, JsonObject> gates) {
+    boolean hasRule = step.fields.has("trigger_rule");
+    boolean isTeardown = step.fields.has("lifecycle") && !step.fields.get("lifecycle").getAsString().equalsIgnoreCase("SETUP");
+    if ((hasRule || isTeardown) && gates.containsKey(step)) {
+      throw new DefinitionException("step " + step.id + ": a teardown or a step with a trigger rule cannot be in a branch");
+    }
+    if (hasRule && step.upstream.stream().anyMatch(gates::containsKey)) {
+      throw new DefinitionException("step " + step.id + ": a step with a trigger rule cannot directly follow a step in a branch");
+    }
   }
 
   private static JsonObject wrap(String kind, JsonObject step) {

@@ -57,6 +57,23 @@ public abstract sealed class Step<S extends Step<S>> permits Task, Loop, Subwork
     return self();
   }
 
+  /** Sets the outcomes of the upstream steps with which this step runs. */
+  public S triggerRule(TriggerRule rule) {
+    fields.addProperty("trigger_rule", rule.name());
+    return self();
+  }
+
+  /** Makes this step the teardown of a setup step: it runs if the setup has succeeded, even if its other upstream steps fail. */
+  public S teardownOf(Step<?> setup) {
+    if (setup.scope != scope) {
+      throw new DefinitionException("step " + id + ": its setup " + setup.id + " must be in the same workflow or loop body");
+    }
+    after(setup);
+    setup.fields.addProperty("lifecycle", "SETUP");
+    fields.addProperty("lifecycle", "TEARDOWN");
+    return self();
+  }
+
   /** Sets any other field of the step's JSON, from maps, lists and scalars. */
   public S field(String name, Object value) {
     if (Set.of("id", "params", "steps", "transition").contains(name)) {

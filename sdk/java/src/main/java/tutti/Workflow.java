@@ -108,6 +108,11 @@ public final class Workflow extends Scope {
     return property("run_strategy", parallel(runs));
   }
 
+  /** Lets only the steps without downstream steps decide whether a run succeeds. Teardowns do not count. */
+  public Workflow resultFromLeaves() {
+    return field("result_from", "LEAVES");
+  }
+
   /** Sets an entry of the definition's {@code properties}, such as {@code owner}, from maps, lists and scalars. */
   public Workflow property(String name, Object value) {
     properties.add(name, Json.GSON.toJsonTree(value));

@@ -113,6 +113,21 @@ class BuilderTest {
   }
 
   @Test
+  void teardownsAndTriggerRulesRunAfterFailures() {
+    var workflow = Workflow.named("rules").resultFromLeaves();
+    var setup = workflow.noop("create");
+    var work = workflow.shell("work", "exit 1").after(setup);
+    workflow.noop("delete").after(work).teardownOf(setup);
+    workflow.noop("fallback").after(work).triggerRule(TriggerRule.ONE_FAILED);
+    Run run = TestNode.CLIENT.push(workflow).start();
+    run.await(TestNode.TIMEOUT);
+    assertEquals(Map.of("create", "SUCCEEDED", "work", "FATALLY_FAILED", "delete", "SUCCEEDED", "fallback", "SUCCEEDED"),
+        TestNode.statuses("rules", run));
+    workflow.when("maybe", Value.of(true), then -> then.noop("inside").triggerRule(TriggerRule.ALL_DONE));
+    assertThrows(DefinitionException.class, workflow::toJson);
+  }
+
+  @Test
   void failureInBranchHoldsBackLaterSteps() {
     var workflow = Workflow.named("failing-branch");
     workflow.noop("end").after(workflow.when("always", Value.of(true), then -> then.shell("fail", "exit 1")));
