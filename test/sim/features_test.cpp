@@ -21,6 +21,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"forgotten-keys", "overlaps with another run"},
   {"unlisted-events", "which it does not list"},
   {"forgotten-repairs", "is not stale"},
+  {"hidden-failures", "breaks its rule"},
   {"partial-rollups", "without all parts"},
   {"no-preconditions", "differs from its plan"},
   {"unguarded-pushes", "differs from its plan"},
@@ -30,6 +31,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"lost-events", "has a gap"},
   {"dropped-messages", "is lost"},
   {"forgotten-executors", "is released while its job runs"},
+  {"leaky-environments", "an environment has touched production"},
   {"leaky-trials", "a trial has changed production"},
 };
 

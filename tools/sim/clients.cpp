@@ -6,6 +6,7 @@
 #include "runtime/engine/step/state.hpp"
 #include "runtime/engine/views/restart_point.hpp"
 #include "runtime/engine/views/views.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/trials/ids.hpp"
 #include "tools/sim/all_rows.hpp"
 #include "tools/sim/definitions.hpp"
@@ -28,6 +29,7 @@ bool belongs_to_feature(const std::string& workflow_id) {
   static const auto features = all_features();
   return std::ranges::find(features, workflow_id, &feature_info::name) != features.end()
          || workflow_id.starts_with("joins-") || workflow_id.starts_with("keys-")
+         || model::plain_name(workflow_id).starts_with("environments.")
          || workflow_id.starts_with("rollups-") || model::trial_base_id(workflow_id);
 }
 

@@ -1,5 +1,7 @@
 #include "runtime/engine/index/subworkflows.hpp"
 
+#include "runtime/model/environments/names.hpp"
+
 #include <algorithm>
 
 namespace tutti::engine {
@@ -28,6 +30,10 @@ void add_subworkflow_calls(const std::vector<model::step>& steps,
 std::vector<subworkflow_call> subworkflow_calls(const model::workflow& definition) {
   std::vector<subworkflow_call> calls;
   add_subworkflow_calls(definition.steps, calls);
+  // An environment runs the workflows of production only as trials.
+  std::erase_if(calls, [&](const subworkflow_call& call) {
+    return model::name_used_by(definition.id, call.workflow_id) != call.workflow_id;
+  });
   return calls;
 }
 

@@ -71,7 +71,7 @@ using message = std::variant<
   update_bulk_item, cancel_bulk_action, expire_bulk_action, start_trial, extend_timeouts,
   seek_source, review_source_messages, count_source_rejections, offer_key, advance_key, follow_key,
   producer_changed, report_step, rerun_keys, describe_run, run_described, declare_signal,
-  replay_signal, signal_replayed, probe_key>;
+  replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -259,4 +259,16 @@ struct bypass_signals {
   }
 };
 
+/// Erases a slice of the listeners and events of an environment's signal, and finally the signal.
+struct erase_signal {
+  static constexpr message_traits traits{.name = "erase_signal", .protocol = 5, .idempotent = true};
+
+  std::uint64_t unused = 0;
+
+  template <class Self = erase_signal>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "unused", &Self::unused));
+  }
+};
+
 } // namespace tutti::engine

@@ -57,6 +57,8 @@ struct start_run {
   /// A trial of this user asks for it, so it runs as that user's trial of the workflow.
   std::string trial_user{};
   std::optional<std::int64_t> expected_version{}; ///< the number that `version` must resolve to
+  /// With `trial_user`: the environment of the caller, which the trial belongs to.
+  std::string environment{};
 
   bool is_idempotent() const { return !uuid.empty(); }
 
@@ -67,6 +69,7 @@ struct start_run {
                       field(3, "uuid", &self::uuid), field(4, "child", &self::child),
                       field(370, "time_trigger", &self::time_trigger),
                       field(530, "trial_user", &self::trial_user),
+                      field(750, "environment", &self::environment),
                       field(501, "expected_version", &self::expected_version),
                       field(10, "signals", &self::signals));
   }

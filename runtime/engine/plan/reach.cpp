@@ -4,6 +4,7 @@
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/workflow/other_runs.hpp"
 #include "runtime/engine/workflow/version_names.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <fmt/format.h>
 
@@ -73,7 +74,10 @@ private:
 
   status visit_call(const model::step& step, const model::param_map* params) {
     const auto is_template = step.type == model::step_type::template_;
-    const auto id = is_template ? step.sub_type : fixed_text(params, "subworkflow_id", "");
+    auto id = is_template ? step.sub_type : fixed_text(params, "subworkflow_id", "");
+    const auto environment = model::environment_of(scope_.run->defining_workflow());
+    if (id && model::deploys_workflow(environment, *id))
+      id = model::name_in_environment(environment, *id);
     const auto version
       = fixed_text(params, is_template ? "template_version" : "subworkflow_version", "active");
     if (!id || !version)
@@ -98,7 +102,8 @@ private:
     if (!number)
       return unit{};
     // The children of a trial are trials too, and stop nothing.
-    if (!scope_.run->properties().trial)
+    if (!scope_.run->properties().trial
+        && model::name_used_by(scope_.run->defining_workflow(), id) == id)
       if (auto ok = add_displaced_runs(caller, *workflow, rows); !ok)
         return ok;
     const auto version = views::read_version(engine_.applied(), id, *number);

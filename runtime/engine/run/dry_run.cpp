@@ -1,6 +1,7 @@
 #include "runtime/engine/run/dry_run.hpp"
 
 #include "runtime/engine/run/spec.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 #include "runtime/model/step_types/job_templates.hpp"
 #include "runtime/params/evaluate.hpp"
@@ -33,7 +34,7 @@ params::signal_names names_of(const model::workflow& workflow) {
     for (auto& trigger : *workflow.signal_triggers) {
       if (trigger.definitions)
         for (auto& x : *trigger.definitions)
-          out.signals.push_back(x.first);
+          out.signals.emplace_back(model::plain_name(x.first));
       if (trigger.params)
         for (auto& x : *trigger.params)
           out.params.push_back(x.first);

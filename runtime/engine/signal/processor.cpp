@@ -11,6 +11,7 @@
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/search.hpp"
 #include "runtime/engine/source/rules.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 
@@ -122,6 +123,20 @@ public:
     next.is_early = probe.is_early || mem_.state.told < mem_.state.latest;
     if (!probe.path.empty())
       send(triggers_entity(probe.path.back().consumer.workflow_id), std::move(next));
+  }
+
+  status on(const erase_signal&) {
+    if (model::environment_of(mem_.name()).empty()) {
+      out_.refusal = bad_request("signal [" + mem_.name() + "] belongs to no environment");
+      return unit{};
+    }
+    const auto is_erased = erase_signal_rows(mem_, ctx_, out_);
+    if (!is_erased)
+      return is_erased.error();
+    if (*is_erased)
+      before_ = mem_.state;
+    out_.answer = workflow_acted{mem_.name(), 0, {}};
+    return unit{};
   }
 
   status on(const timer_fired& x) { return forget_instances(mem_, x, ctx_, out_); }

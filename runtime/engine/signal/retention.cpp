@@ -2,6 +2,7 @@
 
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/model/stored.hpp"
@@ -98,6 +99,35 @@ status forget_instances(signal_memory& mem, const timer_fired& timer, const surr
                     state.oldest = number + 1;
                     return budget.spend(erase_instance(mem.name(), number, old.what, out));
                   });
+}
+
+result<bool> erase_signal_rows(signal_memory& mem, const surroundings& ctx, outcome& out) {
+  auto& state = mem.state;
+  state.told = state.latest;
+  state.told_ranges = 0;
+  state.told_behind.clear();
+  slice_budget budget{static_cast<std::size_t>(ctx.options->deletion_rows_max)};
+  const auto [from, to] = rows::range_of_prefix(rows::key_builder{'w'}.text(mem.name()).key);
+  auto ok = ctx.rows->scan(from, to, [&](std::string_view key, std::string_view) {
+    out.rows.push_back({std::string{key}, std::nullopt});
+    --state.listeners;
+    return budget.spend(key.size());
+  });
+  if (!ok || !budget.has_room())
+    return ok ? result<bool>{false} : ok.error();
+  auto is_complete = true;
+  ok = each_old(mem, state.latest, *ctx.rows, [&](std::int64_t number, auto& old) {
+    state.oldest = number + 1;
+    is_complete = number == state.latest;
+    return budget.spend(erase_instance(mem.name(), number, old.what, out));
+  });
+  if (!ok || !is_complete)
+    return ok ? result<bool>{false} : ok.error();
+  if (state.forget_due != 0)
+    out.timers.push_back({false, timer_kind::deletion, state.forget_due, 0});
+  state = {};
+  out.rows.push_back({rows::signal(mem.name()), std::nullopt});
+  return true;
 }
 
 } // namespace tutti::engine

@@ -14,4 +14,7 @@ status plan_forgetting(signal_memory& memory, const surroundings& around, outcom
 status forget_instances(signal_memory& memory, const timer_fired& timer, const surroundings& around,
                         outcome& out);
 
+/// Erases a slice of the signal's rows. True if that was the last one, which resets the state.
+result<bool> erase_signal_rows(signal_memory& mem, const surroundings& ctx, outcome& out);
+
 } // namespace tutti::engine

@@ -1,6 +1,7 @@
 #include "runtime/engine/sink/event.hpp"
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 
@@ -14,6 +15,11 @@ bool selects_workflow(const model::sink& sink, const event_path& path) {
              ? scope->workflow_id.starts_with(pattern.substr(0, pattern.size() - 1))
              : scope->workflow_id == pattern;
   };
+  // A sink gets the events of an environment only if it asks for them.
+  if (scope != path.rend() && !model::environment_of(scope->workflow_id).empty())
+    return std::ranges::any_of(sink.workflows, [&](std::string_view pattern) {
+      return pattern.starts_with(model::environment_marker) && matches(pattern);
+    });
   return sink.workflows.empty()
          || (scope != path.rend()
              && std::any_of(sink.workflows.begin(), sink.workflows.end(), matches));

@@ -11,6 +11,7 @@
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/step/asked_values.hpp"
 #include "runtime/model/access/param_origin.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/names/default_functions.hpp"
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/masked.hpp"
@@ -32,7 +33,7 @@ constexpr std::string_view from_signal_event = "getFromSignal";
 std::int64_t trigger_event_of(const run_context& run, const std::string& signal) {
   std::int64_t newest = 0;
   for (const auto& event : signal_events_of(run.signals(), run.initiator()))
-    if (event.name == signal)
+    if (event.name == model::name_used_by(run.defining_workflow(), signal))
       newest = std::max(newest, event.seq_id);
   return newest;
 }
@@ -144,7 +145,7 @@ step_functions::step_functions(const step_memory& memory, const surroundings& ar
   if (auto& signals = memory.run->signals()) {
     answers_.trigger_params = &signals->params;
     answers_.signal = [this, &signals](std::string_view signal, std::string_view param) {
-      auto* found = signals->by_name.find(signal);
+      auto* found = signals->by_name.find(model::name_used_by(mem_.run->defining_workflow(), signal));
       return found ? value_of(*found, param, origin_) : std::nullopt;
     };
   }
@@ -212,7 +213,7 @@ std::optional<step_functions::ended_step> step_functions::ended(std::string_view
     return std::nullopt;
   if (mem_.upstream)
     for (auto& x : *mem_.upstream)
-      if (x.step_id == step && model::is_complete(x.status))
+      if (x.step_id == step)
         return ended_step{x.status, x.end_time, mem_.id.run_id};
   if (const auto* x = find_carried(mem_.run->spec, step); x && !is_in_dag(*mem_.run, step))
     return ended_step{x->status, x->end_time, x->run_id};
@@ -228,7 +229,8 @@ std::optional<step_functions::ended_step> step_functions::ended_in_rows(const st
     return std::nullopt;
   }
   auto& state = found->state.state;
-  if (found->state.attempt == 0 || !model::is_complete(state.status))
+  const auto is_final = model::is_terminal(state.status) && !model::is_retryable(state.status);
+  if (!model::is_complete(state.status) && !(is_final && mem_.run->workflow->rules))
     return std::nullopt;
   return ended_step{state.status, state.end_time.value_or(0), mem_.id.run_id};
 }
@@ -396,7 +398,8 @@ void ask_place(const step_memory& mem, std::int64_t number, const step_question&
   if (question.function != from_signal_event)
     return send(out, asked_step(mem, question.args[0]), std::move(what));
   what.first = trigger_event_of(*mem.run, question.args[0]);
-  send(out, signal_entity(question.args[0]), std::move(what));
+  const auto signal = model::name_used_by(mem.run->defining_workflow(), question.args[0]);
+  send(out, signal_entity(signal), std::move(what));
 }
 
 void take_place(step_question& question, const values_told& x) {

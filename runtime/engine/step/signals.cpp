@@ -8,6 +8,7 @@
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/engine/step/start_over.hpp"
 #include "runtime/model/access/param_origin.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
 
@@ -133,7 +134,7 @@ step_processor::evaluate_dependency(const model::signal_dependency_definition& x
   if (!values)
     return values.error();
   model::signal_dependency out;
-  out.name = text_of(*values, name_key);
+  out.name = model::name_used_by(mem_.run->defining_workflow(), text_of(*values, name_key));
   out.status = signal_match_status::pending;
   if (!x.match_params)
     return out;
@@ -286,7 +287,7 @@ model::value_map entries_of(const model::param& x) {
 model::signal_output dynamic_output(const model::param& x, const step_memory& mem) {
   auto all = entries_of(x);
   model::signal_output out;
-  out.name = text_of(all, name_key);
+  out.name = model::name_used_by(mem.run->defining_workflow(), text_of(all, name_key));
   for (auto& [name, value] : all) {
     if (name == name_key)
       continue;
@@ -352,7 +353,7 @@ step_processor::evaluate_output(const model::signal_output_definition& x) {
   if (!values)
     return values.error();
   model::signal_output out;
-  out.name = text_of(*values, name_key);
+  out.name = model::name_used_by(mem_.run->defining_workflow(), text_of(*values, name_key));
   for (auto& [name, value] : *values) {
     if (name == name_key)
       continue;
@@ -420,7 +421,8 @@ void step_processor::take_dynamic_outputs() {
 void step_processor::report_datasets() {
   auto datasets = model::datasets_of(mem_.state.artifacts);
   if ((datasets.inputs.empty() && datasets.outputs.empty()) || !all_speak(protocol_4, ctx_)
-      || mem_.run->properties().trial)
+      || mem_.run->properties().trial
+      || !model::environment_of(mem_.run->defining_workflow()).empty())
     return;
   const auto run = reporting_run(mem_);
   send(workflow_entity(run.workflow_id), datasets_used{.instance_id = run.instance_id,

@@ -13,7 +13,9 @@
 #include "runtime/engine/step/priority.hpp"
 #include "runtime/engine/step/start_over.hpp"
 #include "runtime/model/access/param_origin.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/projects/project.hpp"
 #include "runtime/model/trials/ids.hpp"
 
 #include <utility>
@@ -40,6 +42,8 @@ std::string version_of(const model::step& definition, const model::param_map* ow
 struct target {
   std::string workflow_id;
   std::string version;
+  /// Of the caller, if the workflow is outside its project. The child is then a trial there.
+  std::string environment{};
 };
 
 result<target> target_of(const step_memory& mem) {
@@ -53,6 +57,13 @@ result<target> target_of(const step_memory& mem) {
                                     + (is_template ? " has no sub_type, which names the workflow "
                                                      "that it runs"
                                                    : " has an empty subworkflow_id")};
+  auto environment = model::environment_of(mem.run->defining_workflow());
+  if (environment.empty())
+    return out;
+  if (model::deploys_workflow(environment, out.workflow_id))
+    out.workflow_id = model::name_in_environment(environment, out.workflow_id);
+  else
+    out.environment = std::move(environment);
   return out;
 }
 
@@ -204,9 +215,11 @@ error too_deep(const entity_id& step, std::int64_t depth, const surroundings& ar
                      + " levels deep; the limit is " + std::to_string(around.options->depth_max));
 }
 
-/// Empty unless the children of the run are trials.
-std::string trial_user_of(const run_context& run, const surroundings& around) {
+/// Empty unless the child is a trial.
+std::string trial_user_of(const run_context& run, const target& to, const surroundings& around) {
   const auto& properties = run.properties();
+  if (!to.environment.empty())
+    return properties.owner.empty() ? model::project_owner(to.environment) : properties.owner;
   return properties.trial && all_speak(protocol_5, around) ? properties.owner : std::string{};
 }
 
@@ -215,7 +228,8 @@ std::string trial_user_of(const run_context& run, const surroundings& around) {
 bool is_same_workflow(const child_state& child, const target& to, const std::string& trial_user) {
   if (trial_user.empty())
     return child.workflow_id == to.workflow_id;
-  return model::is_trial_id_of(child.workflow_id, to.workflow_id, trial_user)
+  const auto tried = model::name_in_environment(to.environment, to.workflow_id);
+  return model::is_trial_id_of(child.workflow_id, tried, trial_user)
          || (child.workflow_id == to.workflow_id && model::trial_base_id(to.workflow_id));
 }
 
@@ -223,6 +237,7 @@ start_run fresh_start(const target& to, child_order order, model::initiator init
                       model::param_map params, time_ms now) {
   start_run out;
   out.version = to.version;
+  out.environment = to.environment;
   out.uuid = order.request;
   out.request.initiator = std::move(initiator);
   out.request.request_time = now;
@@ -265,7 +280,7 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
   child.request = order.request;
   child.workflow_id = to->workflow_id;
   child.sync = sync;
-  const auto trial_user = trial_user_of(*mem.run, around);
+  const auto trial_user = trial_user_of(*mem.run, *to, around);
   const auto start_new = [&] {
     auto start = fresh_start(*to, std::move(order), std::move(initiator), std::move(params),
                              around.now);

@@ -1,6 +1,7 @@
 #include "runtime/engine/views/backfill_children.hpp"
 
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 
@@ -35,7 +36,7 @@ result<std::vector<displacing_child>> find_displacing_children(const shard_reade
     const auto found = read_workflow(from, ids[i]);
     if (!found)
       return found.error();
-    if (!*found)
+    if (!*found || model::name_used_by(ids.front(), ids[i]) != ids[i])
       continue;
     const auto& state = **found;
     const auto& strategy = state.snapshot.properties.run_strategy;

@@ -12,6 +12,7 @@
 #include "runtime/engine/workflow/other_runs.hpp"
 #include "runtime/engine/workflow/precondition.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/hooks/conditions.hpp"
 
 #include <algorithm>
@@ -61,7 +62,8 @@ status workflow_processor::start(const start_run& x, arrival order) {
   };
   if (!number)
     return reject(number.error());
-  if (!x.trial_user.empty() && !state.trial)
+  if (!x.trial_user.empty()
+      && (!state.trial || !state.workflow_id.starts_with(model::environment_prefix(x.environment))))
     return pass_to_trial(x, *number);
   auto flaw = trigger_flaw(x, *number);
   if (!flaw)

@@ -1,6 +1,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/trial/definition.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/environments/definitions.hpp"
 #include "runtime/model/trials/ids.hpp"
 
 /// Trials run in workflows of their own, which delete themselves when they are no longer used. Any
@@ -49,6 +50,8 @@ status workflow_processor::pass_to_trial(const start_run& request, std::int64_t 
                     .client = ctx_.client};
   trial.request.workflow = (*definition)->workflow;
   trial.request.properties = mem_.state.snapshot.properties;
+  if (auto ok = model::place_in_environment(request.environment, trial.request.workflow, {}); !ok)
+    return refuse(ok.error());
   trial.request = as_trial(std::move(trial.request), request.trial_user);
   // Runs that must not overlap do not overlap in a trial either.
   trial.request.properties->run_strategy->workflow_concurrency = runs_at_a_time(strategy());

@@ -1,8 +1,7 @@
 #include "runtime/model/environments/names.hpp"
 
-#include "runtime/base/text.hpp"
-
-#include <algorithm>
+#include "runtime/model/connections/connection.hpp"
+#include "runtime/model/projects/project.hpp"
 
 namespace tutti::model {
 
@@ -10,34 +9,15 @@ namespace {
 
 constexpr std::string_view environment_separator = "--";
 
-bool is_environment_name(std::string_view name) {
-  const auto is_allowed = [](char c) { return is_digit(c) || (c >= 'a' && c <= 'z') || c == '-'; };
-  return !name.empty() && name.size() <= environment_name_max && name.front() != '-'
-         && name.back() != '-' && name.find(environment_separator) == std::string_view::npos
-         && std::ranges::all_of(name, is_allowed);
-}
-
-bool is_environment_base(std::string_view project) {
-  return !project.empty() && std::ranges::all_of(project, [](char c) {
-    return is_digit(c) || (lower(c) >= 'a' && lower(c) <= 'z') || c == '-' || c == '_';
-  });
-}
-
 } // namespace
 
 status check_environment(std::string_view environment) {
-  const auto at = environment.find('@');
-  if (at != std::string_view::npos && is_environment_base(environment.substr(0, at))
-      && is_environment_name(environment.substr(at + 1)))
+  if (is_full_project_name(environment) && !environment_part_of(environment).empty())
     return unit{};
   return bad_request("invalid environment [" + std::string{environment}
                      + "]: expected PROJECT@NAME, such as sales@pr-42, where NAME has up to "
-                     + std::to_string(environment_name_max)
-                     + " lowercase letters, digits and single hyphens between them");
-}
-
-std::string_view base_project_of(std::string_view environment) {
-  return environment.substr(0, environment.find('@'));
+                     + std::to_string(project_name_max)
+                     + " lowercase letters, digits and '_', with single '-' between them");
 }
 
 std::string environment_prefix(std::string_view environment) {
@@ -46,13 +26,16 @@ std::string environment_prefix(std::string_view environment) {
   return std::string{environment_marker}
     .append(base_project_of(environment))
     .append(environment_separator)
-    .append(environment.substr(environment.find('@') + 1))
+    .append(environment_part_of(environment))
     .append(".");
 }
 
 std::string name_in_environment(std::string_view environment, std::string_view name) {
-  auto prefix = environment_prefix(environment);
-  return name.starts_with(prefix) ? std::string{name} : std::move(prefix.append(name));
+  // An empty name stays invalid.
+  if (environment.empty() || name.empty())
+    return std::string{name};
+  const auto prefix = environment_prefix(environment);
+  return (name.starts_with(prefix) ? "" : prefix) + std::string{name};
 }
 
 std::string environment_of(std::string_view stored_name) {
@@ -60,15 +43,12 @@ std::string environment_of(std::string_view stored_name) {
     return {};
   stored_name.remove_prefix(environment_marker.size());
   const auto dot = stored_name.find('.');
-  const auto head = stored_name.substr(0, dot);
-  const auto split = head.rfind(environment_separator);
-  if (dot == std::string_view::npos || split == std::string_view::npos)
+  std::string name{stored_name.substr(0, dot)};
+  const auto split = name.find(environment_separator);
+  if (dot == std::string_view::npos || split == std::string::npos)
     return {};
-  const auto project = head.substr(0, split);
-  const auto name = head.substr(split + environment_separator.size());
-  if (!is_environment_base(project) || !is_environment_name(name))
-    return {};
-  return std::string{project}.append("@").append(name);
+  name.replace(split, environment_separator.size(), 1, '@');
+  return is_full_project_name(name) ? name : std::string{};
 }
 
 std::string_view plain_name(std::string_view stored_name) {
@@ -76,9 +56,20 @@ std::string_view plain_name(std::string_view stored_name) {
                                              : stored_name.substr(stored_name.find('.') + 1);
 }
 
+std::string name_used_by(std::string_view user, std::string_view name) {
+  return name_in_environment(environment_of(user), name);
+}
+
+std::string tag_in_environment(std::string_view environment, std::string_view tag) {
+  for (const auto kind : {connection_prefix, std::string_view{"maestro_"}})
+    if (tag.starts_with(kind))
+      return std::string{kind} + name_in_environment(environment, tag.substr(kind.size()));
+  return name_in_environment(environment, tag);
+}
+
 bool deploys_workflow(std::string_view environment, std::string_view workflow_id) {
   return workflow_id.starts_with(std::string{base_project_of(environment)} + ".")
-         || workflow_id.starts_with(environment_marker);
+         || !environment_of(workflow_id).empty();
 }
 
 } // namespace tutti::model

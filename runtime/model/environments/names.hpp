@@ -12,13 +12,9 @@
 namespace tutti::model {
 
 inline constexpr std::string_view environment_marker = "env--";
-inline constexpr std::size_t environment_name_max = 32;
 
 /// Checks `PROJECT@NAME`.
 status check_environment(std::string_view environment);
-
-/// The `PROJECT` of `PROJECT@NAME`.
-std::string_view base_project_of(std::string_view environment);
 
 /// What all stored names of the environment start with. Empty for production.
 std::string environment_prefix(std::string_view environment);
@@ -32,6 +28,12 @@ std::string environment_of(std::string_view stored_name);
 
 /// The name that users write. It views the argument.
 std::string_view plain_name(std::string_view stored_name);
+
+/// The stored name of what `user`, which is a stored name, refers to as `name`.
+std::string name_used_by(std::string_view user, std::string_view name);
+
+/// The stored name of a permit tag. Those of connections and workflows follow their objects.
+std::string tag_in_environment(std::string_view environment, std::string_view tag);
 
 /// Whether the environment has its own workflow of this ID, if there is any. It runs other
 /// workflows as trials.

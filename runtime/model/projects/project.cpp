@@ -1,17 +1,12 @@
 #include "runtime/model/projects/project.hpp"
 
+#include "runtime/model/environments/names.hpp"
+
 namespace tutti::model {
-
-namespace {
-
-/// Takes the place of `@`, which the names of objects cannot contain.
-constexpr std::string_view project_stem_separator = "--";
-
-} // namespace
 
 bool is_project_name_part(std::string_view part) {
   return !part.empty() && part.size() <= project_name_max && part.front() != '-'
-         && part.back() != '-' && part.find(project_stem_separator) == std::string_view::npos
+         && part.back() != '-' && part.find("--") == std::string_view::npos
          && part.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-")
               == std::string_view::npos;
 }
@@ -53,20 +48,20 @@ std::optional<std::string_view> project_of_owner(std::string_view owner) {
 }
 
 std::string project_stem(std::string_view full_name) {
-  std::string stem{base_project_of(full_name)};
-  if (const auto environment = environment_part_of(full_name); !environment.empty())
-    stem.append(project_stem_separator).append(environment);
+  if (environment_part_of(full_name).empty())
+    return std::string{full_name};
+  auto stem = environment_prefix(full_name);
+  stem.pop_back();
   return stem;
 }
 
 std::optional<std::string> project_of_name(std::string_view object_name) {
-  const auto end = object_name.find_first_of("./@");
-  if (end == std::string_view::npos || object_name[end] == '@')
+  if (auto environment = environment_of(object_name); !environment.empty())
+    return environment;
+  const auto end = object_name.find_first_of("./");
+  if (end == std::string_view::npos || !is_project_name_part(object_name.substr(0, end)))
     return std::nullopt;
-  std::string name{object_name.substr(0, end)};
-  if (const auto at = name.find(project_stem_separator); at != std::string::npos)
-    name.replace(at, project_stem_separator.size(), 1, '@');
-  return is_full_project_name(name) ? std::optional{std::move(name)} : std::nullopt;
+  return std::string{object_name.substr(0, end)};
 }
 
 } // namespace tutti::model

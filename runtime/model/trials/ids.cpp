@@ -1,7 +1,9 @@
 #include "runtime/model/trials/ids.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <algorithm>
 
@@ -27,6 +29,9 @@ std::string shortened_for_trial(std::string_view text, std::size_t size_max) {
 
 std::string trial_user_name(std::string_view user) {
   constexpr std::size_t name_max = 100;
+  // The prefix of the ID names the environment already.
+  if (!environment_part_of(project_of_owner(user).value_or("")).empty())
+    return "env";
   std::string name{user};
   std::ranges::replace_if(
     name, [](char c) { return !is_trial_name_char(c); }, '_');
@@ -34,7 +39,12 @@ std::string trial_user_name(std::string_view user) {
 }
 
 std::string trial_id(std::string_view workflow_id, std::string_view user) {
-  const auto suffix = std::string{trial_infix} + trial_user_name(user);
+  // Leaves room for the longest prefix of an environment, without which the ID is in production.
+  constexpr std::size_t name_in_environment_max = 24;
+  auto name = trial_user_name(user);
+  if (!environment_of(workflow_id).empty())
+    name = shortened_for_trial(name, name_in_environment_max);
+  const auto suffix = std::string{trial_infix} + name;
   return shortened_for_trial(workflow_id, id_length_max - suffix.size()) + suffix;
 }
 

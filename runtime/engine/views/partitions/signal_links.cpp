@@ -1,5 +1,7 @@
 #include "runtime/engine/views/partitions/signal_links.hpp"
 
+#include "runtime/model/environments/names.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -84,6 +86,9 @@ const std::vector<std::string>& link_walker::called_by(const std::string& workfl
   if (const auto state = is_new ? read_.workflow(workflow_id) : std::nullopt)
     if (const auto definition = read_.definition(*state))
       add_called_workflows(definition->steps, entry->second);
+  // An environment runs the workflows of production only as trials.
+  std::erase_if(entry->second,
+                [&](const auto& id) { return model::name_used_by(workflow_id, id) != id; });
   return entry->second;
 }
 

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/run/signal_events.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/json.hpp"
 
 #include <fmt/core.h>
@@ -49,6 +50,8 @@ json_result run_signal_events(const shard_reader& from, const run_name& name, st
     if (event->is_null())
       *event
         = json::object{{"name", reference.name}, {"seq_id", reference.seq_id}, {"expired", true}};
+    // Steps compare it with the names in their code.
+    event->as_object()["name"] = std::string{model::plain_name(reference.name)};
     budget.add(elements.emplace_back(std::move(*event)));
   }
   json::object page_info{{"has_next_page", next < events.size()},
@@ -69,13 +72,14 @@ result<std::string> run_events_file(const shard_reader& from, const run_name& na
   for (const auto& reference : *events) {
     if (auto ok = checked.insert(reference.name).second ? may_view(reference.name) : unit{}; !ok)
       return ok.error();
-    const auto event = signal(from, reference.name, reference.seq_id);
+    auto event = signal(from, reference.name, reference.seq_id);
     if (!event)
       return event.error();
     if (event->is_null())
       return error{ec::not_found,
                    fmt::format("event {} of signal [{}], which started the run, has expired",
                                reference.seq_id, reference.name)};
+    event->as_object()["name"] = std::string{model::plain_name(reference.name)};
     text += (text.empty() ? "" : ",") + model::to_text(*event);
     if (text.size() > bytes_max)
       return bad_request("the events of the run exceed 8 MiB; read them with 'tutti events'");

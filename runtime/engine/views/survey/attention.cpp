@@ -12,6 +12,7 @@
 #include "runtime/engine/views/survey/key_problems.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/workflow/retention_policy.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 #include <set>
@@ -124,7 +125,7 @@ private:
       const auto late = signal.find(filter.part) != std::string::npos
                           ? lateness_of(read_, declaration, asked_.now)
                           : std::nullopt;
-      if (!late)
+      if (!late || model::environment_of(signal) != filter.environment)
         continue;
       listed_.emplace("late_signal", signal);
       if (elements_.size() < asked_.first)
@@ -203,6 +204,7 @@ private:
       const auto& signal = source.definition.signal;
       const auto problem = problem_of(source, asked_.now);
       if (!problem || signal.find(filter.part) == std::string::npos
+          || model::environment_of(signal) != filter.environment
           || (!filter.owner.empty() && filter.owner != source.definition.owner))
         continue;
       listed_.emplace("source", signal);

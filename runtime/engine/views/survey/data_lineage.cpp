@@ -1,5 +1,7 @@
 #include "runtime/engine/views/survey/data_lineage.hpp"
 
+#include "runtime/model/environments/names.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -67,8 +69,13 @@ const dataset_links& data_lineage::links_of(const std::string& workflow_id) {
 }
 
 const std::vector<source_view>& data_lineage::sources() {
-  if (!sources_)
-    sources_ = read_.take(all_sources(read_.from)).value_or(std::vector<source_view>{});
+  if (sources_)
+    return *sources_;
+  sources_ = read_.take(all_sources(read_.from)).value_or(std::vector<source_view>{});
+  // A dataset would connect the graph of an environment with that of production.
+  for (auto& source : *sources_)
+    if (!model::environment_of(source.definition.signal).empty())
+      source.status.dataset_name.clear();
   return *sources_;
 }
 

@@ -2,6 +2,7 @@
 
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 
@@ -41,7 +42,7 @@ const catalog_entry* reader::entry(const std::string& id) {
 
 bool reader::matches(const std::string& id, const workflow_filter& filter) {
   const auto* x = filter.workflow.empty() || filter.workflow == id ? entry(id) : nullptr;
-  if (!x)
+  if (!x || !id.starts_with(model::environment_prefix(filter.environment)))
     return false;
   const auto has_part = [part = lower(filter.part)](const std::string& whole) {
     return lower(whole).find(part) != std::string::npos;
@@ -53,7 +54,9 @@ bool reader::matches(const std::string& id, const workflow_filter& filter) {
 }
 
 bool reader::is_watched(const std::string& id, const workflow_filter& filter) {
-  return matches(id, filter) && (filter.workflow == id || !entry(id)->trial);
+  return matches(id, filter)
+         && (filter.workflow == id
+             || (!entry(id)->trial && model::environment_of(id) == filter.environment));
 }
 
 std::optional<known_run> reader::run(const run_name& name) {

@@ -18,6 +18,7 @@ struct workflow_filter {
   std::string part; ///< of the id or the name
   std::string owner;
   std::string tag;
+  std::string environment{}; ///< empty: none is selected
 
   bool operator==(const workflow_filter&) const = default;
 };

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/survey/reader.hpp"
 #include "runtime/engine/views/survey/run_fields.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 
@@ -96,8 +97,10 @@ result<workflow_page> match_workflows(const shard_reader& from, const query& ask
   reader read{from};
   merged_scan scan{read};
   const auto& only = asked.filter.workflow;
+  const auto low = only.empty() ? model::environment_prefix(asked.filter.environment) : only;
+  const auto high = low.empty() ? low : low + (only.empty() ? '\x7f' : '\1');
   for (const auto& prefix : candidate_prefixes(asked))
-    scan.add_all(prefix, std::max(only, asked.cursor + '\1'), only.empty() ? "" : only + '\1');
+    scan.add_all(prefix, std::max(low, asked.cursor + '\1'), high);
   workflow_page out;
   while (const auto at = scan.next()) {
     scan.skip_id(*at);

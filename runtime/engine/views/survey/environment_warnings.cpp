@@ -1,0 +1,49 @@
+#include "runtime/engine/views/survey/environment_warnings.hpp"
+
+#include "runtime/engine/environment/definition.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
+#include "runtime/model/environments/names.hpp"
+
+#include <fmt/format.h>
+
+namespace tutti::engine::views::survey {
+
+json_result environment_warnings(const shard_reader& from, const model::project& environment) {
+  constexpr std::size_t workflows_max = 200;
+  constexpr std::size_t warnings_max = 5;
+  json::array warnings;
+  query request;
+  request.filter.environment = environment.name;
+  request.first = workflows_max;
+  const auto page = environment.deleting ? workflow_page{} : match_workflows(from, request);
+  if (!page)
+    return page.error();
+  reader read{from};
+  auto unused = page->more || page->found.empty() ? ordered_map<std::string>{} : environment.params;
+  for (const auto& listed : page->found) {
+    const auto state = read.workflow(listed.id);
+    const auto stored = state && state->active_version != 0 && !state->trial
+                          ? read.definition(*state)
+                          : std::nullopt;
+    if (!stored)
+      continue;
+    unused.erase_if(
+      [&](const auto& entry) { return stored->params && stored->params->contains(entry.first); });
+    model::workflow_create_request adapted;
+    adapted.workflow = *stored;
+    adapted.properties = state->snapshot.properties;
+    const auto is_current = adapt_to_environment(environment, adapted, {})
+                            && adapted.workflow == *stored
+                            && adapted.properties == state->snapshot.properties;
+    if (!is_current && warnings.size() < warnings_max)
+      warnings.emplace_back(
+        fmt::format("the workflow [{}] does not have the environment's settings; push it again",
+                    model::plain_name(listed.id)));
+  }
+  for (const auto& entry : unused)
+    warnings.emplace_back(
+      fmt::format("no workflow declares the param [{}], so its value is not used", entry.first));
+  return read.finish(json::value(std::move(warnings)));
+}
+
+} // namespace tutti::engine::views::survey

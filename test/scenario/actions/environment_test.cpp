@@ -1,0 +1,258 @@
+#include "runtime/engine/environment/definition.hpp"
+#include "runtime/engine/environment/settings.hpp"
+#include "runtime/engine/plan/environment_removal.hpp"
+#include "runtime/engine/sink/event.hpp"
+#include "runtime/engine/views/survey/survey.hpp"
+#include "runtime/model/environments/names.hpp"
+#include "runtime/model/stored.hpp"
+#include "runtime/model/trials/ids.hpp"
+#include "test/scenario/support/world.hpp"
+
+/// Environments: their names, what their runs leave alone, and their deletion.
+namespace tutti::scenario {
+
+using namespace engine;
+
+namespace {
+
+const std::string branch = "sales@pr-1";
+const std::string prefix = "env--sales--pr-1.";
+
+run_at copy_of(const std::string& id = "sales.wf", std::int64_t run = 0) {
+  return {1, run, prefix + id};
+}
+
+model::project branch_with(const std::string& settings = "{}", time_ms now = 0) {
+  model::project record{.name = branch, .base = "sales"};
+  REQUIRE(apply_environment_settings(record, model::parse_text(settings).value().as_object(), now));
+  return record;
+}
+
+void deploy(world& w, std::string_view keys, const std::string& id = "sales.wf",
+            const std::string& settings = "{}") {
+  auto request = definition(keys, {.workflow = id});
+  request.properties->owner->name = model::project_owner(branch);
+  REQUIRE(adapt_to_environment(branch_with(settings), request, {}));
+  REQUIRE(w.ask(workflow_entity(prefix + id), push_definition{request, {"ci", {}, false}}));
+}
+
+workflow_state state_of_workflow(const world& w, const std::string& id) {
+  return load_workflow(id, w.reader().of(workflow_entity(id))).value().state;
+}
+
+bool has_event(const world& w, const std::string& signal) {
+  return !views::signal(w.reader(), signal, 1).value().is_null();
+}
+
+void store_record(world& w, const std::string& table, const std::string& key,
+                  const std::string& value) {
+  REQUIRE(w.ask(records_entity(), change_records{{{table, key, value}}}));
+}
+
+/// The tables that have a key with this text.
+std::string tables_with(const world& w, const std::string& text) {
+  std::set<char> tables;
+  for (shard_no shard = 0; shard < w.reader().shards; ++shard)
+    REQUIRE(w.reader().rows(shard).scan("", "\xff", [&](std::string_view key, std::string_view) {
+      if (key.find(text) != std::string_view::npos)
+        tables.insert(key.front());
+      return true;
+    }));
+  return {tables.begin(), tables.end()};
+}
+
+/// Sends one request of each plan, as a node would that crashes after each.
+void sweep(world& w) {
+  for (int round = 0; round < 80; ++round) {
+    const auto requests = plan_environment_removal(w.reader(), branch, w.now).value();
+    if (!requests.empty())
+      CHECK(w.ask(requests.back().to, requests.back().what));
+    w.pass(1);
+  }
+}
+
+} // namespace
+
+TEST_CASE("no name leads out of an environment") {
+  for (const auto* name : {"sales.daily", "shared/key", "env--sales--pr-2.x", "env--sales--pr-1",
+                           "env--sales--pr-10.x", "${x}"}) {
+    const auto stored = model::name_in_environment(branch, name);
+    CHECK(stored == prefix + name);
+    CHECK(model::name_in_environment(branch, stored) == stored);
+    CHECK(model::environment_of(stored) == branch);
+    CHECK(model::project_of_name(stored) == branch);
+    CHECK(model::plain_name(stored) == name);
+  }
+  for (const auto* name : {"sales.x", "env--a.x", "env--a--.x", "env--a--b", "env--a---b.x",
+                           "env--a--b--c.x", "env--a@b--c.x"})
+    CHECK(model::environment_of(name).empty());
+  const auto longest = std::string(40, 'a') + "@" + std::string(40, 'b');
+  const auto id = model::name_in_environment(longest, std::string(40, 'w'));
+  CHECK(model::environment_of(model::trial_id(id, std::string(100, 'u'))) == longest);
+  CHECK(model::environment_of(model::alternate_trial_id(id, std::string(100, 'u'))) == longest);
+}
+
+TEST_CASE("a computed subworkflow in a loop is the environment's, and never production's") {
+  world w;
+  w.push(one_job(), {.workflow = "sales.child"});
+  const auto before = state_of_workflow(w, "sales.child");
+  deploy(w, R"(
+    team: sales
+    jobs: [foreach: {id: each, ranges: {i: {to: 1}}, jobs: [subworkflow: {id: c, workflow_id: "${team}.child"}]}])");
+  w.start(prefix + "sales.wf");
+  CHECK(w.run(copy_of()) == "FAILED");
+  deploy(w, one_noop(), "sales.child");
+  w.start(prefix + "sales.wf");
+  CHECK(w.run({2, 0, prefix + "sales.wf"}) == "SUCCEEDED");
+  CHECK(w.run(copy_of("sales.child")) == "SUCCEEDED");
+  CHECK(state_of_workflow(w, "sales.child") == before);
+}
+
+TEST_CASE("a subworkflow outside the project is a trial with the environment's secrets") {
+  world w;
+  w.push(R"(
+    run_strategy: LAST_ONLY
+    jobs: [job: {id: a, type: shell, command: work, secrets: {KEY: hr/key}, announce: {done: {n: 1}}}])",
+         {.workflow = "hr.load"});
+  w.start("hr.load");
+  const auto before = state_of_workflow(w, "hr.load");
+  deploy(w, "\n    jobs: [subworkflow: {id: c, workflow_id: hr.load}]");
+  w.start(prefix + "sales.wf");
+  const auto job = w.jobs.at(to_string(step_entity(prefix + "hr.load.trial-env", 1, 1, "a")));
+  CHECK(job.credentials.secrets.find("KEY")->secret == prefix + "hr/key");
+  CHECK(*job.env.find("TUTTI_ENV") == branch);
+  w.stop(copy_of());
+  CHECK(w.restart(run_policy::restart_from_incomplete, copy_of()) == "CREATED");
+  w.done("a", copy_of("hr.load.trial-env", 2));
+  CHECK(w.run(copy_of()) == "SUCCEEDED");
+  CHECK(state_of_workflow(w, "hr.load") == before);
+  CHECK(w.rows_of('n') == 0);
+}
+
+TEST_CASE("a step stays in its environment even if its definition has production's names") {
+  world w;
+  change_tag_permit closed;
+  closed.request.tag = "gpu";
+  closed.request.max_allowed = 0;
+  REQUIRE(w.ask(permits_entity(), closed));
+  w.push(R"(
+    jobs: [job: {id: a, type: shell, command: work, tags: [gpu], secrets: {KEY: key}, wait_for: {ready: {n: 1}}, announce: {done: {n: 1}}}])",
+         {.workflow = prefix + "sales.wf"});
+  w.start(prefix + "sales.wf");
+  w.announce("ready", R"({"n": 1})");
+  CHECK(w.attempts("a", copy_of()) == "#1 WAITING_FOR_SIGNALS");
+  w.announce(prefix + "ready", R"({"n": 1})");
+  REQUIRE(w.has_job("a", copy_of()));
+  CHECK(w.jobs.begin()->second.credentials.secrets.find("KEY")->secret == prefix + "key");
+  w.done("a", copy_of());
+  CHECK(has_event(w, prefix + "done"));
+  CHECK_FALSE(has_event(w, "done"));
+}
+
+TEST_CASE("triggers are off until they are requested, and then get only the environment's events") {
+  world w;
+  constexpr auto keys = R"~(
+    n: 0
+    start_on: {ready: {n: $n}}
+    jobs: [job: {id: a, type: noop, "!got<long>": "params.getFromSignal('ready', 'n')"}])~";
+  deploy(w, keys);
+  deploy(w, "\n    schedule: '0 * * * *'" + one_noop(), "sales.hourly");
+  w.announce(prefix + "ready", R"({"n": 1})");
+  w.pass(7200);
+  CHECK(w.run(copy_of()) == "NC");
+  CHECK(w.run(copy_of("sales.hourly")) == "NC");
+  deploy(w, keys, "sales.on", R"({"triggers": true})");
+  w.announce("ready", R"({"n": 2})");
+  w.announce(prefix + "ready", R"({"n": 3})");
+  CHECK(state_of_workflow(w, prefix + "sales.on").latest_instance_id == 1);
+  CHECK(w.step_param("a", "got", copy_of("sales.on")) == "3");
+}
+
+TEST_CASE("the values of an environment replace defaults, and must have their types") {
+  world w;
+  constexpr auto keys = R"(
+    table: orders
+    rows: 5
+    path: /data/$table
+    jobs: [job: {id: a, type: noop, to: $path $rows}])";
+  deploy(w, keys, "sales.wf", R"({"params": {"table": "007", "rows": "2"}})");
+  w.start(prefix + "sales.wf");
+  CHECK(w.step_param("a", "to", copy_of()) == R"("/data/007 2")");
+  for (const auto* settings : {R"({"params": {"rows": "many"}})", R"({"params": {"rows": 1.5}})",
+                               R"({"params": {"rows": ""}})"}) {
+    auto request = definition(keys);
+    CHECK_FALSE(adapt_to_environment(branch_with(settings), request, {}));
+  }
+}
+
+TEST_CASE("a failure in an environment cleans up, and reaches only those who ask for it") {
+  world w;
+  deploy(w, R"(
+    on_failure: {webhook: "https://example.com/page"}
+    on_exit: {job: {type: shell, command: clean}}
+    jobs: [job: {id: a, type: shell, command: work, retry: {errors: 0}}])");
+  w.start(prefix + "sales.wf");
+  w.user_error("a", copy_of());
+  w.done("on_exit", copy_of());
+  CHECK(w.calls.empty());
+  CHECK(w.run(copy_of()) == "FAILED");
+  views::survey::query query;
+  query.now = w.now;
+  CHECK(views::survey::attention(w.reader(), query, {}).value().at("elements").as_array().empty());
+  query.filter.environment = branch;
+  CHECK(views::survey::attention(w.reader(), query, {}).value().at("elements").as_array().size()
+        == 1);
+  const event_path path{{.workflow_id = prefix + "sales.wf"}};
+  model::sink sink;
+  CHECK_FALSE(selects_workflow(sink, path));
+  sink.workflows = {"*"};
+  CHECK_FALSE(selects_workflow(sink, path));
+  sink.workflows = {prefix + "*"};
+  CHECK(selects_workflow(sink, path));
+}
+
+TEST_CASE("an expired environment is deleted with all that it owns, and nothing else") {
+  world w;
+  w.options().deletion_rows_max = 3;
+  const std::string neighbor = "env--sales--pr-10.";
+  for (const auto& start : {prefix, neighbor}) {
+    store_record(w, "secrets", start + "key", "x");
+    store_record(w, "connections", start + "db", "x");
+    for (const auto* params : {R"({"n": 1})", R"({"n": 2})", R"({"n": 3})", R"({"n": 4})"})
+      w.announce(start + "done", params);
+    REQUIRE(w.ask(signal_entity(start + "declared"),
+                  declare_signal{.declaration = model::signal_declaration{}}));
+    change_tag_permit limit;
+    limit.request.tag = "connection:" + start;
+    REQUIRE(w.ask(permits_entity(), limit));
+    w.push("\n    jobs: [job: {id: a, type: noop, wait_for: {never: {n: 1}}}]",
+           {.workflow = start + "sales.wf"});
+    w.start(start + "sales.wf");
+    w.start(start + "sales.wf");
+  }
+  const auto all = tables_with(w, prefix);
+  store_record(w, "projects", branch, model::encode(branch_with(R"({"ttl": "1h"})", w.now)));
+  sweep(w);
+  CHECK(tables_with(w, prefix) == all);
+  w.pass(3600);
+  sweep(w);
+  CHECK(tables_with(w, prefix) == "W");
+  CHECK(tables_with(w, branch).empty());
+  CHECK(tables_with(w, neighbor) == all);
+  CHECK(w.announce(prefix + "done", R"({"n": 4})") == 1);
+  CHECK_FALSE(w.ask(signal_entity("done"), erase_signal{}));
+  CHECK_FALSE(plan_environment_removal(w.reader(), "", w.now));
+}
+
+TEST_CASE("a deployment that renews the lifetime wins against an expiry that is on its way") {
+  world w;
+  store_record(w, "projects", branch, model::encode(branch_with(R"({"ttl": "1h"})", w.now)));
+  w.pass(3600);
+  const auto expiry = plan_environment_removal(w.reader(), branch, w.now).value().at(0);
+  store_record(w, "projects", branch, model::encode(branch_with(R"({"ttl": "1h"})", w.now)));
+  CHECK_FALSE(w.ask(expiry.to, expiry.what));
+  sweep(w);
+  CHECK(tables_with(w, branch) == "x");
+}
+
+} // namespace tutti::scenario
