@@ -20,6 +20,7 @@
 #include "actors/node/blobs/upload_router.hpp"
 #include "actors/node/bulk/bulk_runner.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/environments/environment_sweeper.hpp"
 #include "actors/node/executors/executor_port.hpp"
 #include "actors/node/executors/pod_warnings.hpp"
 #include "actors/node/hooks/hook_warnings.hpp"
@@ -150,6 +151,7 @@ public:
       sinks_->stop();
     if (bulk_actions_)
       bulk_actions_->stop();
+    environment_sweeper_.reset();
     if (backups_)
       backups_->stop();
     // Its calls use `later_`, which ends before it.
@@ -181,6 +183,7 @@ private:
   void add_routes_of_parts(http::api_deps& deps) {
     const auto shared = std::make_shared<const http::api_deps>(deps);
     bulk_actions_.emplace(*node_, shared);
+    environment_sweeper_.emplace(*node_, shared);
     deps.more_routes.emplace_back([this, shared](auto& table) {
       http::add_source_routes(table, shared, *sources_);
       http::add_sink_routes(table, shared, sinks_->client());
@@ -450,6 +453,7 @@ private:
   std::optional<source_scheduler> sources_;
   std::optional<sink_sender> sinks_;
   std::optional<bulk_runner> bulk_actions_;
+  std::optional<environment_sweeper> environment_sweeper_;
   std::vector<std::unique_ptr<shard_rows>> rows_;
   /// In a cluster: reads for clients that wait, apart from new requests.
   std::optional<call_pool> waiting_calls_;

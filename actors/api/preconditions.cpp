@@ -80,7 +80,7 @@ void add_capability_route(route_table& to, const deps_ptr& deps) {
              boost::json::object body;
              auto& names = body["capabilities"].emplace_array();
              if (require_preconditions(*deps))
-               names.emplace_back("plans");
+               names.insert(names.end(), {"plans", "environments"});
              return boost::json::value(std::move(body));
            });
 }

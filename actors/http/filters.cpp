@@ -169,6 +169,7 @@ engine::views::survey::query filter_reader::workflows(std::int64_t first) {
   engine::views::survey::query out;
   out.filter
     = {.workflow = text("workflow"), .part = text("q"), .owner = text("owner"), .tag = text("tag")};
+  out.filter.environment = asked_.environment;
   out.first = static_cast<std::size_t>(number("first", first, 1, 200));
   out.now = now_;
   return out;

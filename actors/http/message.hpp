@@ -77,6 +77,9 @@ struct request {
   std::optional<error> login_failure{};
   /// Set when the request is routed. Null where no login is needed.
   std::shared_ptr<permissions> rights{};
+  /// `PROJECT@NAME`, or empty for production. Set when the request is routed; its path variables and
+  /// query then have the stored names.
+  std::string environment{};
   /// Null unless the request gets an entry in the audit log.
   std::shared_ptr<audit_notes> notes{};
 };

@@ -121,8 +121,8 @@ private:
       message.headers.emplace_back(lower(plain(name)), header_text(plain(value)));
       return;
     }
-    if (beast::iequals(name, "tutti-trial"))
-      message.headers.emplace_back("tutti-trial", header_text(plain(value)));
+    if (beast::iequals(name, "tutti-trial") || beast::iequals(name, "tutti-environment"))
+      message.headers.emplace_back(lower(plain(name)), header_text(plain(value)));
     for (const auto& kept : kept_headers)
       if (beast::iequals(name, kept))
         message.headers.emplace_back(kept, header_text(plain(value)));

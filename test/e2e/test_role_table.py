@@ -38,6 +38,9 @@ TABLE = [
     ("view on each workflow", USERS, "list_bulk_actions get_bulk_action"),
     ("view on each signal", USERS, "list_partitions list_signal_names list_sources list_signal_declarations"),
     ("none", USERS | {"anonymous", "step"}, "get_identity_configuration list_identity_keys"),
+    ("view on each project", USERS, "list_environments"),
+    ("view on project", from_role("view", "project", "cluster"), "get_environment"),
+    ("edit on project", from_role("edit", "project"), "set_environment delete_environment"),
     ("view on each project", USERS, "list_projects"),
     ("view on project", from_role("view", "project", "cluster"), "get_project get_project_usage"),
     ("edit on project", from_role("edit", "project"), "move_into_project"),
@@ -92,7 +95,7 @@ OPEN_TO_STEPS = """get_capabilities get_caller start_run get_version find_run_by
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
 
 VALUES = USUAL | {"workflowId": "shop.orders", "signalName": "shop.key", "name": "shop.key", "stepType": "enrich", "project": "team",
-                  "bulkActionId": 999, "command": "shards", "subject": "guest", "role": "view", "scope": "workflow:shop.orders"}
+                  "environmentName": "team@pr-1", "bulkActionId": 999, "command": "shards", "subject": "guest", "role": "view", "scope": "workflow:shop.orders"}
 YAML = "workflow: {id: shop.orders, jobs: [{job: {id: load, type: noop}}]}"
 BODIES = {
     "create_bulk_action": {"action": "resume", "workflows": ["shop.orders"]},

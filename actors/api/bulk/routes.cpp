@@ -1,5 +1,6 @@
 #include "actors/api/bulk/routes.hpp"
 
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/events/long_poll.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
@@ -11,6 +12,7 @@
 #include "runtime/engine/bulk/json.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -69,6 +71,12 @@ result<engine::bulk_request> read_bulk_creation(const api_deps& deps, const requ
   if (deps.protocol && deps.protocol() < engine::protocol_5)
     return engine::not_all_know();
   auto& spec = parsed->spec;
+  if (!asked.environment.empty()) {
+    spec.focus = focus_in_environment(asked.environment, spec.focus);
+    for (auto& target : parsed->targets)
+      target.workflow_id = model::name_in_environment(asked.environment, target.workflow_id);
+    engine::normalize(*parsed);
+  }
   spec.author = asked.user;
   if (asked.rights)
     spec.caller = asked.caller;
@@ -80,7 +88,7 @@ result<engine::bulk_request> read_bulk_creation(const api_deps& deps, const requ
 result<engine::bulk_plan> plan_for_caller(const api_deps& deps, const request& asked,
                                           const engine::bulk_request& bulk) {
   auto rows = deps.rows;
-  rows.visible = visibility_for(asked.rights);
+  rows.visible = visibility_in(asked.environment, asked.rights);
   const engine::planning_context context{.rows = &rows,
                                          .around = {.now = deps.now(),
                                                     .make_uuid = deps.make_uuid,
@@ -187,7 +195,7 @@ engine::views::json_result list_bulk(const api_deps& deps, param_reader& read) {
                            : size.error();
   if (!stored)
     return stored.error();
-  const auto visible = visibility_for(asked.rights);
+  const auto visible = visibility_in(asked.environment, asked.rights);
   boost::json::array elements;
   boost::json::object page{{"end_cursor", nullptr}, {"has_next_page", false}};
   for (auto entry = stored->entries.rbegin(); entry != stored->entries.rend(); ++entry) {

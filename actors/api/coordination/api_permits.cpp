@@ -1,6 +1,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/engine/share/project_limits.hpp"
+#include "runtime/model/environments/names.hpp"
 
 /// Tag permits (spec 05 §7).
 namespace tutti::http {
@@ -37,6 +38,8 @@ void put_limit(const api_deps& deps, const request& asked, const responder& to) 
   auto body = read_body<model::tag_permit_request>(asked, "TagPermitRequest");
   if (!body)
     return to(to_response(body.error()));
+  if (body->tag)
+    body->tag = model::tag_in_environment(asked.environment, *body->tag);
   std::vector<std::string> found;
   if (!body->tag)
     found.emplace_back("tag may not be null");

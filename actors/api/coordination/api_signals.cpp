@@ -4,6 +4,7 @@
 #include "actors/api/trials/callers.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/engine/signal/match.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
 
@@ -63,6 +64,7 @@ void announce(const api_deps& deps, const request& asked, responder to) {
   auto body = read_body<model::signal_create_request>(asked, "SignalCreateRequest");
   if (!body)
     return to(to_response(body.error()));
+  body->name = model::name_in_environment(asked.environment, body->name);
   if (auto flaw = model::name_flaw(body->name))
     return to(to_response({ec::bad_request, validation_failure, {"name " + *flaw}}));
   if (auto ok = require(asked, {access::role::run, access::resource::signal, body->name}); !ok)

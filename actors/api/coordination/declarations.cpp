@@ -1,10 +1,12 @@
 #include "actors/api/coordination/declarations.hpp"
 
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "runtime/dsl/signals/declaration_reader.hpp"
 #include "runtime/engine/views/partitions/declared_signals.hpp"
+#include "runtime/model/environments/names.hpp"
 
 namespace tutti::http {
 
@@ -17,7 +19,7 @@ engine::views::json_result list_signal_declarations(const api_deps& deps, const 
   if (auto valid = filters.check(); !valid)
     return valid.error();
   auto rows = deps.rows;
-  rows.visible = visibility_for(req.rights);
+  rows.visible = visibility_in(req.environment, req.rights);
   engine::views::survey::reader read{rows};
   const auto found = list_declarations(read, cursor, size + 1);
   boost::json::array elements;
@@ -43,6 +45,7 @@ void push_signal_declaration(const deps_ptr& deps, const request& req, const res
   auto declaration = dsl::read_signal_declaration(req.body);
   if (!declaration)
     return reply(to, declaration.error());
+  declaration->name = model::name_in_environment(req.environment, declaration->name);
   const auto signal = declaration->name;
   if (const auto allowed = req.rights ? req.rights->require(
                              {{access::role::edit, access::resource::signal, signal}, ""})

@@ -1,3 +1,4 @@
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/events/event_log.hpp"
 #include "actors/api/events/remote_changes.hpp"
 #include "actors/api/insight/survey.hpp"
@@ -40,13 +41,14 @@ struct event_client {
   std::vector<std::string> topics;
   std::string workflow_id;
   std::shared_ptr<permissions> rights;
+  std::string environment;
   std::uint64_t seq = 0; ///< of the last event that it was offered
 
   /// The number of bytes sent.
   std::size_t offer(const stream_event& event, const std::string& id) const {
     if (!topics.empty() && std::ranges::count(topics, event.topic) == 0)
       return 0;
-    const auto data = event_data(event, workflow_id, visibility_for(rights));
+    const auto data = event_data(event, workflow_id, visibility_in(environment, rights));
     if (rights && rights->failure())
       return 0;
     return !data.empty() && to.send_event(event.topic, data, id) ? data.size() : 0;
@@ -221,7 +223,8 @@ void add_event_routes(route_table& to, const deps_ptr& deps) {
     hub->subscribe({.to = answer.open_stream(),
                     .topics = topics,
                     .workflow_id = workflow_id,
-                    .rights = asked.rights},
+                    .rights = asked.rights,
+                    .environment = asked.environment},
                    asked.last_event_id.empty() ? last_id : asked.last_event_id);
   };
   to.add(needs::filtered(access::resource::workflow),

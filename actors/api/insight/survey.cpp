@@ -1,5 +1,6 @@
 #include "actors/api/insight/survey.hpp"
 
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/shard/entity/activity_meter.hpp"
@@ -283,7 +284,7 @@ json_result run_survey(const api_deps& deps, param_reader& params, survey_view v
   const auto& rights = params.asked().rights;
   call.rows.rows = rows;
   call.platform_problems = platform;
-  call.rows.visible = visibility_for(rights);
+  call.rows.visible = visibility_in(params.asked().environment, rights);
   auto out = view(call);
   if (const auto failure = rights ? rights->failure() : std::nullopt)
     out = *failure;

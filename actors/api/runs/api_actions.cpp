@@ -1,4 +1,5 @@
 #include "actors/api/api_parts.hpp"
+#include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
 #include "actors/api/runs/planned_action.hpp"
 #include "actors/api/security/workflow_checks.hpp"
@@ -176,6 +177,7 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
     return to(
       to_response({ec::bad_request, "initiator.type [" + std::string{to_string(by.type)}
                                       + "] is reserved for steps that start runs; use manual"}));
+  place_initiator(asked, by);
   engine::start_run order;
   if (by.type == model::initiator_type::manual)
     by.user = model::user{asked.user, {}, false};
@@ -194,6 +196,7 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
   if (!trial_user)
     return to(to_response(trial_user.error()));
   order.trial_user = std::move(*trial_user);
+  confine_start(asked, read.required_text("workflowId"), order);
   const auto expected = read_expected_version(deps, asked);
   if (!expected)
     return to(to_response(expected.error()));

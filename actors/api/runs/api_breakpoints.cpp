@@ -2,6 +2,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/engine/step/action.hpp"
+#include "runtime/model/environments/names.hpp"
 
 /// Breakpoints and the attempts that they hold (spec 05 §6).
 namespace tutti::http {
@@ -24,6 +25,7 @@ void add(const api_deps& deps, const request& asked, const responder& to) {
                                                                "StepBreakpointCreateRequest");
   if (!body)
     return to(to_response(body.error()));
+  body->workflow_id = model::name_in_environment(asked.environment, body->workflow_id);
   std::vector<std::string> missing;
   if (body->workflow_id.empty())
     missing.emplace_back("workflowId may not be null");

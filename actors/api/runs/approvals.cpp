@@ -1,5 +1,6 @@
 #include "actors/api/runs/approvals.hpp"
 
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
@@ -202,7 +203,7 @@ engine::views::json_result list_open_approvals(const api_deps& deps, const reque
   if (const auto ok = filters.check(); !ok)
     return ok.error();
   auto rows = deps.rows;
-  rows.visible = visibility_for(req.rights);
+  rows.visible = visibility_in(req.environment, req.rights);
   auto page = engine::views::survey::open_approvals(rows, query, approver_check_for(req));
   if (const auto failure = req.rights ? req.rights->failure() : std::nullopt)
     return *failure;

@@ -1,5 +1,6 @@
 #include "actors/api/security/connection_routes.hpp"
 
+#include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
@@ -168,8 +169,8 @@ void store_connection(const deps_ptr& deps, const model::connection& connection,
 
 void push_connection(const deps_ptr& deps, const request& asked, const responder& to) {
   auto connection = dsl::read_connection(asked.body);
-  const auto allowed = connection ? check_connection_push(*deps, asked, *connection)
-                                  : connection.error();
+  const auto placed = connection ? place_pushed(*deps, asked, *connection) : connection.error();
+  const auto allowed = placed ? check_connection_push(*deps, asked, *connection) : placed;
   const auto target = allowed ? read_connection_target(*deps, asked, connection->name)
                               : allowed.error();
   if (!target)

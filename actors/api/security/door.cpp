@@ -1,6 +1,7 @@
 #include "actors/api/security/door.hpp"
 
 #include "actors/api/blobs/routes.hpp"
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/system/metrics.hpp"
@@ -149,6 +150,9 @@ void serve_checked(const route_table& routes, const deps_ptr& deps, request aske
   const auto* way = no_way ? nullptr : std::get<const route*>(found);
   if (deps->requests)
     answer = deps->requests->watch(way, asked, answer);
+  // A caller without a login learns nothing about environments.
+  if (ok && way && (asked.rights || !checked || way->needs.how == need::check::nothing))
+    ok = select_environment(*deps, asked, *way);
   if (ok && checked)
     ok = check_access(*deps, asked, way);
   if (deps->rights.audit) {

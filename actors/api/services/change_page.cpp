@@ -4,6 +4,7 @@
 #include "actors/security/authorization/checks.hpp"
 #include "runtime/engine/index/change_log.hpp"
 #include "runtime/engine/index/state.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -24,6 +25,8 @@ struct change_page_reader {
   /// A right that cannot be read is an error: the cursor must not pass what it might allow.
   result<bool> judge(const engine::row_reader& rows, const std::string& id) const {
     if (!wanted.filter.workflow.empty() && wanted.filter.workflow != id)
+      return false;
+    if (wanted.filter.workflow.empty() && model::environment_of(id) != asked.environment)
       return false;
     if (!wanted.filter.tag.empty()) {
       const auto row = rows.get(engine::rows::facet_of(engine::facet::tag, wanted.filter.tag, id));

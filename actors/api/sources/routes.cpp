@@ -1,5 +1,7 @@
 #include "actors/api/sources/routes.hpp"
 
+#include "actors/api/environments/bodies.hpp"
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/preconditions.hpp"
 #include "actors/api/projects/ownership.hpp"
 #include "actors/api/security/permissions.hpp"
@@ -38,7 +40,7 @@ engine::views::json_result list_sources(const api_deps& deps, const request& ask
   if (auto valid = read.check(); !valid)
     return valid.error();
   auto rows = deps.rows;
-  rows.visible = visibility_for(asked.rights);
+  rows.visible = visibility_in(asked.environment, asked.rights);
   auto sources = engine::views::all_sources(rows, cursor, size + 1);
   if (!sources)
     return sources.error();
@@ -104,6 +106,8 @@ result<model::source> read_source_body(const api_deps& deps, const request& aske
   auto definition = dsl::read_source(asked.body);
   if (!definition)
     return definition;
+  if (auto ok = place_pushed(deps, asked, *definition); !ok)
+    return ok.error();
   definition->modified_by = asked.user.empty() ? "unknown" : asked.user;
   const auto stored = engine::views::find_source(deps.rows, definition->signal);
   if (!stored)

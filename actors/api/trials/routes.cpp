@@ -1,5 +1,6 @@
 #include "actors/api/trials/routes.hpp"
 
+#include "actors/api/environments/bodies.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
@@ -118,6 +119,8 @@ result<engine::start_trial> make_probe(const api_deps& deps, const request& aske
     = dsl::read_workflow(model::to_text(object{{"tutti", 1}, {"workflow", std::move(workflow)}}));
   if (!definition)
     return definition.error();
+  if (auto ok = place_pushed(deps, asked, *definition, true); !ok)
+    return ok.error();
   engine::start_trial trial{.is_probe = true};
   trial.request = engine::as_trial(std::move(*definition), asked.user, engine::probe_lifetime_ms);
   if (auto ok = avoid_taken_trial_id(asked, trial.request.workflow); !ok)

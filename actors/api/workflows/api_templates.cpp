@@ -1,4 +1,5 @@
 #include "actors/api/api_parts.hpp"
+#include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/dsl/yaml_json.hpp"
@@ -52,6 +53,8 @@ void put_template(const api_deps& deps, template_source read, const request& ask
   const auto expected = read_expected_version(deps, asked);
   if (!expected)
     return to(to_response(expected.error()));
+  if (auto ok = place_pushed(deps, asked, *body->definition); !ok)
+    return to(to_response(ok.error()));
   model::job_template made;
   auto& about = made.metadata.emplace();
   about.owner = std::move(body->owner);

@@ -1,3 +1,4 @@
+#include "actors/api/environments/selection.hpp"
 #include "actors/api/insight/survey.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
@@ -70,7 +71,7 @@ void pause_matching(const api_deps& deps, const request& asked, bool paused, con
       && !query.inactive)
     return reply(to, bad_request("no filter is set; use q, owner, tag or status, or all=true"));
   auto rows = deps.rows;
-  rows.visible = visibility_for(asked.rights);
+  rows.visible = visibility_in(asked.environment, asked.rights);
   auto page = engine::views::survey::match_workflows(rows, query);
   if (const auto failure = asked.rights ? asked.rights->failure() : std::nullopt)
     page = *failure;

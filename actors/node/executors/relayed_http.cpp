@@ -28,6 +28,10 @@ bool is_webhook_path(std::string_view path) {
   return path.starts_with("/api/v3/hooks/");
 }
 
+bool is_isolation_header(std::string_view name) {
+  return name == "tutti-trial" || name == "tutti-environment";
+}
+
 void take_relayed_header(http::request& request, relayed_header header) {
   const auto known = std::ranges::find(relayed_header_fields, std::string_view{header.name},
                                        &header_field::first);
@@ -36,7 +40,7 @@ void take_relayed_header(http::request& request, relayed_header header) {
   } else if (header.name == "user") {
     request.has_user = true;
     request.user = std::move(header.value);
-  } else if (header.name == "tutti-trial" && !is_webhook_path(request.path)) {
+  } else if (is_isolation_header(header.name) && !is_webhook_path(request.path)) {
     request.headers.emplace_back(std::move(header.name), std::move(header.value));
   }
 }
@@ -53,7 +57,7 @@ api_call to_api_call(http::request request, std::string_view path) {
                    + client::percent_encode(value);
   const auto is_hook = is_webhook_path(path);
   for (auto& [name, value] : request.headers)
-    if (is_hook || name == "tutti-trial")
+    if (is_hook || is_isolation_header(name))
       call.headers.push_back({std::move(name), std::move(value)});
   if (is_hook)
     return call;

@@ -38,7 +38,7 @@ TEST_CASE("a precondition is neither offered nor sent while a member would ignor
   CHECK(api.send("PUT", deactivate).status == 503);
   CHECK_FALSE(api.asked_message);
   api.world.protocol = nullptr;
-  CHECK(api.get("/api/v3/capabilities").body == R"({"capabilities":["plans"]})");
+  CHECK(api.get("/api/v3/capabilities").body == R"({"capabilities":["plans","environments"]})");
   CHECK(api.send("PUT", deactivate).status == 200);
 }
 

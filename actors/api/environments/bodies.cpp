@@ -1,0 +1,97 @@
+#include "actors/api/environments/bodies.hpp"
+
+#include "actors/api/environments/store.hpp"
+#include "runtime/engine/environment/definition.hpp"
+#include "runtime/model/environments/names.hpp"
+
+namespace tutti::http {
+
+namespace {
+
+using environment_placer
+  = std::function<status(const model::project&, const model::own_template_test&)>;
+
+/// Calls `place` unless the object of this name goes to production.
+status with_target_environment(const api_deps& deps, const request& req, std::string_view name,
+                               const environment_placer& place) {
+  const auto environment = req.environment.empty() ? model::environment_of(name) : req.environment;
+  if (environment.empty())
+    return unit{};
+  const auto record = require_environment(deps, environment, true);
+  if (!record)
+    return record.error();
+  status read = unit{};
+  const auto placed = place(*record, [&](const std::string& job_type) {
+    const auto is_own = has_own_template(deps, environment, job_type);
+    if (!is_own)
+      read = is_own.error();
+    return is_own && *is_own;
+  });
+  return read ? placed : read;
+}
+
+} // namespace
+
+status place_pushed(const api_deps& deps, const request& req,
+                    model::workflow_create_request& definition, bool is_trial) {
+  const std::string id = definition.workflow.id;
+  return with_target_environment(
+    deps, req, id, [&](const auto& target, const auto& has_template) -> status {
+      if (!is_trial && !model::deploys_workflow(target.name, model::plain_name(id)))
+        return bad_request("cannot push the workflow [" + id + "] to the environment ["
+                           + target.name + "]: its ID must start with [" + target.base + ".]");
+      return engine::adapt_to_environment(target, definition, has_template);
+    });
+}
+
+status place_pushed(const api_deps& deps, const request& req,
+                    model::job_template_definition& definition) {
+  return with_target_environment(
+    deps, req, definition.job_type, [&](const auto& target, const auto& has_template) -> status {
+      model::place_in_environment(target.name, definition, has_template);
+      return unit{};
+    });
+}
+
+status place_pushed(const api_deps& deps, const request& req, model::connection& definition) {
+  return with_target_environment(deps, req, definition.name, [&](const auto& target, const auto&) {
+    return model::place_in_environment(target.name, definition);
+  });
+}
+
+status place_pushed(const api_deps& deps, const request& req, model::source& definition) {
+  return with_target_environment(deps, req, definition.signal,
+                                 [&](const auto& target, const auto&) {
+                                   return model::place_in_environment(target.name, definition);
+                                 });
+}
+
+void place_initiator(const request& req, model::initiator& initiator) {
+  if (req.environment.empty() || !initiator.signal_id_map)
+    return;
+  ordered_map<std::int64_t> events;
+  for (const auto& [signal, number] : *initiator.signal_id_map)
+    events.set(model::name_in_environment(req.environment, signal), number);
+  initiator.signal_id_map = std::move(events);
+}
+
+void confine_start(const request& req, const std::string& workflow_id, engine::start_run& start) {
+  if (workflow_id.starts_with(model::environment_prefix(req.environment)))
+    return;
+  start.environment = req.environment;
+  if (start.trial_user.empty())
+    start.trial_user = req.rights ? req.user : model::project_owner(req.environment);
+}
+
+engine::template_reader templates_in_environment(const api_deps& deps,
+                                                 const std::string& environment) {
+  auto find = engine::views::templates_of(deps.rows);
+  if (environment.empty())
+    return find;
+  return [find, environment](std::string_view job_type, std::string_view version) {
+    auto own = find(model::name_in_environment(environment, job_type), version);
+    return own && !*own ? find(job_type, version) : own;
+  };
+}
+
+} // namespace tutti::http

@@ -1,0 +1,205 @@
+#include "actors/api/environments/selection.hpp"
+
+#include "actors/api/environments/store.hpp"
+#include "actors/api/security/permissions.hpp"
+#include "actors/security/projects/project_store.hpp"
+#include "actors/shard/records/record_store.hpp"
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
+#include "runtime/model/environments/names.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+/// Routes, by their first segment after `/api/v3`, whose objects an environment has its own of.
+constexpr std::string_view sections_of_environments[] = {
+  "approvals",  "attention",  "breakpoints", "bulk-actions",        "changes",      "connections",
+  "events",     "failures",   "instances",   "job-templates",       "late",         "lineage",
+  "partitions", "runs",       "secrets",     "signal-declarations", "signal-names", "signals",
+  "sources",    "stale-runs", "starts",      "tag-permits",         "trials",       "workflows"};
+
+/// Routes that change the same with and without an environment, and are needed in one.
+constexpr std::string_view sections_beside_environments[]
+  = {"",           "environments", "output-data", "session", "source-workers",
+     "step-token", "tokens",       "workers"};
+
+std::string_view api_section_of(std::string_view pattern) {
+  constexpr std::string_view root = "/api/v3/";
+  if (!pattern.starts_with(root))
+    return {};
+  pattern.remove_prefix(root.size());
+  return pattern.substr(0, pattern.find('/'));
+}
+
+/// Whoever selects an environment must not change production by mistake.
+status check_route_without_environment(const request& req, const route& way,
+                                       const std::string& name) {
+  const auto section = api_section_of(way.pattern);
+  const auto is_deployment = section == "projects"
+                             && (way.pattern.find("/blobs/") != std::string::npos
+                                 || way.pattern.ends_with("/promote")
+                                 || find_value(req.query, "environment"));
+  if (way.method == "GET" || is_deployment
+      || std::ranges::count(sections_beside_environments, section) > 0)
+    return unit{};
+  return bad_request("this request does not apply to the environment [" + name
+                     + "] alone; send it without --env, TUTTI_ENV or the header Tutti-Environment");
+}
+
+/// A short name belongs to the project of the object that the request names, if it has one.
+result<std::string> requested_environment(const api_deps& deps, const request& req,
+                                          const std::string& name) {
+  const param_reader read{req};
+  for (const auto* parameter : {"workflowId", "signalName", "workflow", "signal", "name"}) {
+    const auto* object = name.find('@') == std::string::npos ? read.text(parameter) : nullptr;
+    const auto project = actors::find_owning_project(*deps.records, object ? *object : "");
+    if (!project)
+      return project.error();
+    if (*project)
+      return fmt::format("{}@{}", model::base_project_of((*project)->name), name);
+  }
+  return full_environment_name(deps, req, name);
+}
+
+status map_workflow_parameter(const api_deps& deps, const std::string& environment,
+                              const route& way, std::string& id) {
+  if (engine::is_inline(id)) {
+    const auto pushed = pushed_workflow_id(deps, id);
+    if (!pushed)
+      return pushed.error();
+    if (model::environment_of(*pushed) == environment)
+      return unit{};
+    return error{ec::not_found, "the environment [" + environment + "] has no loop [" + id + "]"};
+  }
+  // A workflow outside the project starts as a trial, and clients read its params before that.
+  const auto may_be_foreign = way.pattern.ends_with("/versions/{version}/actions/start")
+                              || (way.method == "GET"
+                                  && way.pattern.ends_with("/versions/{version}"));
+  if (!may_be_foreign || model::deploys_workflow(environment, id))
+    id = model::name_in_environment(environment, id);
+  return unit{};
+}
+
+/// An environment reads the shared template if it has none of its own.
+status map_template_parameter(const api_deps& deps, const std::string& environment,
+                              const route& way, std::string& job_type) {
+  const auto is_own = way.method == "GET" ? has_own_template(deps, environment, job_type) : true;
+  if (!is_own)
+    return is_own.error();
+  if (*is_own)
+    job_type = model::name_in_environment(environment, job_type);
+  return unit{};
+}
+
+status map_parameter(const api_deps& deps, const std::string& environment, const route& way,
+                     const std::string& name, std::string& value) {
+  const auto section = api_section_of(way.pattern);
+  const auto has_names = section == "secrets" || section == "connections" || section == "signals";
+  if (name == "workflowId" || name == "workflow_id" || name == "workflow")
+    return map_workflow_parameter(deps, environment, way, value);
+  if (name == "jobType")
+    return map_template_parameter(deps, environment, way, value);
+  if (name == "signalName" || name == "signal" || (has_names && name == "name"))
+    value = model::name_in_environment(environment, value);
+  else if (name == "focus")
+    value = focus_in_environment(environment, value);
+  else if (name == "tag" && section == "tag-permits")
+    value = model::tag_in_environment(environment, value);
+  return unit{};
+}
+
+status map_parameters(const api_deps& deps, request& req, const route& way) {
+  for (auto* parameters : {&req.path_vars, &req.query})
+    for (auto& [name, value] : *parameters)
+      if (auto ok = map_parameter(deps, req.environment, way, name, value); !ok)
+        return ok;
+  const auto section = api_section_of(way.pattern);
+  if (way.method != "GET" || (section != "secrets" && section != "connections"))
+    return unit{};
+  const auto* given = find_value(req.query, "prefix");
+  auto prefix = given && !given->empty() ? model::name_in_environment(req.environment, *given)
+                                         : model::environment_prefix(req.environment);
+  std::erase_if(req.query, [](const auto& entry) { return entry.first == "prefix"; });
+  req.query.emplace_back("prefix", std::move(prefix));
+  return unit{};
+}
+
+} // namespace
+
+status select_environment(const api_deps& deps, request& req, const route& way) {
+  const auto* header = find_value(req.headers, "tutti-environment");
+  const auto own = req.caller.step ? model::environment_of(req.caller.step->workflow_id) : "";
+  if (!header && own.empty())
+    return unit{};
+  if (header && header->empty())
+    return bad_request("the header Tutti-Environment is empty; leave it out for production");
+  if (header && !own.empty() && *header != own && *header != model::environment_part_of(own))
+    return error{ec::forbidden,
+                 "a step of the environment [" + own + "] cannot select another one"};
+  if (std::ranges::count(sections_of_environments, api_section_of(way.pattern)) == 0
+      || way.pattern.ends_with("/reseal"))
+    return own.empty() ? check_route_without_environment(req, way, *header) : unit{};
+  auto name = own.empty() ? requested_environment(deps, req, *header) : own;
+  // The steps that a deletion stops still store their results.
+  const auto record = name ? require_environment(deps, *name, own.empty() && way.method != "GET")
+                           : name.error();
+  if (!record)
+    return record.error();
+  req.environment = std::move(*name);
+  return map_parameters(deps, req, way);
+}
+
+result<std::string> full_environment_name(const api_deps& deps, const request& req,
+                                          const std::string& name) {
+  if (name.find('@') != std::string::npos) {
+    const auto valid = model::check_environment(name);
+    return valid ? result<std::string>{name} : valid.error();
+  }
+  const auto all = deps.records->table(actors::projects_table);
+  if (!all)
+    return all.error();
+  std::vector<std::string> found;
+  for (const auto& entry : **all)
+    if (!name.empty() && model::environment_part_of(entry.first) == name
+        && may(req, {access::role::view, access::resource::project, entry.first}))
+      found.push_back(entry.first);
+  if (const auto failure = req.rights ? req.rights->failure() : std::nullopt)
+    return *failure;
+  if (found.empty())
+    return with_reason({ec::not_found,
+                        fmt::format("unknown environment [{0}]; create it with 'tutti push DIR "
+                                    "--env {0}' or 'tutti env set PROJECT@{0}'",
+                                    name)},
+                       error_reason::project_not_found, {{"name", name}});
+  if (found.size() > 1)
+    return bad_request(fmt::format("several projects have the environment [{}]; name one, as in {}",
+                                   name, found.front()));
+  return std::move(found.front());
+}
+
+std::string focus_in_environment(std::string_view environment, std::string_view focus) {
+  for (const std::string_view kind : {"signal:", "source:", "workflow:"})
+    if (focus.starts_with(kind))
+      return std::string{kind} + model::name_in_environment(environment, focus.substr(kind.size()));
+  return model::name_in_environment(environment, focus);
+}
+
+engine::visibility visibility_in(const std::string& environment,
+                                 const std::shared_ptr<permissions>& rights) {
+  auto allowed = visibility_for(rights);
+  if (environment.empty())
+    return allowed;
+  return [allowed = std::move(allowed), prefix = model::environment_prefix(environment)](
+           access::resource on, const std::string& name) {
+    // An iteration is only reached through its workflow.
+    const auto is_iteration = on == access::resource::workflow && engine::is_inline(name);
+    return (is_iteration || name.starts_with(prefix)) && (!allowed || allowed(on, name));
+  };
+}
+
+} // namespace tutti::http

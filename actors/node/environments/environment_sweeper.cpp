@@ -1,0 +1,133 @@
+#include "actors/node/environments/environment_sweeper.hpp"
+
+#include "actors/node/cluster/cluster_part.hpp"
+#include "actors/node/node.hpp"
+#include "actors/security/authorization/grants.hpp"
+#include "actors/security/projects/project_store.hpp"
+#include "actors/shard/entity/shard_rows.hpp"
+#include "actors/shard/records/record_store.hpp"
+#include "runtime/base/log.hpp"
+#include "runtime/engine/deployment/state.hpp"
+#include "runtime/engine/record/state.hpp"
+
+#include <chrono>
+
+namespace tutti::actors {
+
+environment_sweeper::environment_sweeper(node& owner, std::shared_ptr<const http::api_deps> deps)
+  : node_(owner),
+    deps_(std::move(deps)),
+    thread_([this] { run(); }) {}
+
+environment_sweeper::~environment_sweeper() {
+  {
+    const std::scoped_lock guard{progress_->mutex};
+    progress_->stopping = true;
+    progress_->changed.notify_one();
+  }
+  thread_.join();
+}
+
+void environment_sweeper::run() {
+  constexpr std::chrono::milliseconds idle_pause{1000};
+  constexpr std::chrono::milliseconds busy_pause{200};
+  for (auto pause = idle_pause;;) {
+    {
+      std::unique_lock guard{progress_->mutex};
+      if (progress_->changed.wait_for(guard, pause, [&] { return progress_->stopping; }))
+        return;
+    }
+    read_due_environments();
+    pause = idle_pause;
+    for (const auto& environment : due_)
+      if (environment.due <= deps_->now() && sweep(environment.name))
+        pause = busy_pause;
+  }
+}
+
+/// Reads only the local replica, so that an idle cluster stays quiet.
+void environment_sweeper::read_due_environments() {
+  const auto shard = engine::shard_of(engine::records_entity(), node_.shards());
+  const shard_rows reader{node_.rows(), shard};
+  const auto is_leader = !node_.cluster() || node_.cluster()->is_leader_of(shard);
+  const auto head = is_leader ? engine::load_records(engine::records_entity(), reader)
+                              : engine::records_memory{};
+  const auto* table = head ? head->tables.find(projects_table) : nullptr;
+  if (table && table->version == table_version_)
+    return;
+  due_.clear();
+  table_version_ = 0;
+  if (!table)
+    return;
+  if (auto found = engine::environments_to_remove(reader)) {
+    due_ = std::move(*found);
+    table_version_ = table->version;
+  }
+}
+
+bool environment_sweeper::sweep(const std::string& environment) {
+  const auto now = deps_->now();
+  const auto record = require_project(*deps_->records, environment);
+  if (!record)
+    return false;
+  // A deployment that is being applied would bring objects back.
+  const engine::forget_deployments forget{std::string{model::environment_part_of(environment)}};
+  if (record->deleting
+      && !send_and_wait({{engine::deployments_entity(record->base), engine::make_message(forget)}}))
+    return false;
+  const auto session = deps_->read_session();
+  auto requests = engine::plan_environment_removal(deps_->rows, environment, now);
+  if (!requests && requests.error().code != ec::unavailable)
+    log::warning("environment-removal-failed",
+                 {{"environment", environment}, {"why", requests.error().message}});
+  return requests && send_and_wait(std::move(*requests));
+}
+
+bool environment_sweeper::send_and_wait(std::vector<engine::envelope> requests) {
+  std::unique_lock guard{progress_->mutex};
+  if (progress_->stopping)
+    return false;
+  progress_->open_count = requests.size();
+  progress_->accepted_count = 0;
+  guard.unlock();
+  const auto done = [shared = progress_](bool is_accepted) {
+    const std::scoped_lock lock{shared->mutex};
+    --shared->open_count;
+    shared->accepted_count += is_accepted ? 1 : 0;
+    shared->changed.notify_one();
+  };
+  for (auto& request : requests) {
+    if (const auto* write = std::get_if<engine::change_records>(request.what.get()))
+      write_records(write->changes, done);
+    else
+      node_.ask(std::move(request.to), std::move(request.what),
+                [done](const result<engine::answer>& response) {
+                  done(static_cast<bool>(response));
+                });
+  }
+  guard.lock();
+  progress_->changed.wait(guard, [&] { return progress_->stopping || progress_->open_count == 0; });
+  return progress_->accepted_count > 0;
+}
+
+/// Through the store, which has a cache. A later environment of the same name inherits no grants.
+void environment_sweeper::write_records(std::vector<engine::record_change> changes,
+                                        std::function<void(bool)> done) const {
+  if (changes.front().table == projects_table && !changes.front().value) {
+    const auto grants = deps_->records->table(http::grants_table);
+    if (!grants)
+      return done(false);
+    auto erasures = http::grants_of_project(**grants, changes.front().key);
+    if (erasures.size() >= engine::record_changes_max) {
+      erasures.resize(engine::record_changes_max);
+      changes.clear();
+    }
+    changes.insert(changes.end(), erasures.begin(), erasures.end());
+  }
+  deps_->records->write(std::move(changes),
+                        [done = std::move(done)](const result<std::int64_t>& written) {
+                          done(static_cast<bool>(written));
+                        });
+}
+
+} // namespace tutti::actors
