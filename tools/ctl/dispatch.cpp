@@ -2,6 +2,7 @@
 
 #include "actors/node/version.hpp"
 #include "config/options/nearest.hpp"
+#include "runtime/model/projects/project.hpp"
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/contexts.hpp"
 #include "tools/ctl/help.hpp"
@@ -76,6 +77,7 @@ invocation invocation_of(arguments given, surroundings& around) {
   invocation call{around, std::move(given), {}, !named.empty(), {}, false, !form.empty(), {}};
   call.server = server_url(named.empty() ? std::string{default_server} : named);
   call.user = chosen(call.given, "user", around, {"TUTTI_USER", "USER"}, "anonymous");
+  call.environment = chosen(call.given, "env", around, {"TUTTI_ENV"}, "");
   call.json = form.empty() ? !around.terminal : form == "json";
   call.how.terminal = around.terminal;
   call.how.colour = around.terminal && !(no_colour && !no_colour->empty());
@@ -94,6 +96,14 @@ status check_arguments(const command& selected, const arguments& given) {
   if (auto form = given.text("output"); given.has("output") && form != "text" && form != "json")
     return bad_request("-o " + form + ": must be text or json");
   return unit{};
+}
+
+/// `--env "$UNSET"` must not select production.
+status check_selected_environment(const invocation& call) {
+  if ((call.environment.empty() && !call.given.has("env")) || model::is_full_project_name(call.environment))
+    return unit{};
+  return bad_request("invalid environment \"" + call.environment
+                     + "\" in --env or TUTTI_ENV: expected NAME or PROJECT@NAME, with lowercase letters, digits, '_' and single '-'");
 }
 
 exit_code run_command_line(const command& top, const std::vector<std::string>& texts,
@@ -115,6 +125,8 @@ exit_code run_command_line(const command& top, const std::vector<std::string>& t
     selected->given.flags["server"] = selected->given.words;
   auto call = invocation_of(std::move(selected->given), around);
   call.command_name = name;
+  if (auto ok = check_selected_environment(call); !ok)
+    return report_usage(call, ok.error().message);
   if (auto ok = apply_context(call, top.name == "login" || top.name == "context"); !ok)
     return report_usage(call, ok.error().message);
   if (auto ok = client::http_client::to(call.server); !ok)

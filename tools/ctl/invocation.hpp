@@ -48,6 +48,8 @@ struct invocation {
   bool user_named = false;
   /// With the subcommand: `secret set`.
   std::string command_name{};
+  /// `pr-42` or `sales@pr-42`, as the user wrote it. Empty for production.
+  std::string environment{};
 
   std::ostream& out() const { return around.out; }
 
@@ -61,6 +63,7 @@ struct invocation {
                      },
                      login};
     link.set_trial(around.variables("TUTTI_TRIAL").value_or(""));
+    link.set_environment(environment);
     link.on_incomplete_list([to = &err()] {
       *to << "tutti: warning: the list is incomplete because some shards have no leader; see "
              "'tutti cluster status'\n";

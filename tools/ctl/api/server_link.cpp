@@ -133,7 +133,26 @@ status server_link::events(const std::string& target, const on_event& take,
   return unit{};
 }
 
+/// An older server would ignore the header, and act on production.
+// NOLINTNEXTLINE(misc-no-recursion): the inner request selects no environment
+status server_link::require_environments() const {
+  if (environment_.empty() || has_environments_)
+    return unit{};
+  auto plain = *this;
+  plain.environment_.clear();
+  const auto response = plain.get("/api/v3/capabilities");
+  if (!response && response.error().code != ec::not_found)
+    return response.error();
+  has_environments_ = response && std::ranges::count(strings_of(*response, "capabilities"), "environments") > 0;
+  if (has_environments_)
+    return unit{};
+  return bad_request("cannot select the environment " + environment_
+                     + ": a member of the cluster is too old for environments; upgrade it");
+}
+
 result<client::client_response> server_link::call(const request& what) const {
+  if (auto ok = what.target.starts_with("/api/") ? require_environments() : unit{}; !ok)
+    return ok.error();
   auto to = connection();
   if (!to)
     return to.error();
@@ -164,6 +183,8 @@ client::headers server_link::headers_for(std::string_view content_type) const {
     made.emplace_back("user", user_);
   if (!trial_.empty())
     made.emplace_back("Tutti-Trial", trial_);
+  if (!environment_.empty())
+    made.emplace_back("Tutti-Environment", environment_);
   if (!content_type.empty())
     made.emplace_back("Content-Type", std::string{content_type});
   return made;

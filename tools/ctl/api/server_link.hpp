@@ -34,11 +34,15 @@ public:
   server_link separate() const {
     server_link link{url_, user_, delayed_, login_};
     link.trial_ = trial_;
+    link.environment_ = environment_;
     return link;
   }
 
   /// Marks the requests as those of a step of that user's trial. Empty: they are not.
   void set_trial(std::string user) { trial_ = std::move(user); }
+
+  /// Selects the environment of all requests. Empty: production.
+  void set_environment(std::string name) { environment_ = std::move(name); }
 
   /// Calls `handler` for each list that has `missing_shards`.
   void on_incomplete_list(std::function<void()> handler) { incomplete_ = std::move(handler); }
@@ -80,6 +84,7 @@ private:
     std::string_view range{};
   };
 
+  status require_environments() const;
   result<client::client_response> call(const request& what) const;
   result<client::client_response> call_with_retries(const request& what) const;
   result<client::http_client*> connection() const;
@@ -89,6 +94,8 @@ private:
   std::string url_;
   std::string user_;
   std::string trial_;
+  std::string environment_;
+  mutable bool has_environments_ = false; ///< the server has confirmed it
   on_delay delayed_;
   std::function<void()> incomplete_;
   client::credentials login_;

@@ -91,9 +91,11 @@ status take_params(const invocation& call, run_order& order, const json_value& w
 
 /// Whether this run gets a node of its own.
 result<bool> needs_node(const invocation& call, const run_order& order) {
+  if (!order.data_folder.empty() && !call.environment.empty())
+    return bad_request("an environment needs a server; remove --data, or --env and TUTTI_ENV");
   if (!order.data_folder.empty())
     return true;
-  if (call.server_named || call.link().answers())
+  if (call.server_named || !call.environment.empty() || call.link().answers())
     return false;
   if (call.given.has("detach"))
     return error{ec::unavailable,

@@ -118,10 +118,21 @@ class Backoff:
 class Api:
     """Sends requests that are safe to repeat, and repeats them after transient failures for `retry_timeout` seconds."""
 
-    def __init__(self, retry_timeout: float) -> None:
+    def __init__(self, retry_timeout: float, needs_environments: bool = False) -> None:
         self.retry_timeout = retry_timeout
+        self._needs_environments = needs_environments
+
+    def has_capability(self, name: str) -> Operation[bool]:
+        try:
+            return name in (yield from Api(self.retry_timeout).call("GET", api_path("capabilities")))["capabilities"]
+        except errors.NotFound:
+            return False
 
     def send(self, request: Request) -> Operation[Response]:
+        # An older server would ignore the header, and act on production.
+        if self._needs_environments and not (yield from self.has_capability("environments")):
+            raise errors.ServerTooOld("the server, or a member of its cluster, is too old for environments, so nothing was sent; upgrade all members")
+        self._needs_environments = False
         backoff = Backoff(self.retry_timeout)
         while not 200 <= (response := (yield request)).status < 300:
             if (delay := backoff.next_delay(response)) is None:

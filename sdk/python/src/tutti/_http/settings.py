@@ -25,6 +25,7 @@ class Settings(NamedTuple):
     key_file: str = ""
     tls_server_name: str = ""
     trial: str = ""  # The user whose trial this process is a step of.
+    env: str = ""  # The environment of a project; empty for production.
 
     def __repr__(self) -> str:
         return f"Settings(servers={self.servers!r}, user={self.user!r})"
@@ -35,6 +36,8 @@ class Settings(NamedTuple):
             headers["user"] = self.user
         if self.trial:
             headers["Tutti-Trial"] = self.trial
+        if self.env:
+            headers["Tutti-Environment"] = self.env
         if self.token:
             headers["Authorization"] = f"Bearer {self.token}"
         return headers
@@ -73,7 +76,10 @@ def _read_contexts(environment: Mapping[str, str]) -> dict[str, Any]:
 
 
 def load_settings(server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
-                  user: str | None = None, environment: Mapping[str, str] = os.environ) -> Settings:
+                  user: str | None = None, env: str | None = None, environment: Mapping[str, str] = os.environ) -> Settings:
+    selected = environment.get("TUTTI_ENV", "") if env is None else env
+    if env == "" or selected.strip("abcdefghijklmnopqrstuvwxyz0123456789_-@"):
+        raise TuttiError(f"invalid environment {selected!r} in env or TUTTI_ENV; expected NAME or PROJECT@NAME")
     saved = _read_contexts(environment)
     contexts = saved["contexts"]
     variable_server = environment.get("TUTTI_SERVER", "")
@@ -100,5 +106,5 @@ def load_settings(server: str | Sequence[str] | None = None, *, context: str | N
     # A credential says who the caller is. A user name beside it asks to act as someone else.
     default_user = "" if login.get("token") or login.get("cert_file") else environment.get("TUTTI_USER") or environment.get("USER") or "anonymous"
     return Settings(servers or (login.get("server") or DEFAULT_SERVER,), user=user or default_user, trial=environment.get("TUTTI_TRIAL", ""),
-                    tls_server_name=environment.get("TUTTI_TLS_SERVER_NAME", "") if uses_variable_server else "",
+                    tls_server_name=environment.get("TUTTI_TLS_SERVER_NAME", "") if uses_variable_server else "", env=selected,
                     **{key: login.get(key, "") for key in _VARIABLES})

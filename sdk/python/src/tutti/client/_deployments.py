@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import io
+import re
 import sys
 import uuid
 from collections.abc import Sequence
@@ -137,6 +138,11 @@ def plan_json(api: Api, definition: Json, user: str) -> Operation[PushPlan]:
     return _post_with_owner(api, {"properties": {}, **definition}, user, dry_run=True)
 
 
+def _planned_id(plan: PushPlan) -> str:
+    """The ID as the code has it. That in a plan has the prefix of its environment."""
+    return re.sub(r"^env--[^.]+--[^.]+\.", "", plan["workflow_id"])
+
+
 def _pinned_definition(entry: Exported, versions: dict[str, int]) -> Json:
     for pointer, child in entry.compiled.version_pointers():
         set_pointer(entry.compiled.definition, pointer, str(versions[child]))
@@ -146,7 +152,7 @@ def _pinned_definition(entry: Exported, versions: dict[str, int]) -> Json:
 def _preconditions(exported: list[Exported], plans: Sequence[PushPlan] | None, expected_version: int | None) -> list[Json]:
     """For each workflow. The last one is the main workflow."""
     ids = [entry.compiled.workflow.id for entry in exported]
-    if plans is not None and [one["workflow_id"] for one in plans] != ids:
+    if plans is not None and [_planned_id(one) for one in plans] != ids:
         raise ValueError(f"plans must be the result of plan_push for this workflow, with one plan for each of: {', '.join(ids)}")
     options: list[Json] = [{} for _ in ids] if plans is None else [{"plan_id": one["plan_id"]} for one in plans]
     return [*options[:-1], options[-1] | {"expected_version": expected_version}]
@@ -155,7 +161,7 @@ def _preconditions(exported: list[Exported], plans: Sequence[PushPlan] | None, e
 def plan(api: Api, exported: list[Exported], user: str, preconditions: list[Json] | None = None) -> Operation[list[PushPlan]]:
     plans: list[PushPlan] = []
     for entry, options in zip(exported, preconditions or _preconditions(exported, None, None), strict=True):
-        definition = _pinned_definition(entry, {earlier["workflow_id"]: earlier["workflow_version_id"] for earlier in plans})
+        definition = _pinned_definition(entry, {_planned_id(earlier): earlier["workflow_version_id"] for earlier in plans})
         plans.append((yield from _post_with_owner(api, definition, user, dry_run=True, **options)))
     return plans
 

@@ -6,8 +6,8 @@ import re
 import urllib.parse
 from typing import Any
 
-from tutti._http.protocol import Api, Operation, api_path
-from tutti.errors import NotFound, ServerTooOld
+from tutti._http.protocol import Api, Operation
+from tutti.errors import ServerTooOld
 
 _OPTION = re.compile(r"dry_run|plan_id|expected_\w+")
 _DRY_RUNS_OF_OLD_SERVERS = re.compile(r"/api/v3/workflows/(actions/(pause|resume)|[^/]+/actions/backfill)")
@@ -24,11 +24,7 @@ def require_support(api: Api, method: str, target: str) -> Operation[None]:
 
 def require_upgraded(api: Api, feature: str) -> Operation[None]:
     """Raises unless all members have the release that has added plans and trials."""
-    try:
-        capabilities = (yield from api.call("GET", api_path("capabilities")))["capabilities"]
-    except NotFound:
-        capabilities = []
-    if "plans" not in capabilities:
+    if not (yield from api.has_capability("plans")):
         raise ServerTooOld(f"the server, or a member of its cluster, is too old for {feature}, so nothing was sent; upgrade all members")
 
 

@@ -116,6 +116,7 @@ class AsyncClient:
         context: The name of a context that `tutti login` has saved, in place of `server`.
         token: An API token. Default: TUTTI_TOKEN, or the token that is saved for this server.
         user: The user to act as. Default without a credential: TUTTI_USER or USER.
+        env: The environment of a project that all requests apply to, as NAME or PROJECT@NAME. Default: TUTTI_ENV, or production.
         retry_timeout: For how many seconds a request is repeated after transient failures. It never takes effect twice. Default: 30.
 
     Raises:
@@ -124,11 +125,11 @@ class AsyncClient:
     """
 
     def __init__(self, server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
-                 user: str | None = None, retry_timeout: float = 30) -> None:
+                 user: str | None = None, env: str | None = None, retry_timeout: float = 30) -> None:
         from tutti._http.async_connection import AsyncConnection
 
-        self._connection = AsyncConnection(load_settings(server, context=context, token=token, user=user))
-        self._api = Api(retry_timeout)
+        self._connection = AsyncConnection(load_settings(server, context=context, token=token, user=user, env=env))
+        self._api = Api(retry_timeout, needs_environments=bool(self._connection.settings.env))
 
     async def push(self, workflow: Workflow[..., Any], *, plans: Sequence[PushPlan] | None = None, expected_version: int | None = None) -> int:
         return await self._push(workflow, for_start=False, plans=plans, expected_version=expected_version)

@@ -186,6 +186,7 @@ class Client:
         context: The name of a context that `tutti login` has saved, in place of `server`.
         token: An API token. Default: TUTTI_TOKEN, or the token that is saved for this server.
         user: The user to act as. Default without a credential: TUTTI_USER or USER.
+        env: The environment of a project that all requests apply to, as NAME or PROJECT@NAME. Default: TUTTI_ENV, or production.
         retry_timeout: For how many seconds a request is repeated after transient failures. It never takes effect twice. Default: 30.
 
     Raises:
@@ -193,9 +194,9 @@ class Client:
     """
 
     def __init__(self, server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
-                 user: str | None = None, retry_timeout: float = 30) -> None:
-        self._connection = Connection(load_settings(server, context=context, token=token, user=user))
-        self._api = Api(retry_timeout)
+                 user: str | None = None, env: str | None = None, retry_timeout: float = 30) -> None:
+        self._connection = Connection(load_settings(server, context=context, token=token, user=user, env=env))
+        self._api = Api(retry_timeout, needs_environments=bool(self._connection.settings.env))
 
     def push(self, workflow: Workflow[..., Any], *, plans: Sequence[PushPlan] | None = None, expected_version: int | None = None) -> int:
         """Deploys a workflow with its code and its subworkflows: it becomes the active version, and its triggers start runs.

@@ -55,6 +55,11 @@ final class Settings {
     return variable("TUTTI_TRIAL");
   }
 
+  /** The environment of a project that all requests apply to, or an empty string for production. */
+  String projectEnvironment() {
+    return variable("TUTTI_ENV");
+  }
+
   private String variable(String name) {
     return environment.getOrDefault(name, "").strip();
   }

@@ -28,6 +28,7 @@ final class Transport {
   private final List<String> servers;
   private final String token;
   private final String trial;
+  private final String environment;
   private final HttpClient http;
   private final AtomicInteger current = new AtomicInteger();
 
@@ -36,6 +37,7 @@ final class Transport {
     servers = settings.servers;
     token = settings.token();
     trial = settings.trial();
+    environment = settings.projectEnvironment();
     user = explicitUser == null ? settings.user() : explicitUser;
     SSLContext tls = explicitTls == null ? settings.sslContext() : explicitTls;
     var builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(Duration.ofSeconds(10));
@@ -119,6 +121,9 @@ final class Transport {
     }
     if (!trial.isEmpty()) {
       request.header("Tutti-Trial", trial);
+    }
+    if (!environment.isEmpty()) {
+      request.header("Tutti-Environment", environment);
     }
     if (!token.isEmpty()) {
       request.header("Authorization", "Bearer " + token);
