@@ -157,6 +157,15 @@ json::array changed_parts(workflow_parts before, workflow_parts after) {
   return out;
 }
 
+std::vector<std::string> enabled_triggers(workflow_parts workflow) {
+  std::vector<std::string> names;
+  for (const std::string kind : {"time_trigger", "signal_trigger"})
+    if (part_of(workflow.properties, kind + "_disabled") != true)
+      for (const auto& trigger : items_in(part_of(workflow.definition, kind + "s")))
+        names.push_back(trigger_name(trigger));
+  return names;
+}
+
 json::array changes_of_push(const json::value& stored, const json::value& pushed) {
   json::array out;
   add_changes(part_of(stored, "workflow"), part_of(pushed, "workflow"), "workflow", out);

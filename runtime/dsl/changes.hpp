@@ -24,6 +24,9 @@ struct workflow_parts {
 /// A `PlannedChange` for each step, param, trigger, other setting and property that differs.
 boost::json::array changed_parts(workflow_parts before, workflow_parts after);
 
+/// The names of the triggers that start runs while the definition is active.
+std::vector<std::string> enabled_triggers(workflow_parts workflow);
+
 /// A sentence for each trigger of an active version that the push ends.
 std::vector<std::string> dropped_triggers(const boost::json::value& stored,
                                           const boost::json::value& pushed);
