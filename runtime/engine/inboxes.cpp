@@ -3,6 +3,8 @@
 #include "runtime/engine/breakpoint/entity.hpp"
 #include "runtime/engine/bulk/entity.hpp"
 #include "runtime/engine/census/entity.hpp"
+#include "runtime/engine/deployment/entity.hpp"
+#include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
 #include "runtime/engine/metrics/entity.hpp"
@@ -48,9 +50,10 @@ constexpr bool inboxes_cover(std::type_identity<std::variant<Messages...>>) {
 
 static_assert(
   inboxes_cover<audit_inbox, blob_ledger_inbox, breakpoint_inbox, bulk_inbox, census_inbox,
-                loop_inbox, membership_inbox, metrics_inbox, output_data_inbox, permit_inbox,
-                purge_inbox, record_inbox, run_inbox, schedule_inbox, signal_inbox, step_inbox,
-                template_inbox, trigger_inbox, workflow_inbox>(std::type_identity<message>{}));
+                deployed_inbox, deployment_inbox, loop_inbox, membership_inbox, metrics_inbox,
+                output_data_inbox, permit_inbox, purge_inbox, record_inbox, run_inbox,
+                schedule_inbox, signal_inbox, step_inbox, template_inbox, trigger_inbox,
+                workflow_inbox>(std::type_identity<message>{}));
 
 } // namespace
 

@@ -4,6 +4,7 @@
 #include "runtime/engine/breakpoint/entity.hpp"
 #include "runtime/engine/bulk/entity.hpp"
 #include "runtime/engine/census/entity.hpp"
+#include "runtime/engine/deployment/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
 #include "runtime/engine/metrics/entity.hpp"
@@ -134,6 +135,8 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
       return wrap(engine::load_blob_ledger(letter.to, rows));
     case engine::entity_kind::bulk_actions:
       return wrap(engine::load_bulk(letter.to, rows));
+    case engine::entity_kind::deployments:
+      return wrap(engine::load_deployments(letter.to, rows));
     case engine::entity_kind::output_data:
       return wrap(engine::load_output_data(letter.to, rows));
     case engine::entity_kind::step:

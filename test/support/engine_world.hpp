@@ -5,6 +5,7 @@
 #include "runtime/engine/breakpoint/state.hpp"
 #include "runtime/engine/bulk/state.hpp"
 #include "runtime/engine/census/state.hpp"
+#include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/loop/state.hpp"
 #include "runtime/engine/membership/state.hpp"
 #include "runtime/engine/metrics/state.hpp"
@@ -215,7 +216,7 @@ private:
                    engine::breakpoints_memory, engine::signal_memory, engine::triggers_memory,
                    engine::output_data_memory, engine::permits_memory, engine::metrics_memory,
                    engine::records_memory, engine::audit_memory, engine::blob_ledger_memory,
-                   engine::bulk_memory>;
+                   engine::bulk_memory, engine::deployments_memory>;
 
   struct letter_of {
     engine::envelope letter;

@@ -43,6 +43,7 @@ constexpr name_form name_forms[] = {
   {entity_kind::audit, "audit"},
   {entity_kind::blob_ledger, "blobs", "blobs/SHARD"},
   {entity_kind::bulk_actions, "bulk"},
+  {entity_kind::deployments, "deployments", "PROJECT"},
 };
 
 name_form form_of(entity_kind kind) {

@@ -2,6 +2,7 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -43,11 +44,18 @@ result<std::optional<engine::blob_manifest>> blob_catalog::find(const model::blo
 result<std::string> blob_catalog::read_rows(const model::blob_scope& scope,
                                             const std::string& sha256, std::int64_t offset,
                                             std::int64_t length) const {
+  const auto bundle = scope.holds_bundles() ? find(scope, sha256)
+                                            : std::optional<engine::blob_manifest>{};
+  if (!bundle)
+    return bundle.error();
+  const auto holder = *bundle && !(*bundle)->project.empty()
+                        ? engine::project_blob_scope((*bundle)->project)
+                        : scope;
   const std::shared_lock guard{deps_in_use_};
   if (stopping_)
     return node_is_stopping();
-  const auto shard = engine::shard_of(engine::blob_owner(scope, deps_.shards), deps_.shards);
-  return engine::read_blob_rows(deps_.rows(shard), scope, sha256, offset, length);
+  const auto shard = engine::shard_of(engine::blob_owner(holder, deps_.shards), deps_.shards);
+  return engine::read_blob_rows(deps_.rows(shard), holder, sha256, offset, length);
 }
 
 status blob_catalog::check_scope(const model::blob_scope& scope) const {

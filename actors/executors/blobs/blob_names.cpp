@@ -3,12 +3,16 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/blob/reasons.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <fmt/format.h>
 
 namespace tutti::blobs {
 
 status check_blob_scope(const model::blob_scope& scope) {
+  if (const auto project = model::project_of_owner(scope.workflow_id);
+      project && scope.holds_bundles())
+    return model::check_project_name(*project);
   if (model::is_inline_workflow_id(scope.workflow_id))
     return bad_request(
       "a loop has no blobs of its own; use the workflow and the instance that contain the loop");

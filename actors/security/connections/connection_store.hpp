@@ -12,7 +12,7 @@ namespace tutti::actors {
 class record_store;
 class secret_store;
 
-inline constexpr char connections_table[] = "connections";
+using model::connections_table;
 
 result<model::connection> find_connection(record_store& records, const std::string& name);
 

@@ -436,6 +436,8 @@ wire::entity_actor spawn_entity(caf::actor_system& system,
       return system.spawn<entity<blob_ledger_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::bulk_actions:
       return system.spawn<entity<bulk_actions_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
+    case engine::entity_kind::deployments:
+      return system.spawn<entity<deployments_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::output_data:
       return system.spawn<entity<output_data_kind>, caf::lazy_init>(deps, id, epoch, slot, keeper);
     case engine::entity_kind::loop_part:

@@ -5,6 +5,7 @@
 #include "runtime/engine/breakpoint/entity.hpp"
 #include "runtime/engine/bulk/entity.hpp"
 #include "runtime/engine/census/entity.hpp"
+#include "runtime/engine/deployment/entity.hpp"
 #include "runtime/engine/loop/entity.hpp"
 #include "runtime/engine/membership/entity.hpp"
 #include "runtime/engine/metrics/entity.hpp"
@@ -51,6 +52,7 @@ using audit_kind = stored_kind<engine::audit_memory, engine::load_audit>;
 using blob_ledger_kind = stored_kind<engine::blob_ledger_memory, engine::load_blob_ledger>;
 using breakpoints_kind = stored_kind<engine::breakpoints_memory, engine::load_breakpoints>;
 using bulk_actions_kind = stored_kind<engine::bulk_memory, engine::load_bulk>;
+using deployments_kind = stored_kind<engine::deployments_memory, engine::load_deployments>;
 using loop_part_kind = stored_kind<engine::loop_part_memory, engine::load_loop_part>;
 using metrics_kind = stored_kind<engine::metrics_memory, engine::load_metrics>;
 using output_data_kind = stored_kind<engine::output_data_memory, engine::load_output_data>;

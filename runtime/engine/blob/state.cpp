@@ -1,9 +1,11 @@
 #include "runtime/engine/blob/state.hpp"
 
+#include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
+#include "runtime/model/projects/project.hpp"
 
 namespace tutti::engine {
 
@@ -36,6 +38,8 @@ entity_id blob_ledger_entity(shard_no shard) {
 }
 
 entity_id blob_owner(const model::blob_scope& scope, shard_no shards) {
+  if (const auto project = model::project_of_owner(scope.workflow_id))
+    return deployments_entity(std::string{*project});
   if (scope.holds_bundles())
     return workflow_entity(scope.workflow_id);
   return blob_ledger_entity(

@@ -32,6 +32,8 @@ struct blob_manifest {
   std::int64_t first_version = 0; ///< the lowest version that uses it; 0: none
   std::int64_t last_version = 0;
   std::int64_t last_instance = 0; ///< the highest instance that has run such a version
+  std::string project{};          ///< that has the bytes of this bundle; empty: the scope has them
+  std::int64_t use_count = 0;     ///< of a project's blob: by deployments and by workflows
 
   bool is_complete() const { return stored_bytes == size; }
 
@@ -45,7 +47,9 @@ struct blob_manifest {
                       field(4, "upload_time", &Self::upload_time),
                       field(5, "first_version", &Self::first_version),
                       field(6, "last_version", &Self::last_version),
-                      field(7, "last_instance", &Self::last_instance));
+                      field(7, "last_instance", &Self::last_instance),
+                      field(740, "project", &Self::project),
+                      field(741, "use_count", &Self::use_count));
   }
 };
 

@@ -87,6 +87,8 @@ std::string to_string(const entity_id& id) {
     return "blob ledger of shard " + std::to_string(id.instance_id);
   if (id.kind == entity_kind::bulk_actions)
     return "bulk actions";
+  if (id.kind == entity_kind::deployments)
+    return "deployments of project " + text;
   if (id.kind == entity_kind::permits)
     return "tag permits";
   if (id.kind == entity_kind::output_data)

@@ -50,6 +50,8 @@ enum class entity_kind : std::uint8_t {
   blob_ledger = 190,
   /// All bulk actions; the only one of its kind.
   bulk_actions = 191,
+  /// The deployments and bundles of the project `workflow_id`, with those of its environments.
+  deployments = 192,
 };
 
 /// Iterations are placed in contiguous chunks of this size. On disk for ever: a bit of a 64-bit

@@ -9,6 +9,7 @@
 #include "runtime/engine/messages/bulk.hpp"
 #include "runtime/engine/messages/datasets.hpp"
 #include "runtime/engine/messages/deadline.hpp"
+#include "runtime/engine/messages/deployment.hpp"
 #include "runtime/engine/messages/dropped_signal.hpp"
 #include "runtime/engine/messages/event_hooks.hpp"
 #include "runtime/engine/messages/job_update.hpp"
@@ -71,7 +72,8 @@ using message = std::variant<
   update_bulk_item, cancel_bulk_action, expire_bulk_action, start_trial, extend_timeouts,
   seek_source, review_source_messages, count_source_rejections, offer_key, advance_key, follow_key,
   producer_changed, report_step, rerun_keys, describe_run, run_described, declare_signal,
-  replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed>;
+  replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed,
+  accept_deployment, deploy_object, object_deployed, count_bundle_uses, forget_deployments>;
 
 using message_ptr = std::shared_ptr<const message>;
 

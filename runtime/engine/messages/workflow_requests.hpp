@@ -2,6 +2,7 @@
 
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/backfill.hpp"
+#include "runtime/engine/messages/deployment.hpp"
 #include "runtime/engine/messages/precondition.hpp"
 #include "runtime/engine/messages/run_lifecycle.hpp"
 #include "runtime/engine/messages/run_spec.hpp"
@@ -29,6 +30,7 @@ struct push_definition {
   std::string request_id{}; ///< a push that repeats one changes nothing; may be empty
   std::optional<version_source> source{};
   std::optional<workflow_precondition> expected{};
+  std::optional<deployed_push> deployed{}; ///< only inside a `deploy_object`
 
   bool is_idempotent() const { return !request_id.empty(); }
 
@@ -37,7 +39,8 @@ struct push_definition {
     using model::field;
     return field_list(field(1, "request", &self::request), field(2, "author", &self::author),
                       field(30, "request_id", &self::request_id),
-                      field(430, "source", &self::source), field(501, "expected", &self::expected));
+                      field(740, "deployed", &self::deployed), field(430, "source", &self::source),
+                      field(501, "expected", &self::expected));
   }
 };
 
@@ -220,6 +223,7 @@ struct change_activation {
   std::string version;
   std::string caller;
   std::optional<workflow_precondition> expected{};
+  bool retires = false; ///< its file was removed; only inside a `deploy_object`
 
   bool is_idempotent() const { return !expected; }
 
@@ -227,6 +231,7 @@ struct change_activation {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "version", &self::version), field(2, "caller", &self::caller),
+                      field(740, "retires", &self::retires),
                       field(501, "expected", &self::expected));
   }
 };

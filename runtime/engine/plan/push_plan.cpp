@@ -31,8 +31,11 @@ workflow_outline outline_workflow(const workflow_state& state,
 }
 
 /// Lets the overlay have the bundles that are not uploaded, and returns a warning for each.
-result<std::vector<std::string>> assume_bundles(const model::workflow& definition, own_rows& rows) {
+result<std::vector<std::string>> assume_bundles(const push_definition& request, own_rows& rows) {
+  const auto& definition = request.request.workflow;
   std::vector<std::string> warnings;
+  if (request.deployed)
+    return warnings;
   for (const auto& digest : bundles_of(definition)) {
     const auto key = blob_manifest_key({definition.id}, digest);
     const auto stored = read_row<blob_manifest>(rows, key);
@@ -102,7 +105,7 @@ result<push_plan> plan_push(const planning_context& context, const push_definiti
   around.sinks = nullptr;
   auto workflow = load_workflow(definition.id, rows);
   auto schedule = workflow ? views::read_schedule(*context.rows, definition.id) : workflow.error();
-  auto warnings = schedule ? assume_bundles(definition, rows) : schedule.error();
+  auto warnings = schedule ? assume_bundles(request, rows) : schedule.error();
   if (!warnings)
     return warnings.error();
   push_plan plan{.before = outline_workflow(workflow->state, *schedule),

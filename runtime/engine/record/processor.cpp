@@ -1,5 +1,6 @@
 #include "runtime/engine/machine/processor.hpp"
 
+#include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/record/entity.hpp"
 
 #include <set>
@@ -90,6 +91,8 @@ private:
 } // namespace
 
 result<outcome> decide(records_memory& memory, const message& what, const surroundings& ctx) {
+  if (const auto* write = std::get_if<deploy_object>(&what))
+    return decide_deployed(memory, *write, ctx);
   return process(record_processor{memory, ctx}, what);
 }
 

@@ -405,6 +405,11 @@ inline constexpr std::array all_tables{
              .owner = "workflow",
              .key = "workflow, kind (1), expiry time (kind e only), key",
              .purge = purge_scope::workflow},
+  table_info{.id = table_id{"#dp"},
+             .name = "deployments",
+             .owner = "deployment",
+             .key = "project, environment, kind (1), number or workflow",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -1,5 +1,6 @@
 #include "runtime/engine/machine/processor.hpp"
 
+#include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
@@ -405,6 +406,8 @@ private:
 } // namespace
 
 result<outcome> decide(signal_memory& memory, const message& what, const surroundings& ctx) {
+  if (const auto* write = std::get_if<deploy_object>(&what))
+    return decide_deployed(memory, *write, ctx);
   return process(signal_processor{memory, ctx}, what);
 }
 

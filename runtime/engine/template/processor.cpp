@@ -1,5 +1,6 @@
 #include "runtime/engine/machine/processor.hpp"
 
+#include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/messages/precondition.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -95,6 +96,8 @@ private:
 } // namespace
 
 result<outcome> decide(template_memory& memory, const message& what, const surroundings& ctx) {
+  if (const auto* write = std::get_if<deploy_object>(&what))
+    return decide_deployed(memory, *write, ctx);
   return process(template_processor{memory, ctx}, what);
 }
 

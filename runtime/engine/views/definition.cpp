@@ -65,6 +65,10 @@ json::object definition_json(const workflow_state& state, const model::workflow_
   }
   out["is_latest"] = latest;
   out["is_default"] = active || (state.active_version == 0 && latest);
+  if (const auto& mark = state.deployed)
+    out["deployment"] = json::object{{"project", mark->project}, {"number", mark->number},
+                                     {"workflow_version_id", mark->version}, {"path", mark->path},
+                                     {"source_url", mark->source_url}, {"retired", mark->is_retired}};
   out["internal_id"] = state.internal_id;
   out["modify_time"] = state.modify_time;
   return out;

@@ -3,10 +3,12 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/blob/chunks.hpp"
 #include "runtime/engine/blob/reasons.hpp"
+#include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/rows/retention.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 /// The code bundles of a workflow. The workflow writes them itself, so that a push or a start and
@@ -141,6 +143,52 @@ status workflow_processor::retain_bundles(const model::workflow& definition, std
   return unit{};
 }
 
+/// Stores references to the project's bundles in place of their bytes. Call it after
+/// `retain_bundles`, because it replaces incomplete uploads.
+status workflow_processor::borrow_bundles(const deployed_push& push, std::int64_t version) {
+  const model::blob_scope scope{mem_.state.workflow_id};
+  count_bundle_uses uses{.change = 1};
+  for (const auto& [digest, size] : push.bundle_sizes) {
+    const auto own = read_row<blob_manifest>(blob_manifest_key(scope, digest));
+    if (!own)
+      return own.error();
+    if (*own && (*own)->is_complete())
+      continue;
+    write_row(blob_manifest_key(scope, digest), blob_manifest{.size = size,
+                                                              .stored_bytes = size,
+                                                              .upload_time = ctx_.now,
+                                                              .first_version = version,
+                                                              .last_version = version,
+                                                              .project = push.mark.project});
+    uses.bundles.push_back(digest);
+  }
+  if (uses.bundles.empty())
+    return unit{};
+  send(deployments_entity(push.mark.project), std::move(uses));
+  auto summary = read_bundle_summary();
+  if (!summary || summary->due != 0)
+    return summary ? status{unit{}} : summary.error();
+  summary->due = ctx_.now + bundle_grace_ms;
+  arm(timer_kind::bundle_expiry, summary->due);
+  write_row(blob_summary_key(scope), *summary);
+  return unit{};
+}
+
+/// For a deletion, whose purge erases the references.
+status workflow_processor::return_borrowed_bundles() {
+  std::map<std::string, std::vector<std::string>> by_project;
+  const auto [from, to] = blob_manifest_range({mem_.state.workflow_id});
+  auto ok = scan_rows<blob_manifest>(
+    *ctx_.rows, from, to, [&](std::string_view key, const blob_manifest& bundle) {
+      if (!bundle.project.empty())
+        by_project[bundle.project].emplace_back(digest_of_manifest_key(key));
+      return true;
+    });
+  for (auto& [project, digests] : by_project)
+    send(deployments_entity(project), count_bundle_uses{std::move(digests), -1});
+  return ok;
+}
+
 /// Instances above the retention cursor are all retained. Those below it have version pins.
 result<bool> workflow_processor::is_bundle_needed(std::string_view digest,
                                                   const blob_manifest& bundle) {
@@ -190,6 +238,9 @@ status workflow_processor::sweep_bundles(time_ms due) {
     if (expiry <= ctx_.now) {
       erase_blob_rows(scope, digest_of_manifest_key(key), bundle, out_);
       summary->unused_bytes -= unused_weight(bundle);
+      if (!bundle.project.empty())
+        send(deployments_entity(bundle.project),
+             count_bundle_uses{{std::string{digest_of_manifest_key(key)}}, -1});
     } else if (summary->next_expiry == 0 || expiry < summary->next_expiry) {
       summary->next_expiry = expiry;
     }

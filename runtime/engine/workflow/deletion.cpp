@@ -38,6 +38,8 @@ status workflow_processor::on(const delete_workflow& x) {
     return ok;
   if (state.signal_triggers)
     send(triggers_entity(state.workflow_id), set_signal_triggers{});
+  if (auto ok = state.deployed ? return_borrowed_bundles() : unit{}; !ok)
+    return ok;
   begin_deletion(x.caller);
   if (auto ok = update_catalog(); !ok)
     return ok;

@@ -1,6 +1,7 @@
 #include "runtime/engine/workflow/processor.hpp"
 
 #include "runtime/base/not_found.hpp"
+#include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/workflow/version_names.hpp"
@@ -27,6 +28,8 @@ void cache_running_summaries(workflow_memory& memory, std::map<run_ref, run_summ
 } // namespace
 
 result<outcome> decide(workflow_memory& memory, const message& what, const surroundings& ctx) {
+  if (const auto* write = std::get_if<deploy_object>(&what))
+    return decide_deployed(memory, *write, ctx);
   auto out = process(workflow_processor{memory, ctx}, what);
   if (out)
     tell_refusal(what, *out);

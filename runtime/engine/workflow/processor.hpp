@@ -263,6 +263,7 @@ private:
   // push.cpp, properties.cpp
   model::properties_snapshot merged(const push_definition& x) const;
   status push(const push_definition& x);
+  status activate_pushed(const push_definition& x);
   void store_version(const model::workflow_version& version);
   void activate(std::int64_t version, const std::string& by);
   std::string activation_text(std::int64_t previous, std::int64_t next) const;
@@ -356,6 +357,8 @@ private:
                         std::int64_t instance);
   result<bool> is_bundle_needed(std::string_view digest, const blob_manifest& bundle);
   status sweep_bundles(time_ms due);
+  status borrow_bundles(const deployed_push& push, std::int64_t version);
+  status return_borrowed_bundles();
 
   // copies.cpp
   bool seed_copy(std::int64_t version, shard_no shard);

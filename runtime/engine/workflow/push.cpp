@@ -1,6 +1,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/deployment/workflow_rules.hpp"
 #include "runtime/engine/index/version_source.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/tags.hpp"
@@ -11,6 +12,15 @@ namespace tutti::engine {
 
 using model::run_rule;
 using model::run_status;
+
+namespace {
+
+/// Its plan has made the checks, and what has happened since must not leave it applied in part.
+bool is_accepted_deployment(const push_definition& push, const surroundings& ctx) {
+  return push.deployed && ctx.client == 0;
+}
+
+} // namespace
 
 /// A push keeps what it does not say, except run strategy, step concurrency and alerting, which
 /// it resets, as in Maestro.
@@ -36,6 +46,8 @@ model::properties_snapshot workflow_processor::merged(const push_definition& x) 
   props.step_concurrency = given.step_concurrency;
   props.alerting = given.alerting;
   props.due = given.due && given.due->empty() ? std::nullopt : given.due;
+  if (x.deployed)
+    props = deployed_properties(mem_.state, given);
   // Taken also when nothing changed, as recorded answers show.
   next.author = x.author;
   // The time of a snapshot is its version, so it must move on.
@@ -46,6 +58,8 @@ model::properties_snapshot workflow_processor::merged(const push_definition& x) 
 /// A repeated request is answered with the version that it made, whatever was pushed since.
 status workflow_processor::on(const push_definition& x) {
   const auto& state = mem_.state;
+  if (state.deletion && is_accepted_deployment(x, ctx_))
+    return postpone();
   if (x.request_id.empty() || state.deletion)
     return push(x);
   // The suffix keeps it apart from the request ids of runs. The value is the key of the version.
@@ -92,7 +106,8 @@ status workflow_processor::push(const push_definition& x) {
   if (auto ok = check_trial_push(x.request.workflow); !ok || out_.refusal)
     return ok;
   auto next = merged(x);
-  if (auto conflict = strategy_conflict(next.properties))
+  if (auto conflict = strategy_conflict(next.properties);
+      conflict && !is_accepted_deployment(x, ctx_))
     return refuse(std::move(*conflict));
   const auto previous_active = state.active_version;
   model::workflow_version version;
@@ -106,7 +121,7 @@ status workflow_processor::push(const push_definition& x) {
   auto compiled = compile(version.workflow);
   if (!compiled)
     return refuse(compiled.error());
-  if (auto ok = require_bundles(version.workflow); !ok || out_.refusal)
+  if (auto ok = x.deployed ? unit{} : require_bundles(version.workflow); !ok || out_.refusal)
     return ok;
   auto retention = change_retention(next.properties, x.author.name, false);
   if (!retention && retention.error().code == ec::unavailable)
@@ -127,8 +142,8 @@ status workflow_processor::push(const push_definition& x) {
   const auto kind = next != state.snapshot ? event_kind::definition : event_kind::version;
   if (kind == event_kind::definition)
     store_snapshot(std::move(next));
-  if (x.request.is_active)
-    activate(number, x.author.name);
+  if (auto ok = activate_pushed(x); !ok)
+    return ok;
   record_change_event(kind, x.author.name, previous_active, &version.workflow);
   cache_definition(number, *compiled);
   out_.answer = pushed{state.snapshot,       std::move(version),
@@ -140,6 +155,21 @@ status workflow_processor::push(const push_definition& x) {
     return ok;
   // A changed run strategy may let queued runs go.
   return dequeue();
+}
+
+/// Call this when the version is stored.
+status workflow_processor::activate_pushed(const push_definition& x) {
+  auto& state = mem_.state;
+  const auto version = state.latest_version;
+  if (x.deployed && version > 1 ? is_active_when_deployed(state, x.request.is_active)
+                                : x.request.is_active)
+    activate(version, x.author.name);
+  else if (x.deployed && state.active_version != 0)
+    activate(0, x.author.name);
+  if (!x.deployed)
+    return unit{};
+  state.deployed = mark_after(x, version);
+  return borrow_bundles(*x.deployed, version);
 }
 
 void workflow_processor::store_version(const model::workflow_version& version) {
@@ -161,6 +191,8 @@ void workflow_processor::store_version(const model::workflow_version& version) {
 void workflow_processor::activate(std::int64_t version, const std::string& by) {
   auto& state = mem_.state;
   state.active_version = version;
+  if (state.deployed && version != 0)
+    state.deployed->is_retired = false;
   state.activate_time = version == 0 ? 0 : ctx_.now;
   state.activated_by = version == 0 ? std::string{} : by;
   state.deactivated_by = version == 0 && all_speak(protocol_5, ctx_) ? by : std::string{};
@@ -211,6 +243,11 @@ status workflow_processor::on(const change_activation& x) {
   auto changed = next != previous;
   event.message = "Caller [" + x.caller + "] " + activation_text(previous, next);
   note(x.caller, event.message);
+  if (x.retires && state.deployed) {
+    state.deployed->is_retired = true;
+    state.deployed->was_active = previous != 0;
+    note(x.caller, "Retired, because a deployment has removed its file");
+  }
   if (changed) {
     activate(next, x.caller);
     record_change_event(next != 0 ? event_kind::activation : event_kind::deactivation, x.caller,

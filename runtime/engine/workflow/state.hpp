@@ -316,6 +316,7 @@ struct workflow_state {
   std::optional<trial_state> trial{};
   std::string deactivated_by{}; ///< since protocol 5; empty while it is active
   key_index keys{};
+  std::optional<deployment_mark> deployed{};
 
   bool operator==(const workflow_state&) const = default;
 
@@ -346,6 +347,7 @@ struct workflow_state {
       field(125, "backfills", &self::backfills), field(400, "deadlines", &self::deadlines),
       field(370, "last_regular_instance", &self::last_regular_instance),
       field(530, "trial", &self::trial), field(650, "keys", &self::keys),
+      field(740, "deployed", &self::deployed),
       field(45, "has_schedule_entity", &self::has_schedule_entity),
       field(46, "retention", &self::retention), field(135, "drops", &self::drops),
       field(136, "signal_notes", &self::signal_notes));

@@ -15,6 +15,8 @@ namespace tutti::model {
 /// colon in its name.
 inline constexpr std::string_view connection_prefix = "connection:";
 
+inline constexpr char connections_table[] = "connections";
+
 /// How to reach an external system. A record of the table `connections`. Stored.
 struct connection {
   std::string name{};

@@ -1,0 +1,15 @@
+#pragma once
+
+#include "runtime/engine/deployment/state.hpp"
+#include "runtime/engine/messages/outcome.hpp"
+
+#include <variant>
+
+namespace tutti::engine {
+
+using deployment_inbox = std::variant<accept_deployment, object_deployed, forget_deployments,
+                                      count_bundle_uses, put_blob_rows, timer_fired>;
+
+result<outcome> decide(deployments_memory& memory, const message& what, const surroundings& ctx);
+
+} // namespace tutti::engine

@@ -1,0 +1,208 @@
+#include "runtime/engine/deployment/workflow_rules.hpp"
+#include "runtime/engine/plan/deployment_plan.hpp"
+#include "runtime/engine/record/state.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace tutti::engine {
+
+namespace {
+
+constexpr std::size_t deployment_batch_writes_max = 256;
+constexpr std::size_t deployment_batch_bytes = std::size_t{768} << 10U;
+/// Longer chains of calls are written in any order, unless they have pins.
+constexpr int ordered_call_depth_max = 16;
+
+enum class deployment_stage : std::uint8_t {
+  /// First, so that a renamed workflow never runs under both names.
+  retired_starters,
+  /// No step may find a connection without its limit.
+  limits,
+  dependencies,
+  workflows,
+  /// The first events of a source must find the triggers subscribed.
+  subscriptions,
+  sources,
+  retired_dependencies,
+};
+
+class deployment_writes {
+public:
+  deployment_writes(const std::vector<project_object>& objects, const std::string& author,
+                    time_ms now)
+    : author_(author),
+      now_(now) {
+    for (const auto& object : objects) {
+      if (object.kind == object_kind::workflow)
+        workflows_[object.name].object = &object;
+      for (const auto& pin : object.pins)
+        pinned_.insert(pin.second);
+    }
+  }
+
+  void add_definition(const project_object& object) {
+    std::visit([&](const auto& definition) { write(object, definition); }, object.definition);
+  }
+
+  void add_retirement(const project_object& object) {
+    const auto& name = object.name;
+    constexpr auto last = deployment_stage::retired_dependencies;
+    switch (object.kind) {
+      case object_kind::workflow:
+        add(deployment_stage::retired_starters, workflow_entity(name),
+            change_activation{.version = {}, .caller = author_, .retires = true});
+        break;
+      case object_kind::source:
+        add(deployment_stage::retired_starters, signal_entity(name), delete_source{});
+        break;
+      case object_kind::signal:
+        add(last, signal_entity(name), declare_signal{});
+        break;
+      case object_kind::job_template:
+        add(last, template_entity(name.substr(0, name.find(':'))),
+            remove_job_template{name.substr(name.find(':') + 1)});
+        break;
+      case object_kind::connection:
+        add(last, records_entity(),
+            change_records{{{.table = model::connections_table, .key = name}}});
+        add(last, permits_entity(), limit_change(name, std::nullopt), 1);
+        break;
+    }
+  }
+
+  std::vector<deployment_batch> take_batches() {
+    std::vector<deployment_batch> batches;
+    for (auto& stage : stages_) {
+      auto bytes = deployment_batch_bytes;
+      for (auto& one : stage.second) {
+        if (bytes >= deployment_batch_bytes
+            || batches.back().writes.size() == deployment_batch_writes_max) {
+          batches.emplace_back();
+          bytes = 0;
+        }
+        bytes += one.request.size();
+        batches.back().writes.push_back(std::move(one));
+      }
+    }
+    return batches;
+  }
+
+private:
+  struct ranked_workflow {
+    const project_object* object = nullptr;
+    std::optional<int> rank{};
+  };
+
+  template <class Request>
+  deployment_write& add(deployment_stage stage, const entity_id& to, Request request,
+                        int rank = 0) {
+    return stages_[{stage, rank}].emplace_back(
+      deployment_write{to, encode_envelope({to, make_message(std::move(request))})});
+  }
+
+  /// Above the ranks of the workflows that it calls, unless calls form a cycle. -1: not written.
+  int rank_of(const std::string& id, int depth) {
+    const auto found = workflows_.find(id);
+    if (found == workflows_.end() || !found->second.object->is_written()
+        || depth > ordered_call_depth_max)
+      return -1;
+    auto& [object, rank] = found->second;
+    if (!rank) {
+      rank = 0;
+      for (const auto& child :
+           literal_subworkflows(std::get<push_definition>(object->definition).request.workflow)) {
+        const auto below = rank_of(child, depth + 1);
+        rank = std::max(*rank, std::min(below + 1, ordered_call_depth_max));
+      }
+    }
+    return *rank;
+  }
+
+  static void write(const project_object& /*object*/, std::monostate /*none*/) {}
+
+  void write(const project_object& object, push_definition push) {
+    auto rank = rank_of(object.name, 0);
+    ordered_map<std::string> open_pins;
+    for (const auto& [step_id, child_id] : object.pins) {
+      const auto& child = *workflows_.at(child_id).object;
+      rank = std::max(rank, rank_of(child_id, 0) + 1);
+      if (child.is_written())
+        open_pins.set(step_id, child_id);
+      else
+        pin_subworkflow(push.request.workflow.steps, step_id, child.deployed_version);
+    }
+    workflows_.at(object.name).rank = rank;
+    if (push.request.workflow.signal_triggers)
+      add(deployment_stage::subscriptions, triggers_entity(object.name), await_triggers{});
+    push.author.name = author_;
+    auto& added = add(deployment_stage::workflows, workflow_entity(object.name), std::move(push),
+                      rank);
+    added.pins = std::move(open_pins);
+    added.is_pinned = pinned_.contains(object.name);
+  }
+
+  void write(const project_object& /*object*/, model::job_template value) {
+    value.metadata->version_author = model::user{author_, {}, false};
+    value.metadata->create_time = now_;
+    const auto to = template_entity(value.definition->job_type);
+    add(deployment_stage::dependencies, to, put_job_template{std::move(value)});
+  }
+
+  void write(const project_object& object, model::connection value) {
+    const auto* present = std::get_if<model::connection>(&object.present);
+    value.version = present ? present->version + 1 : 1;
+    value.modify_time = now_;
+    value.modified_by = author_;
+    add(deployment_stage::limits, permits_entity(), limit_change(object.name, value.max_steps));
+    add(
+      deployment_stage::dependencies, records_entity(),
+      change_records{
+        {{.table = model::connections_table, .key = object.name, .value = model::encode(value)}}});
+  }
+
+  void write(const project_object& object, model::signal_declaration value) {
+    value.author = author_;
+    add(deployment_stage::dependencies, signal_entity(object.name),
+        declare_signal{std::move(value)});
+  }
+
+  void write(const project_object& object, model::source value) {
+    value.modified_by = author_;
+    add(deployment_stage::sources, signal_entity(object.name), put_source{std::move(value)});
+  }
+
+  change_tag_permit limit_change(const std::string& connection,
+                                 std::optional<std::int64_t> limit) const {
+    change_tag_permit change;
+    change.request.tag = std::string{model::connection_prefix} + connection;
+    change.request.max_allowed
+      = static_cast<decltype(change.request.max_allowed)>(limit.value_or(0));
+    change.remove = !limit;
+    change.author.name = author_;
+    return change;
+  }
+
+  const std::string& author_;
+  time_ms now_;
+  std::map<std::string, ranked_workflow> workflows_;
+  std::set<std::string> pinned_;
+  std::map<std::pair<deployment_stage, int>, std::vector<deployment_write>> stages_;
+};
+
+} // namespace
+
+std::vector<deployment_batch> deployment_batches(const std::vector<project_object>& objects,
+                                                 const std::string& author, time_ms now) {
+  deployment_writes writes{objects, author, now};
+  for (const auto& object : objects) {
+    if (object.is_written())
+      writes.add_definition(object);
+    else if (object.action == object_action::retire)
+      writes.add_retirement(object);
+  }
+  return writes.take_batches();
+}
+
+} // namespace tutti::engine
