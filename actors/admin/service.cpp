@@ -7,6 +7,7 @@
 #include "actors/admin/shell/admin_socket.hpp"
 #include "actors/api/api.hpp"
 #include "actors/api/bulk/routes.hpp"
+#include "actors/api/deployments/routes.hpp"
 #include "actors/api/events/change_feed.hpp"
 #include "actors/api/services/service_port.hpp"
 #include "actors/api/sinks/routes.hpp"
@@ -152,6 +153,7 @@ public:
     if (bulk_actions_)
       bulk_actions_->stop();
     environment_sweeper_.reset();
+    deployment_calls_->stop();
     if (backups_)
       backups_->stop();
     // Its calls use `later_`, which ends before it.
@@ -188,6 +190,10 @@ private:
       http::add_source_routes(table, shared, *sources_);
       http::add_sink_routes(table, shared, sinks_->client());
       http::add_bulk_action_routes(table, shared, bulk_actions_->waker());
+      http::add_deployment_routes(table, shared, [weak = std::weak_ptr{deployment_calls_}](auto call) {
+        if (const auto pool = weak.lock())
+          (*pool)(std::move(call));
+      });
     });
   }
 
@@ -454,6 +460,8 @@ private:
   std::optional<sink_sender> sinks_;
   std::optional<bulk_runner> bulk_actions_;
   std::optional<environment_sweeper> environment_sweeper_;
+  /// Shared, because the response of an entity may come after the service has ended.
+  std::shared_ptr<call_pool> deployment_calls_ = std::make_shared<call_pool>(2);
   std::vector<std::unique_ptr<shard_rows>> rows_;
   /// In a cluster: reads for clients that wait, apart from new requests.
   std::optional<call_pool> waiting_calls_;

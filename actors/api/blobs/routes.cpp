@@ -4,7 +4,9 @@
 #include "actors/executors/blobs/blob_service.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <fmt/format.h>
 
@@ -18,7 +20,11 @@ constexpr unsigned status_upload_incomplete = 202;
 
 /// The caller checks the refusal of the reader.
 result<model::blob_scope> blob_scope_in_path(param_reader& params) {
+  if (const auto* project = find_value(params.asked().path_vars, "project"))
+    return engine::project_blob_scope(*project);
   model::blob_scope scope{params.required_text("workflowId")};
+  if (model::project_of_owner(scope.workflow_id))
+    return bad_request("a workflow ID cannot contain a colon");
   if (!find_value(params.asked().path_vars, "workflowInstanceId"))
     return scope;
   scope.instance_id = params.required_int64("workflowInstanceId");
@@ -136,6 +142,10 @@ result<bool> reads_blob_of_own_tree(const api_deps& deps, const request& incomin
   if (!other_root)
     return other_root.error();
   return other_root->has_value() && *own_root == *other_root;
+}
+
+void put_project_blob(const api_deps& deps, request incoming, const responder& respond) {
+  put_blob(deps, std::move(incoming), respond);
 }
 
 void add_blob_routes(route_table& table, const deps_ptr& deps) {

@@ -301,6 +301,16 @@ void serve_source_poll(const api_deps& deps, source_checks& checks, const reques
 
 } // namespace
 
+status check_deployed_source(const api_deps& deps, const request& req,
+                             const model::source& definition, std::vector<std::string>& warnings) {
+  boost::json::object response;
+  add_source_warnings(definition, response);
+  if (const auto* found = response.if_contains("warnings"))
+    for (const auto& warning : found->as_array())
+      warnings.emplace_back(warning.as_string());
+  return require_source_rights(deps, req, definition, false);
+}
+
 void add_source_routes(route_table& to, const deps_ptr& deps, source_checks& checks) {
   const std::string all = "/api/v3/sources";
   const auto one = all + "/{signalName}";

@@ -43,21 +43,7 @@ namespace {
 result<workflow_create_request> from_yaml(const api_deps& deps, const request& asked,
                                           std::vector<dsl::mistake>& hints) {
   auto find = templates_in_environment(deps, asked.environment);
-  // A template that cannot be read must not pass for a type of workers.
-  std::optional<error> unreadable;
-  auto read = read_yaml_definition(
-    asked.body,
-    [&](std::string_view job_type, std::string_view version) {
-      auto found = find(job_type, version);
-      if (!found)
-        unreadable = found.error();
-      return found && *found && (*found)->definition ? (*found)->definition->step_type
-                                                     : std::optional<model::step_type>{};
-    },
-    &hints);
-  if (unreadable)
-    return *unreadable;
-  return read;
+  return read_yaml_with_templates(asked.body, find, hints);
 }
 
 result<workflow_create_request> from_json_body(const request& sent,

@@ -1,9 +1,9 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
+#include "actors/api/workflows/template_body.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/dsl/yaml_json.hpp"
-#include "runtime/model/step_types/job_templates.hpp"
 
 /// Job templates (spec 05 §8).
 namespace tutti::http {
@@ -37,35 +37,17 @@ result<job_template_create_request> from_yaml(const request& asked) {
 void put_template(const api_deps& deps, template_source read, const request& asked,
                   const responder& to) {
   auto body = read(asked);
-  if (!body)
-    return to(to_response(body.error()));
-  if (body->definition && body->definition->version.empty())
-    body->definition->version = "default";
-  if (auto found = model::violations(*body, deps.limits); !found.empty())
-    return to(to_response(argument_failure(std::move(found))));
-  for (std::string_view name : {"version_author", "create_time"})
-    if (body->extras.contains(name))
-      return to(
-        to_response({ec::bad_request,
-                     "[" + std::string{name} + "] is set by the server and cannot be specified"}));
-  if (const auto checked = model::step_types::check_template_settings(*body->definition); !checked)
-    return to(to_response(bad_request("definition.params: " + checked.error().message)));
+  auto checked = body ? template_from_body(std::move(*body), deps.limits) : body.error();
+  if (!checked)
+    return to(to_response(checked.error()));
+  auto& made = *checked;
   const auto expected = read_expected_version(deps, asked);
   if (!expected)
     return to(to_response(expected.error()));
-  if (auto ok = place_pushed(deps, asked, *body->definition); !ok)
+  if (auto ok = place_pushed(deps, asked, *made.definition); !ok)
     return to(to_response(ok.error()));
-  model::job_template made;
-  auto& about = made.metadata.emplace();
-  about.owner = std::move(body->owner);
-  about.version_author = model::user{asked.user, {}, false};
-  about.status = std::move(body->status);
-  about.support = std::move(body->support);
-  about.test_workflows = std::move(body->test_workflows);
-  about.git_info = std::move(body->git_info);
-  about.create_time = deps.now();
-  about.extras = std::move(body->extras);
-  made.definition = std::move(body->definition);
+  made.metadata->version_author = model::user{asked.user, {}, false};
+  made.metadata->create_time = deps.now();
   auto entity = engine::template_entity(made.definition->job_type);
   ask(deps, std::move(entity),
       engine::make_message(engine::put_job_template{std::move(made), *expected}), to);

@@ -23,6 +23,23 @@ result<model::workflow_create_request> read_yaml_definition(std::string_view yam
   return found.to_error();
 }
 
+result<model::workflow_create_request> read_yaml_with_templates(std::string_view yaml,
+                                                                const engine::template_reader& find,
+                                                                std::vector<dsl::mistake>& hints) {
+  // A template that cannot be read must not pass for a type of workers.
+  std::optional<error> unreadable;
+  const auto type_of = [&](std::string_view job_type, std::string_view version) {
+    const auto found = find(job_type, version);
+    if (!found)
+      unreadable = found.error();
+    return found && *found && (*found)->definition ? (*found)->definition->step_type : std::nullopt;
+  };
+  auto request = read_yaml_definition(yaml, type_of, &hints);
+  if (unreadable)
+    return *unreadable;
+  return request;
+}
+
 bool is_strict_yaml(std::string_view yaml) {
   dsl::report ignored;
   const auto document = dsl::load_tree(yaml, ignored);

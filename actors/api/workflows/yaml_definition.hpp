@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/dsl/dsl.hpp"
+#include "runtime/engine/template/use.hpp"
 
 #include <string_view>
 #include <vector>
@@ -11,6 +12,11 @@ namespace tutti::http {
 result<model::workflow_create_request> read_yaml_definition(std::string_view yaml,
                                                             const dsl::template_lookup& templates,
                                                             std::vector<dsl::mistake>* hints);
+
+/// The same, where a job type that is no step type may name one of these templates.
+result<model::workflow_create_request> read_yaml_with_templates(std::string_view yaml,
+                                                                const engine::template_reader& find,
+                                                                std::vector<dsl::mistake>& hints);
 
 bool is_strict_yaml(std::string_view yaml);
 

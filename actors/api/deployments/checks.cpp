@@ -1,0 +1,238 @@
+#include "actors/api/deployments/checks.hpp"
+
+#include "actors/api/deployments/documents.hpp"
+#include "actors/api/deployments/responses.hpp"
+#include "actors/api/projects/ownership.hpp"
+#include "actors/api/runs/retention_guard.hpp"
+#include "actors/api/security/audit_notes.hpp"
+#include "actors/api/security/permissions.hpp"
+#include "actors/api/security/workflow_checks.hpp"
+#include "actors/api/sources/routes.hpp"
+#include "actors/api/workflows/approver_warnings.hpp"
+#include "actors/api/workflows/risky_settings.hpp"
+#include "actors/security/connections/connection_store.hpp"
+#include "runtime/dsl/changes.hpp"
+#include "runtime/engine/plan/push_plan.hpp"
+#include "runtime/engine/source/state.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/workflow/retention_policy.hpp"
+#include "runtime/model/connections/public_view.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+namespace tutti::http {
+
+namespace {
+
+class deployment_checks {
+public:
+  deployment_checks(const api_deps& deps, const request& req, deployment_draft& draft)
+    : deps_(deps),
+      req_(req),
+      draft_(draft),
+      owner_(model::project_owner(draft.target.full_name())) {}
+
+  /// Before the comparison, whose errors would tell of other teams' objects.
+  void check_names() {
+    for (std::size_t index = 0; index < draft_.objects.size(); ++index)
+      if (draft_.objects[index].is_written())
+        if (const auto ok = check_name(draft_.manifest.documents[index]); !ok)
+          draft_.reject(index, ok.error());
+  }
+
+  boost::json::array check_objects() {
+    using enum engine::object_action;
+    const auto changes_templates = std::ranges::any_of(draft_.templates, [&](const auto& entry) {
+      return draft_.objects[entry.second].is_written()
+             || draft_.objects[entry.second].action == retire;
+    });
+    boost::json::array changes;
+    for (std::size_t index = 0; index < draft_.objects.size(); ++index) {
+      auto& object = draft_.objects[index];
+      auto& document = draft_.manifest.documents[index];
+      if (object.refusal)
+        draft_.reject(index, *object.refusal);
+      if (object.kind == engine::object_kind::workflow
+          && (object.is_written() || (object.action == unchanged && changes_templates)))
+        judge_deployed_workflow(draft_, index, *deps_.language, deps_.now(),
+                                deps_.default_params.get());
+      document.action = object.action;
+      if (object.action == unchanged || !is_reported(document))
+        continue;
+      object_difference difference;
+      if (const auto ok = check_object(object, difference); !ok)
+        draft_.reject(index, ok.error());
+      changes.emplace_back(change_json(document, difference, object.warnings));
+    }
+    if (req_.notes && !guarded_changes_.empty())
+      req_.notes->changes.emplace_back("access_control_or_retention_of",
+                                       boost::json::serialize(guarded_changes_));
+    return changes;
+  }
+
+private:
+  /// A workflow or source that was moved into the project has kept its name.
+  status check_name(const manifest_document& document) const {
+    const auto& name = document.name;
+    auto inside = check_project_prefix(draft_.target.project, name);
+    if (inside
+        || (document.kind != engine::object_kind::workflow
+            && document.kind != engine::object_kind::source))
+      return unit{};
+    const auto project = model::project_owner(draft_.target.project);
+    if (document.kind == engine::object_kind::workflow) {
+      const auto facts = read_access_facts(deps_, name);
+      if (!facts)
+        return facts.error();
+      return facts->owner == project ? unit{} : inside;
+    }
+    const auto source = engine::read_source_state(deps_.rows.of(engine::signal_entity(name)), name);
+    if (!source)
+      return source.error();
+    return *source && (*source)->definition.owner == project ? unit{} : inside;
+  }
+
+  status check_object(engine::project_object& object, object_difference& difference) {
+    if (object.action == engine::object_action::skip
+        && object.kind == engine::object_kind::connection)
+      warn_about_missing_connection(object);
+    if (!object.is_written() && object.action != engine::object_action::retire)
+      return unit{};
+    if (object.kind == engine::object_kind::workflow)
+      return check_workflow(object, difference);
+    difference = difference_of_settings(object);
+    if (const auto* source = std::get_if<model::source>(&object.definition))
+      return check_deployed_source(deps_, req_, *source, object.warnings);
+    if (const auto* connection = std::get_if<model::connection>(&object.definition))
+      return check_connection(*connection, object.warnings);
+    return unit{};
+  }
+
+  void warn_about_missing_connection(engine::project_object& skipped) const {
+    const auto replaces = [&](const engine::project_object& other) {
+      return other.kind == skipped.kind && other.name == skipped.name && other.is_written();
+    };
+    if (!draft_.target.environment.empty() && std::ranges::none_of(draft_.objects, replaces)
+        && !actors::find_connection(*deps_.records, skipped.name))
+      skipped.warnings.emplace_back("the environment has no connection of this name; push one with "
+                                    "--env, or set environment_connections in the project file");
+  }
+
+  status check_connection(const model::connection& connection,
+                          std::vector<std::string>& warnings) const {
+    for (const auto& secret : connection.secrets)
+      if (auto ok = require_for_owner(req_, owner_,
+                                      {access::role::run, access::resource::secret, secret},
+                                      "deploy a connection that uses this secret");
+          !ok)
+        return ok;
+    const auto options = model::parse_text(connection.options);
+    if (!options)
+      return options.error();
+    if (const auto plain = model::plain_credentials(options->as_object()); !plain.empty())
+      warnings.push_back(
+        fmt::format("the value of {} is stored unencrypted and is not masked in logs; store it "
+                    "with 'tutti secret set', and write {{secret: NAME}}",
+                    fmt::join(plain, ", ")));
+    return unit{};
+  }
+
+  result<engine::push_plan> plan_of(const engine::project_object& object) const {
+    const auto* push = std::get_if<engine::push_definition>(&object.definition);
+    if (!push)
+      return engine::plan_no_push(deps_.rows, object.name);
+    return engine::plan_push({.rows = &deps_.rows,
+                              .around = {.now = deps_.now(),
+                                         .make_uuid = deps_.make_uuid,
+                                         .options = deps_.engine_options.get(),
+                                         .language = deps_.language.get()}},
+                             *push);
+  }
+
+  /// The active version, else the latest, else null.
+  result<boost::json::value> present_definition(const std::string& id,
+                                                const engine::workflow_outline& present) const {
+    if (present.latest_version == 0)
+      return boost::json::value{};
+    const auto version = engine::views::read_version(deps_.rows, id,
+                                                     present.active_version != 0
+                                                       ? present.active_version
+                                                       : present.latest_version);
+    if (!version)
+      return version.error();
+    return *version ? model::to_json((*version)->workflow) : boost::json::value{};
+  }
+
+  status check_workflow(engine::project_object& object, object_difference& difference) {
+    const auto plan = plan_of(object);
+    const auto before = plan ? present_definition(object.name, plan->before) : plan.error();
+    if (!before)
+      return before.error();
+    const auto properties_before = model::to_json(plan->before.properties);
+    if (plan->before.active_version != 0)
+      difference.triggers_before = dsl::enabled_triggers({*before, properties_before});
+    const auto* push = std::get_if<engine::push_definition>(&object.definition);
+    if (!push)
+      return unit{};
+    const auto after = model::to_json(push->request.workflow);
+    const auto properties_after = model::to_json(plan->after.properties);
+    if (plan->after.active_version != 0)
+      difference.triggers_after = dsl::enabled_triggers({after, properties_after});
+    if (!before->is_null())
+      difference.changes = dsl::changed_parts({*before, properties_before},
+                                              {after, properties_after});
+    add_workflow_warnings(push->request, *plan, object.warnings);
+    return check_workflow_rights(push->request, *plan);
+  }
+
+  void add_workflow_warnings(const model::workflow_create_request& body,
+                             const engine::push_plan& plan,
+                             std::vector<std::string>& warnings) const {
+    const auto out = std::back_inserter(warnings);
+    std::ranges::copy(plan.warnings, out);
+    if (plan.retention)
+      warnings.push_back(engine::retention_warning(*plan.retention, deps_.now()));
+    if (deps_.hook_warnings)
+      std::ranges::move(deps_.hook_warnings(req_, body.workflow, owner_), out);
+    std::ranges::move(approver_warnings(req_, body), out);
+    std::ranges::move(risky_setting_hints(body), out);
+  }
+
+  /// Removing a setting takes the same permission as changing it.
+  status check_workflow_rights(model::workflow_create_request body, const engine::push_plan& plan) {
+    const auto& before = plan.before.properties;
+    auto& after = body.properties.emplace(plan.after.properties);
+    if (before.access_control != after.access_control || before.retention != after.retention) {
+      after.access_control = after.access_control.value_or(model::access_control{});
+      after.retention = after.retention.value_or(model::retention{});
+      guarded_changes_.emplace_back(std::string{body.workflow.id});
+    }
+    const auto ok = check_push_rights(req_, body, false);
+    return ok ? check_retention_rights(deps_, req_, body.workflow.id, body.properties) : ok;
+  }
+
+  const api_deps& deps_;
+  const request& req_;
+  deployment_draft& draft_;
+  std::string owner_;
+  boost::json::array guarded_changes_;
+};
+
+} // namespace
+
+result<boost::json::array> check_deployment(const api_deps& deps, const request& req,
+                                            deployment_draft& draft) {
+  deployment_checks checks{deps, req, draft};
+  checks.check_names();
+  if (auto ok = engine::compare_objects(deps.rows, draft.target, draft.objects); !ok)
+    return ok.error();
+  auto changes = checks.check_objects();
+  if (draft.failure)
+    return *draft.failure;
+  return changes;
+}
+
+} // namespace tutti::http

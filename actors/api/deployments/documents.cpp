@@ -1,0 +1,367 @@
+#include "actors/api/deployments/documents.hpp"
+
+#include "actors/api/api_parts.hpp"
+#include "actors/api/deployments/source_link.hpp"
+#include "actors/api/workflows/definition_advice.hpp"
+#include "actors/api/workflows/editor.hpp"
+#include "actors/api/workflows/template_body.hpp"
+#include "actors/api/workflows/yaml_definition.hpp"
+#include "runtime/base/relative_path.hpp"
+#include "runtime/dsl/connections/reader.hpp"
+#include "runtime/dsl/json_forms/expansion.hpp"
+#include "runtime/dsl/signals/declaration_reader.hpp"
+#include "runtime/dsl/sources/reader.hpp"
+#include "runtime/dsl/yaml_json.hpp"
+#include "runtime/engine/environment/definition.hpp"
+#include "runtime/engine/workflow/bundles.hpp"
+#include "runtime/model/trials/ids.hpp"
+
+#include <fmt/format.h>
+
+#include <tuple>
+
+namespace tutti::http {
+
+namespace {
+
+result<engine::object_kind> kind_of_document(const manifest_document& document) {
+  using enum engine::object_kind;
+  // Most documents are workflows, and are not worth a second pass of the YAML parser.
+  if (document.is_json) {
+    const auto value = model::parse_text(document.text);
+    if (!value)
+      return value.error();
+    if (value->is_object() && value->get_object().contains("workflow"))
+      return workflow;
+  } else if (document.text.starts_with("workflow:")
+             || document.text.find("\nworkflow:") != std::string::npos) {
+    return workflow;
+  }
+  const auto key = dsl::document_kind_in(document.text);
+  if (!key)
+    return key.error();
+  for (const auto kind : {workflow, job_template, connection, signal, source})
+    if (*key == to_string(kind))
+      return kind;
+  if (*key == "sink")
+    return bad_request("a sink belongs to the cluster; exclude the file, and push it separately");
+  return bad_request("the file defines no workflow, job template, connection, signal or source");
+}
+
+/// The ID of the subworkflow step whose version a JSON pointer names.
+result<std::string> step_of_pin(const boost::json::value& body, const std::string& pointer,
+                                const std::string& child_id) {
+  constexpr std::string_view suffix = "/params/subworkflow_version/value";
+  const auto string_at = [&](const std::string& where) {
+    boost::json::error_code ignored;
+    const auto* value = body.find_pointer(where, ignored);
+    return value && value->is_string() ? std::string{value->get_string()} : "";
+  };
+  const auto step = pointer.substr(0, pointer.rfind(suffix));
+  if (!pointer.ends_with(suffix) || string_at(pointer).empty()
+      || string_at(step + "/params/subworkflow_id/value") != child_id)
+    return bad_request(fmt::format(
+      "the pin [{:.200}] is not the version of a step that calls [{:.200}]", pointer, child_id));
+  return string_at(step + "/id");
+}
+
+class manifest_reader {
+public:
+  explicit manifest_reader(deployment_draft& draft)
+    : draft_(draft),
+      documents_(draft.manifest.documents),
+      owner_(model::project_owner(draft.target.full_name())) {}
+
+  /// Workflows are read after the templates, including those that are left over.
+  void read(const deployment_manifest& previous, bool prunes) {
+    const auto count = documents_.size();
+    draft_.objects.resize(count);
+    for (std::size_t index = 0; index < count; ++index) {
+      const auto kind = kind_of_document(documents_[index]);
+      if (kind)
+        documents_[index].kind = draft_.objects[index].kind = *kind;
+      else
+        draft_.reject(index, kind.error());
+    }
+    for (const auto takes_templates : {true, false}) {
+      const auto is_due = [&](const manifest_document& document) {
+        return (document.kind == engine::object_kind::job_template) == takes_templates;
+      };
+      for (std::size_t index = 0; index < count; ++index)
+        if (is_due(documents_[index]) && draft_.objects[index].is_written())
+          read_at(index);
+      for (const auto& document : previous.documents)
+        if (is_due(document))
+          add_leftover(document, previous, prunes);
+    }
+    for (const auto& entry : draft_.templates)
+      if (auto* own = std::get_if<model::job_template>(&draft_.objects[entry.second].definition))
+        model::place_in_environment(draft_.environment.name, *own->definition, own_templates());
+  }
+
+private:
+  bool is_environment() const { return !draft_.target.environment.empty(); }
+
+  bool runs_sources() const { return !is_environment() || draft_.environment.triggers; }
+
+  model::own_template_test own_templates() const {
+    return [this](const std::string& job_type) {
+      const auto prefix = draft_.stored_name(job_type) + ":";
+      const auto next = draft_.templates.lower_bound(prefix);
+      return next != draft_.templates.end() && next->first.starts_with(prefix);
+    };
+  }
+
+  void read_at(std::size_t index) {
+    auto& document = documents_[index];
+    auto& object = draft_.objects[index];
+    object.action = document.action;
+    if (auto ok = object.is_written() ? read_object(document, object) : unit{}; !ok)
+      return draft_.reject(index, ok.error());
+    object.name = draft_.stored_name(document.name);
+    const auto [first, is_new] = paths_.emplace(
+      std::tuple{object.kind, document.name, object.action == engine::object_action::skip},
+      document.path);
+    if (!is_new)
+      draft_.reject(index, bad_request(fmt::format("{} also defines the {} [{}]", first->second,
+                                                   to_string(object.kind), document.name)));
+    else if (object.kind == engine::object_kind::job_template)
+      draft_.templates[object.name] = index;
+  }
+
+  void add_leftover(const manifest_document& document, const deployment_manifest& previous,
+                    bool prunes) {
+    using enum engine::object_action;
+    if (document.action == retire || document.action == skip
+        || paths_.contains({document.kind, document.name, false}))
+      return;
+    // A file with errors is not a removed one.
+    const auto retires = (prunes && !draft_.failure)
+                         || (document.kind == engine::object_kind::source && !runs_sources());
+    const auto name = draft_.stored_name(document.name);
+    if (document.kind == engine::object_kind::job_template)
+      draft_.templates[name] = documents_.size();
+    if (const auto* source = previous.sources.find(document.source_digest))
+      draft_.manifest.sources.set(document.source_digest, *source);
+    documents_.emplace_back(document).is_leftover = true;
+    draft_.objects.push_back(
+      {.kind = document.kind, .name = name, .action = retires ? retire : keep});
+  }
+
+  status read_object(manifest_document& document, engine::project_object& object) const {
+    if (!document.pins.empty()
+        && (!document.is_json || document.kind != engine::object_kind::workflow))
+      return bad_request("only a workflow in JSON can have pins");
+    switch (document.kind) {
+      case engine::object_kind::job_template:
+        return read_template(document, object);
+      case engine::object_kind::connection:
+        return read_connection(document, object);
+      case engine::object_kind::signal:
+        return read_signal(document, object);
+      case engine::object_kind::source:
+        return read_source(document, object);
+      case engine::object_kind::workflow:
+        break;
+    }
+    return read_workflow(document, object);
+  }
+
+  model::git_info git_of(const manifest_document& document) const {
+    auto git = document.is_leftover ? model::git_info{}
+                                    : draft_.manifest.git.value_or(model::git_info{});
+    git.path
+      = normalize_relative_path(fmt::format("./{}/{}", git.path.value_or(""), document.path));
+    return git;
+  }
+
+  void warn_about_owner(const std::string& named, engine::project_object& object) const {
+    if (!named.empty() && named != owner_)
+      object.warnings.push_back(
+        fmt::format("it runs as [{}], not as its owner [{}]; remove [owner]", owner_, named));
+  }
+
+  status read_template(manifest_document& document, engine::project_object& object) const {
+    const auto value = document.is_json ? model::parse_text(document.text)
+                                        : dsl::yaml_to_json(document.text);
+    auto body = value ? model::from_json<model::job_template_create_request>(*value)
+                      : value.error();
+    if (!body)
+      return body.error();
+    body->owner = model::user{owner_, {}, false};
+    if (draft_.manifest.git)
+      body->git_info = git_of(document);
+    auto made = template_from_body(std::move(*body), draft_.limits);
+    if (!made)
+      return made.error();
+    const std::string job_type = made->definition->job_type;
+    document.name = job_type + ":" + made->definition->version;
+    object.definition = std::move(*made);
+    return check_project_prefix(draft_.target.project, job_type);
+  }
+
+  /// The URL of a connection decides which data a step changes, so no target gets that of another.
+  status read_connection(manifest_document& document, engine::project_object& object) const {
+    auto connection = dsl::read_connection(document.text);
+    if (!connection)
+      return connection.error();
+    document.name = connection->name;
+    const auto& directory = draft_.project_file.environment_connections;
+    const auto is_for_environments = document.is_leftover
+                                       ? is_environment()
+                                       : !directory.empty() && document.path.starts_with(directory);
+    if (auto ok = is_for_environments ? unit{}
+                                      : check_project_prefix(draft_.target.project, document.name);
+        !ok)
+      return ok;
+    if (is_for_environments != is_environment()) {
+      object.action = engine::object_action::skip;
+      return unit{};
+    }
+    return model::place_in_environment(draft_.environment.name,
+                                       object.definition.emplace<model::connection>(
+                                         std::move(*connection)));
+  }
+
+  status read_signal(manifest_document& document, engine::project_object& object) const {
+    auto declaration = dsl::read_signal_declaration(document.text);
+    if (!declaration)
+      return declaration.error();
+    document.name = declaration->name;
+    declaration->name = draft_.stored_name(document.name);
+    object.definition = std::move(*declaration);
+    return check_project_prefix(draft_.target.project, document.name);
+  }
+
+  status read_source(manifest_document& document, engine::project_object& object) const {
+    auto source = dsl::read_source(document.text);
+    if (!source)
+      return source.error();
+    document.name = source->signal;
+    warn_about_owner(source->owner, object);
+    source->owner = owner_;
+    if (!runs_sources())
+      object.action = engine::object_action::skip;
+    return model::place_in_environment(
+      draft_.environment.name, object.definition.emplace<model::source>(std::move(*source)));
+  }
+
+  result<model::workflow_create_request> read_json_request(const manifest_document& document,
+                                                           engine::project_object& object,
+                                                           std::vector<dsl::mistake>& hints) const {
+    auto body = model::parse_text(document.text);
+    if (!body)
+      return body.error();
+    for (const auto& [pointer, child_id] : document.pins) {
+      const auto step_id = step_of_pin(*body, pointer, child_id);
+      if (!step_id)
+        return step_id.error();
+      object.pins.set(*step_id, draft_.stored_name(child_id));
+    }
+    if (const auto expanded = dsl::expand_short_forms(*body, &hints); !expanded)
+      return expanded.error();
+    return model::from_json<model::workflow_create_request>(*body);
+  }
+
+  status read_workflow(manifest_document& document, engine::project_object& object) const {
+    std::vector<dsl::mistake> hints;
+    auto body = document.is_json
+                  ? read_json_request(document, object, hints)
+                  : read_yaml_with_templates(document.text, draft_.template_reader(), hints);
+    auto source = body ? take_version_source(document.is_json ? std::string_view{} : document.text,
+                                             std::nullopt, *body)
+                       : body.error();
+    if (!source)
+      return source.error();
+    if (const auto* written = draft_.manifest.sources.find(document.source_digest))
+      *source = engine::version_source{.language = document.is_json ? "python" : "yaml",
+                                       .text = *written};
+    if (*source)
+      (*source)->name = last_component(document.path);
+    document.name = body->workflow.id;
+    const auto bundles = engine::bundles_of(body->workflow);
+    document.bundles.assign(bundles.begin(), bundles.end());
+    object.warnings = dsl::to_strings(hints);
+    auto& properties = body->properties ? *body->properties : body->properties.emplace();
+    if (properties.tags && !properties.tags->empty())
+      return bad_request("a deployment cannot set properties.tags; use the tags of the workflow");
+    if (model::trial_base_id(document.name))
+      return bad_request(fmt::format("the ID [{}] is reserved for trials", document.name));
+    warn_about_owner(properties.owner.value_or(model::user{}).name, object);
+    properties.owner = model::user{owner_, {}, false};
+    const auto git = git_of(document);
+    if (draft_.manifest.git)
+      body->git_info = git;
+    auto& push = object.definition.emplace<engine::push_definition>();
+    push.request = std::move(*body);
+    push.source = std::move(*source);
+    push.deployed.emplace().mark = {.project = draft_.target.project,
+                                    .path = document.path,
+                                    .source_url = source_link(draft_.project_file.source_url, git)};
+    return engine::adapt_to_environment(draft_.environment, push.request, own_templates());
+  }
+
+  deployment_draft& draft_;
+  std::vector<manifest_document>& documents_;
+  std::string owner_;
+  /// By kind, name, and whether it is for other targets.
+  std::map<std::tuple<engine::object_kind, std::string, bool>, std::string> paths_;
+};
+
+} // namespace
+
+void read_documents(deployment_draft& draft, const deployment_manifest& previous, bool prunes) {
+  auto file = dsl::read_project_file(draft.manifest.project_file);
+  if (!file)
+    return draft.reject(dsl::project_file_name, file.error());
+  if (draft.target.project.empty())
+    draft.target.project = file->name;
+  if (file->name != draft.target.project)
+    return draft.reject(dsl::project_file_name,
+                        bad_request(fmt::format("the file is of project [{}], not of [{}]",
+                                                file->name, draft.target.project)));
+  draft.project_file = std::move(*file);
+  manifest_reader{draft}.read(previous, prunes);
+}
+
+void judge_deployed_workflow(deployment_draft& draft, std::size_t index,
+                             const params::expression_evaluator& language, engine::time_ms now,
+                             const params::operator_defaults* default_params) {
+  const auto& body = std::get<engine::push_definition>(draft.objects[index].definition).request;
+  auto verdict = judge_push(body, draft.limits, language, now, draft.template_reader(),
+                            body.properties->owner->name, default_params);
+  auto& failure = verdict.invalid ? verdict.invalid : verdict.unfit;
+  if (!failure)
+    return;
+  const auto& document = draft.manifest.documents[index];
+  if (auto size = size_mistake(body, draft.limits.definition_max_bytes))
+    failure = bad_request(std::move(*size));
+  else if (failure->code == ec::bad_request)
+    failure->fields = dsl::location_fields(
+      located_errors(&body, *failure, document.is_json ? std::string_view{} : document.text));
+  draft.reject(index, *failure);
+}
+
+status check_project_prefix(const std::string& project, const std::string& name) {
+  if (model::project_of_name(name) == project)
+    return unit{};
+  return bad_request(
+    fmt::format("[{0}] is outside project [{1}]; start the name with [{1}.]", name, project));
+}
+
+status check_manifest(std::string_view manifest_json, const params::expression_evaluator& language,
+                      engine::time_ms now) {
+  const auto body = model::parse_text(manifest_json);
+  auto manifest = body ? read_manifest(*body) : body.error();
+  if (!manifest)
+    return manifest.error();
+  deployment_draft draft{.manifest = std::move(*manifest)};
+  read_documents(draft, {}, false);
+  for (std::size_t index = 0; index < draft.objects.size(); ++index)
+    if (draft.objects[index].kind == engine::object_kind::workflow
+        && draft.objects[index].is_written())
+      judge_deployed_workflow(draft, index, language, now, nullptr);
+  return draft.failure ? status{*draft.failure} : unit{};
+}
+
+} // namespace tutti::http

@@ -1,0 +1,64 @@
+#include "actors/api/deployments/draft.hpp"
+
+#include "runtime/base/reason.hpp"
+#include "runtime/dsl/dsl.hpp"
+#include "runtime/engine/deployment/reasons.hpp"
+#include "runtime/model/environments/names.hpp"
+
+#include <fmt/format.h>
+
+namespace tutti::http {
+
+std::string deployment_draft::stored_name(std::string_view plain_name) const {
+  return model::name_in_environment(environment.name, plain_name);
+}
+
+engine::template_reader deployment_draft::template_reader() const {
+  using found_template = result<std::optional<model::job_template>>;
+  return [this](std::string_view job_type, std::string_view version) -> found_template {
+    const auto own = templates.find(fmt::format("{}:{}", stored_name(job_type), version));
+    if (own == templates.end())
+      return stored_templates ? stored_templates(job_type, version)
+                              : std::optional<model::job_template>{};
+    const auto& object = objects[own->second];
+    if (const auto* definition = std::get_if<model::job_template>(&object.definition))
+      return std::optional{*definition};
+    if (object.action == engine::object_action::retire)
+      return bad_request(
+        fmt::format("the job template [{}] is still in use, but its file was removed", job_type));
+    return stored_templates(stored_name(job_type), version);
+  };
+}
+
+void deployment_draft::reject(std::size_t index, const error& cause) {
+  objects[index].action = engine::object_action::skip;
+  reject(manifest.documents[index].path, cause);
+}
+
+void deployment_draft::reject(std::string_view path, const error& cause) {
+  constexpr std::size_t lines_max = 100;
+  if (failure && failure->reason != error_reason::invalid_deployment)
+    return;
+  if (cause.code > ec::unprocessable && cause.code != ec::too_large
+      && cause.code != ec::forbidden) {
+    failure = cause;
+    return;
+  }
+  if (!failure)
+    failure = with_reason(bad_request("the deployment was rejected, and nothing was changed"),
+                          error_reason::invalid_deployment);
+  if (cause.code == ec::forbidden)
+    failure->code = ec::forbidden;
+  auto mistakes = dsl::mistakes_of(cause);
+  if (mistakes.empty())
+    for (const auto& message : cause.details.empty() ? std::vector{cause.message} : cause.details)
+      mistakes.push_back({.line = 0, .column = 0, .path = {}, .message = message});
+  for (const auto& mistake : mistakes)
+    if (failure->details.size() < lines_max)
+      failure->details.push_back(
+        fmt::format("{}{}: error: {}", path,
+                    mistake.line == 0 ? "" : fmt::format(":{}:{}", mistake.line, mistake.column),
+                    mistake.message));
+}
+
+} // namespace tutti::http

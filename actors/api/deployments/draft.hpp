@@ -1,0 +1,38 @@
+#pragma once
+
+#include "actors/api/deployments/manifest.hpp"
+#include "runtime/dsl/projects/project_file.hpp"
+#include "runtime/model/projects/project.hpp"
+#include "runtime/model/validate.hpp"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace tutti::http {
+
+/// A deployment while it is checked. `objects[i]` belongs to `manifest.documents[i]`.
+struct deployment_draft {
+  engine::deployment_target target{};
+  model::project environment{}; ///< has no base for production
+  model::limits limits{};
+  engine::template_reader stored_templates{}; ///< null without a server
+  deployment_manifest manifest{};
+  dsl::project_file project_file{};
+  std::vector<engine::project_object> objects{};
+  std::map<std::string, std::size_t> templates{}; ///< indexes of objects, by stored name
+  /// The errors of all files, or the first error that is no file's fault.
+  std::optional<error> failure{};
+
+  std::string stored_name(std::string_view plain_name) const;
+
+  /// The templates as they will be after the deployment.
+  engine::template_reader template_reader() const;
+
+  /// Records an error, and leaves the object out of further checks.
+  void reject(std::size_t index, const error& cause);
+  void reject(std::string_view path, const error& cause);
+};
+
+} // namespace tutti::http

@@ -1,0 +1,73 @@
+#pragma once
+
+#include "runtime/engine/plan/deployment_plan.hpp"
+
+#include <boost/json/fwd.hpp>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+/// The files of a deployment, with the names that their authors wrote. Stored as a blob of the
+/// project: append members only.
+namespace tutti::http {
+
+inline constexpr std::size_t manifest_documents_max = 5000;
+
+struct manifest_document {
+  std::string path{};
+  bool is_json = false;
+  std::string text{};
+  ordered_map<std::string> pins{}; ///< workflow IDs by JSON pointer
+  std::string source_digest{};     ///< a key of `sources`; may be empty
+  // The server sets the rest.
+  engine::object_kind kind = engine::object_kind::workflow;
+  std::string name{};
+  engine::object_action action = engine::object_action::create;
+  bool is_leftover = false; ///< it is from an earlier deployment, and its file is gone
+  std::vector<std::string> bundles{};
+
+  template <class Self = manifest_document>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "path", &Self::path), field(2, "is_json", &Self::is_json),
+                      field(3, "text", &Self::text), field(4, "pins", &Self::pins),
+                      field(5, "source_digest", &Self::source_digest),
+                      field(6, "kind", &Self::kind), field(7, "name", &Self::name),
+                      field(8, "action", &Self::action),
+                      field(9, "is_leftover", &Self::is_leftover),
+                      field(10, "bundles", &Self::bundles));
+  }
+};
+
+struct deployment_manifest {
+  std::string project_file{};
+  std::optional<model::git_info> git{};
+  std::vector<manifest_document> documents{};
+  ordered_map<std::string> sources{}; ///< files as they were written, by digest
+
+  template <class Self = deployment_manifest>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "project_file", &Self::project_file), field(2, "git", &Self::git),
+                      field(3, "documents", &Self::documents), field(4, "sources", &Self::sources));
+  }
+};
+
+/// Reads what a client sends.
+result<deployment_manifest> read_manifest(const boost::json::value& body);
+
+result<deployment_manifest> read_stored_manifest(const engine::row_reader& rows,
+                                                 const std::string& project,
+                                                 const engine::deployment& entry);
+
+/// The stored form, without what no later deployment can need.
+std::string encode_manifest(deployment_manifest manifest);
+
+/// Equal for the same files, whatever their commit.
+std::string files_digest(const deployment_manifest& manifest);
+
+/// Turns a stored manifest into one to apply again. Only a rollback restores leftovers.
+void reopen_manifest(deployment_manifest& manifest, engine::deployment_action action);
+
+} // namespace tutti::http

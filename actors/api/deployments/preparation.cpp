@@ -1,0 +1,248 @@
+#include "actors/api/deployments/preparation.hpp"
+
+#include "actors/api/deployments/checks.hpp"
+#include "actors/api/deployments/documents.hpp"
+#include "actors/api/deployments/responses.hpp"
+#include "actors/api/environments/store.hpp"
+#include "actors/api/projects/routes.hpp"
+#include "actors/executors/blobs/blob_service.hpp"
+#include "actors/security/projects/project_store.hpp"
+#include "runtime/base/reason.hpp"
+#include "runtime/engine/deployment/reasons.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+std::string commit_of_deployment(const engine::deployment& entry) {
+  return entry.git ? entry.git->sha.value_or("") : "";
+}
+
+class deployment_preparation {
+public:
+  deployment_preparation(const api_deps& deps, const request& req,
+                         const deployment_options& options, const engine::deployment& base)
+    : deps_(deps),
+      req_(req),
+      options_(options),
+      base_(base),
+      project_(options.target.project),
+      rows_(deps.rows.of(engine::deployments_entity(project_))),
+      draft_{.target = options.target,
+             .limits = deps.limits,
+             .stored_templates = engine::views::templates_of(deps.rows)},
+      entry_{.environment = options.target.environment,
+             .number = base.number + 1,
+             .uuid = deps.make_uuid(),
+             .action = options.action,
+             .from_environment = options.from_environment,
+             .author = req.user.empty() ? "unknown" : req.user} {}
+
+  result<prepared_deployment> run() {
+    const auto read = read_draft();
+    auto changes = read ? check_deployment(deps_, req_, draft_) : read.error();
+    auto missing = changes ? find_bundles() : changes.error();
+    if (!missing)
+      return missing.error();
+    entry_.git = draft_.manifest.git;
+    entry_.files_digest = files_digest(draft_.manifest);
+    entry_.counts = count_actions(draft_.manifest);
+    prepared_deployment prepared{target_json(options_.target), {}};
+    auto& response = prepared.response;
+    response["status"] = "PLANNED";
+    if (!options_.is_dry_run) {
+      if (!missing->empty())
+        return engine::missing_project_blobs(project_, std::move(*missing));
+      if (auto ok = store(prepared); !ok)
+        return ok.error();
+    }
+    response["base_number"] = base_.number;
+    response["counts"] = action_counts_json(entry_.counts);
+    response["changes"] = std::move(*changes);
+    response["missing_bundles"] = boost::json::value_from(*missing);
+    return prepared;
+  }
+
+private:
+  status read_draft() {
+    const auto opened = open_target(true);
+    if (!opened)
+      return opened.error();
+    auto manifest = options_.action == engine::deployment_action::deploy ? sent_manifest()
+                                                                         : earlier_manifest();
+    const auto previous = manifest ? read_stored_manifest(rows_, project_, base_)
+                                   : manifest.error();
+    if (!previous)
+      return previous.error();
+    draft_.manifest = std::move(*manifest);
+    read_documents(draft_, *previous, options_.prunes);
+    if (draft_.objects.size() > 2 * manifest_documents_max)
+      return error{
+        ec::too_large,
+        "too many objects have lost their files; deploy the earlier files with --prune first"};
+    return unit{};
+  }
+
+  /// Creates the project and the environment where necessary, and renews the environment.
+  status open_target(bool is_dry_run) {
+    if (!is_dry_run) {
+      if (auto ok = ensure_project(deps_, req_, project_); !ok)
+        return ok;
+    } else if (!may(req_, {access::role::admin, access::resource::cluster})) {
+      if (const auto project = actors::require_project(*deps_.records, project_); !project)
+        return project.error();
+    }
+    if (options_.target.environment.empty())
+      return unit{};
+    auto environment = open_environment(deps_, req_, options_.target.full_name(),
+                                        options_.environment_settings, is_dry_run);
+    if (!environment)
+      return environment.error();
+    draft_.environment = std::move(*environment);
+    return unit{};
+  }
+
+  result<deployment_manifest> sent_manifest() const {
+    auto body = read_json_body(req_, "DeploymentManifest");
+    const auto* fields = body ? body->if_object() : nullptr;
+    if (const auto* digest = fields && fields->size() == 1 ? fields->if_contains("manifest_sha256")
+                                                           : nullptr) {
+      if (!digest->is_string() || !model::is_sha256(digest->get_string().subview()))
+        return bad_request("manifest_sha256 must be 64 lower-case hexadecimal digits");
+      const auto text = engine::read_project_blob(rows_, project_,
+                                                  std::string{digest->get_string()});
+      body = text ? model::parse_text(*text) : text.error();
+    }
+    return body ? read_manifest(*body) : body.error();
+  }
+
+  result<deployment_manifest> earlier_manifest() {
+    const auto origin = options_.action == engine::deployment_action::rollback ? rollback_origin()
+                                                                               : promotion_origin();
+    auto manifest = origin ? read_stored_manifest(rows_, project_, *origin) : origin.error();
+    if (manifest) {
+      entry_.from_number = origin->number;
+      reopen_manifest(*manifest, options_.action);
+    }
+    return manifest;
+  }
+
+  result<engine::deployment> rollback_origin() const {
+    if (options_.from_number == 0 && base_.number < 2)
+      return with_reason({ec::not_found,
+                          fmt::format("[{}] has no earlier deployment to roll back to",
+                                      options_.target.full_name())},
+                         error_reason::deployment_not_found);
+    return engine::read_deployment(
+      rows_, options_.target, options_.from_number != 0 ? options_.from_number : base_.number - 1);
+  }
+
+  result<engine::deployment> promotion_origin() const {
+    const engine::deployment_target from{project_, options_.from_environment};
+    auto origin = options_.from_number != 0
+                    ? engine::read_deployment(rows_, from, options_.from_number)
+                    : engine::read_latest_deployment(rows_, from);
+    if (!origin)
+      return origin;
+    if (origin->number == 0)
+      return with_reason({ec::not_found,
+                          fmt::format("[{}] has no deployment to promote", from.full_name())},
+                         error_reason::deployment_not_found);
+    const auto name = fmt::format("deployment {} of [{}]", origin->number, from.full_name());
+    if (engine::is_being_applied(*origin) || !origin->failures.empty())
+      return error{ec::conflict,
+                   name + " has not been applied completely, so it cannot be promoted"};
+    if (options_.commit.empty())
+      return origin;
+    if (!commit_of_deployment(*origin).starts_with(options_.commit))
+      return error{ec::conflict, fmt::format("{} has the commit [{}], not [{}]", name,
+                                             commit_of_deployment(*origin), options_.commit)};
+    if (origin->git->uncommitted_changes.value_or(false))
+      return error{ec::conflict, name + " has changes that are not in its commit"};
+    return origin;
+  }
+
+  /// Gives each push its number and the sizes of its bundles. Returns the bundles to upload.
+  result<std::vector<std::string>> find_bundles() {
+    std::map<std::string, std::int64_t> sizes;
+    for (const auto& document : draft_.manifest.documents)
+      if (document.action != engine::object_action::retire && is_reported(document))
+        for (const auto& digest : document.bundles)
+          sizes.try_emplace(digest);
+    std::vector<std::string> missing;
+    for (auto& [digest, size] : sizes) {
+      const auto stored = engine::project_blob_size(rows_, project_, digest);
+      if (!stored)
+        return stored.error();
+      size = stored->value_or(0);
+      (*stored ? entry_.bundles : missing).push_back(digest);
+    }
+    for (std::size_t index = 0; index < draft_.objects.size(); ++index)
+      if (auto* push = std::get_if<engine::push_definition>(&draft_.objects[index].definition)) {
+        push->deployed->mark.number = entry_.number;
+        for (const auto& digest : draft_.manifest.documents[index].bundles)
+          push->deployed->bundle_sizes.set(digest, sizes[digest]);
+      }
+    return missing;
+  }
+
+  /// An environment also records a commit that changes nothing, so that it can be promoted.
+  bool repeats_base() const {
+    return entry_.files_digest == base_.files_digest && base_.failures.empty()
+           && (entry_.environment.empty() || entry_.git == base_.git);
+  }
+
+  status store(prepared_deployment& prepared) {
+    const auto batches = engine::deployment_batches(draft_.objects, entry_.author, deps_.now());
+    if (batches.empty() && repeats_base()) {
+      prepared.response = deployment_json(project_, base_);
+      prepared.response["status"] = "UNCHANGED";
+      return open_target(false);
+    }
+    const auto scope = engine::project_blob_scope(project_);
+    const auto bytes = encode_manifest(std::move(draft_.manifest));
+    if (std::ssize(bytes) > model::bundle_max_bytes)
+      return error{
+        ec::too_large,
+        fmt::format(
+          "the definitions have more than {} MiB; deploy with --prune, or split the project",
+          model::bundle_max_bytes >> 20U)};
+    const auto manifest = deps_.blobs->store_bytes(scope, bytes);
+    if (!manifest)
+      return manifest.error();
+    entry_.manifest = manifest->sha256;
+    for (const auto& batch : batches) {
+      const auto stored = deps_.blobs->store_bytes(scope, model::encode(batch));
+      if (!stored)
+        return stored.error();
+      entry_.batches.push_back(stored->sha256);
+    }
+    entry_.create_time = deps_.now();
+    prepared.planned = entry_;
+    return open_target(false);
+  }
+
+  const api_deps& deps_;
+  const request& req_;
+  const deployment_options& options_;
+  const engine::deployment& base_;
+  const std::string& project_;
+  const engine::row_reader& rows_;
+  deployment_draft draft_;
+  engine::deployment entry_;
+};
+
+} // namespace
+
+result<prepared_deployment> prepare_deployment(const api_deps& deps, const request& req,
+                                               const deployment_options& options,
+                                               const engine::deployment& base) {
+  return deployment_preparation{deps, req, options, base}.run();
+}
+
+} // namespace tutti::http
