@@ -19,6 +19,7 @@ const std::map<std::string, std::string> unsent_messages{
   {"resume_held", "needs more than 200 attempts at one breakpoint"},
   {"search_signal", "needs a signal with more events than one page of a search reads"},
   {"tell_signal", "needs more listeners or new events of a signal than one decision handles"},
+  {"count_bundle_uses", "a workflow with a bundle has a daily timer, so the world would not rest"},
   {"put_output_data", "leaves a timer for days if its pod is gone, so the world would not rest"},
 };
 
@@ -50,6 +51,10 @@ constexpr const char* required_cases[] = {
   "deadlines: alerts for failed runs",
   "deadlines: runs without an alert",
   "deadlines: faults",
+  "deployments: applied",
+  "deployments: abandoned",
+  "deployments: overtaken",
+  "deployments: faults after the commit",
   "job-hooks: on_success",
   "job-hooks: on_failure",
   "job-hooks: on_stop",

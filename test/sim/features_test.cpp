@@ -16,6 +16,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"kept-approvals", "which the approver did not see"},
   {"careless-driver", "was stopped by a bulk restart"},
   {"double-alerts", "on_late has started twice"},
+  {"partial-deployments", "is applied in part"},
   {"double-hooks", "has started twice"},
   {"hasty-joins", "one correction has run"},
   {"forgotten-keys", "overlaps with another run"},
