@@ -8,6 +8,7 @@ import { workflowHref } from '../../lib/links';
 import { userName } from '../../lib/settings';
 import { useSegments, useUrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
+import { DeployedFrom, type Deployment } from '../workflow/DeployedFrom';
 import { Source } from '../workflow/Source';
 import { newWorkflowYaml } from './documents';
 import type { Draft } from './draft';
@@ -21,15 +22,20 @@ function firstDraft(id = 'my_workflow'): Draft {
   };
 }
 
-async function open(id?: string, version?: string): Promise<Draft & { readOnly?: VersionSource }> {
+type Opened = Draft & { readOnly?: VersionSource; deployment?: Deployment };
+
+async function open(id?: string, version?: string): Promise<Opened> {
   if (!id) return firstDraft();
   const read = (which: string | number) => get(`${versionPath(id, which)}/source`);
   try {
     const overview = await get(`${workflowPath(id)}/overview`);
-    const source = await read(version ?? overview.default_version_id);
+    const shown = version ?? overview.default_version_id;
+    const [source, { deployment }] = await Promise.all([read(shown), get(versionPath(id, shown))]);
     return {
       text: source.text,
-      readOnly: source.language === 'python' || source.needs_files ? source : undefined,
+      deployment,
+      readOnly:
+        deployment || source.language === 'python' || source.needs_files ? source : undefined,
       base: overview.default_version_id,
       latest: overview.latest_version_id,
     };
@@ -62,13 +68,17 @@ export default function EditorPage() {
         {(data) =>
           data.readOnly ? (
             <>
-              <p className="soft">
-                {data.readOnly.needs_files
-                  ? 'This workflow uses files that only its author has'
-                  : 'This workflow is written in Python'}
-                , so it is read-only here. To change it, edit the file and run{' '}
-                <code>tutti push</code>.
-              </p>
+              {data.deployment ? (
+                <DeployedFrom deployment={data.deployment} />
+              ) : (
+                <p className="soft">
+                  {data.readOnly.needs_files
+                    ? 'This workflow uses files that only its author has'
+                    : 'This workflow is written in Python'}
+                  , so it is read-only here. To change it, edit the file and run{' '}
+                  <code>tutti push</code>.
+                </p>
+              )}
               <Source source={data.readOnly} />
             </>
           ) : (

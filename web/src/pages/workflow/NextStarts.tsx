@@ -32,7 +32,7 @@ export function NextStarts({ version, latest }: Props) {
   const { workflow, metadata } = version;
   const { id, time_triggers: triggers = [] } = workflow;
   const source = useSource(id, metadata.workflow_version_id).data;
-  const isInFiles = source?.language === 'python' || !!source?.needs_files;
+  const isInFiles = !!version.deployment || source?.language === 'python' || !!source?.needs_files;
   const isEditable = !!source && !isInFiles;
   const remove = async (position: number) =>
     (await (await loadEdits()).removeSchedule(version, latest, position))

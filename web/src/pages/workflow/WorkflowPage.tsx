@@ -19,6 +19,7 @@ import { Status } from '../../ui/status';
 import { Backfills } from '../calendar/Backfills';
 import { CalendarTab } from '../calendar/CalendarTab';
 import { DefinitionGraph } from './DefinitionGraph';
+import { DeployedFrom } from './DeployedFrom';
 import { Durations } from './Durations';
 import { Changes, Definition, Versions } from './history';
 import { Lifecycle } from './Lifecycle';
@@ -57,6 +58,7 @@ export default function WorkflowPage() {
         )}
       </div>
       {about && about !== id && <p className="soft about">{about}</p>}
+      {version.data?.deployment && <DeployedFrom deployment={version.data.deployment} />}
       <nav className="tabs" aria-label="Parts">
         <a {...tabLink('runs')}>Runs</a>
         <a {...tabLink('calendar')}>Calendar</a>
@@ -90,7 +92,7 @@ interface Props {
   version: WorkflowDefinition;
 }
 
-function Summary({ overview, version: { metadata } }: Props) {
+function Summary({ overview, version: { metadata, deployment } }: Props) {
   const { workflow_id: id, paused } = overview;
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
   const pinned = useStore(pins).split(' ').includes(id);
@@ -156,7 +158,7 @@ function Summary({ overview, version: { metadata } }: Props) {
           />
         )}
         <a className="btn" href={editorHref(id)}>
-          Edit
+          {deployment ? 'Source' : 'Edit'}
         </a>
       </div>
     </>
