@@ -68,6 +68,10 @@ std::string step_text(const step_progress& step, const columns& widths, const ra
               + pad_left(started ? duration_text(step_time_ms(step, now_ms)) : "", 7);
   if (step.attempt > 1)
     text += "  attempt " + std::to_string(step.attempt);
+  if (step.reason == "upstream_failed")
+    text += "  upstream failed";
+  else if (step.reason == "skipped")
+    text += "  " + one_line(step.message);
   if (!step.loop)
     return text;
   const auto room_beside = [&](const std::string& x) {
@@ -230,7 +234,7 @@ text_lines change_lines(const run_progress& before, const run_progress& now) {
     if (x.end_ms > 0 && x.start_ms > 0)
       text += "  " + duration_text(step_time_ms(x, now.now_ms));
     text += loop;
-    if (has_failure(x) && !x.message.empty())
+    if ((has_failure(x) || x.reason == "skipped") && !x.message.empty())
       text += "  " + one_line(x.message);
     say(text);
   }

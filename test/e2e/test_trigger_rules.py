@@ -1,0 +1,46 @@
+"""Trigger rules in all definition formats, and what the CLI shows of them."""
+
+import json
+
+import pytest
+
+JOBS = """
+  owner: ana
+  result_from: leaves
+  jobs:
+    - job: {id: create, type: noop, lifecycle: setup, transition: [load, delete]}
+    - job: {id: load, type: shell, command: "false", retry: {errors: 0}, transition: [publish]}
+    - job: {id: publish, type: noop, transition: [delete, alert, unused]}
+    - job: {id: delete, type: noop, lifecycle: teardown}
+    - job: {id: alert, type: noop, trigger_rule: one_failed, requires_success: [create]}
+    - job: {id: unused, type: noop, trigger_rule: all_skipped}
+"""
+
+
+@pytest.mark.parametrize(("name", "header"), [("rules-strict", "tutti: 1\n"), ("rules-maestro", "")])
+def test_rules_decide_steps_and_survive_conversion(node, name, header):
+    path = node.file(f"{header}workflow:\n  id: {name}{JOBS}")
+    node.tutti("run", path)
+    progress = node.get(f"/workflows/{name}/instances/1/runs/1/progress")
+    assert progress["status"] == "SUCCEEDED"
+    assert [step.get("reason", step["status"]) for step in progress["steps"]] == [
+        "SUCCEEDED", "exit_code", "upstream_failed", "SUCCEEDED", "SUCCEEDED", "skipped"]
+    assert "upstream failed" in node.tutti("get", name, 1).stdout
+    assert "upstream step [load] failed" in node.tutti("why", name, 1).stdout
+    assert "ALL_SKIPPED is not met" in node.tutti("why", name, 1, "unused").stdout
+    as_json = node.tutti("convert", path).stdout
+    path.with_suffix(".json").write_text(as_json)
+    as_yaml = node.tutti("convert", path.with_suffix(".json")).stdout
+    assert json.loads(node.tutti("convert", node.file(as_yaml)).stdout) == json.loads(as_json)
+
+
+@pytest.mark.parametrize(("old", "new", "message"), [
+    ("one_failed", "one_fails", "trigger_rule"),
+    ("lifecycle: setup", "trigger_rule: all_done", "no upstream step"),
+    ("[create]", "[unused]", "not upstream"),
+    ("trigger_rule: one_failed, ", "", "needs a trigger_rule"),
+    ("alert, unused]", "alert, IF 1 > 2 THEN unused]", "cannot have a condition"),
+])
+def test_a_setting_without_effect_is_rejected(node, old, new, message):
+    done = node.tutti("push", node.file(f"tutti: 1\nworkflow:\n  id: rules-invalid{JOBS.replace(old, new)}"), check=False)
+    assert done.returncode != 0 and message in done.stderr
