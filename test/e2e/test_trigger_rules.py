@@ -42,5 +42,5 @@ def test_rules_decide_steps_and_survive_conversion(node, name, header):
     ("alert, unused]", "alert, IF 1 > 2 THEN unused]", "cannot have a condition"),
 ])
 def test_a_setting_without_effect_is_rejected(node, old, new, message):
-    done = node.tutti("push", node.file(f"tutti: 1\nworkflow:\n  id: rules-invalid{JOBS.replace(old, new)}"), check=False)
+    done = node.tutti("push", node.file(f"tutti: 1\nworkflow:\n  id: rules-invalid{JOBS.replace(old, new)}"), code=None)
     assert done.returncode != 0 and message in done.stderr

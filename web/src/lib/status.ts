@@ -27,6 +27,7 @@ const STATUSES: Record<string, [Kind, string]> = {
   UNSATISFIED: ['skip', 'Condition not met'],
   DISABLED: ['skip', 'Disabled'],
   NOT_CREATED: ['idle', 'Not started'],
+  UPSTREAM_FAILED: ['skip', 'Upstream failed'],
   INITIALIZED: ['idle', 'Not started'],
   CREATED: ['idle', 'Not started'],
 };
@@ -43,6 +44,12 @@ export function statusOf(status: string, of: Subject = 'run'): { kind: Kind; wor
 /** A run in progress that is blocked appears as Waiting. */
 export const shownStatus = ({ status, waiting }: { status: string; waiting?: boolean }) =>
   waiting && status === 'IN_PROGRESS' ? 'WAITING' : status;
+
+/** The API has no status for these outcomes, only a reason. */
+export function shownStepStatus({ status, reason }: { status: string; reason?: string }) {
+  if (reason === 'upstream_failed') return 'UPSTREAM_FAILED';
+  return reason === 'skipped' ? 'SKIPPED' : status;
+}
 
 export const hasEnded = (status: string) =>
   status === 'STOPPED' || ['ok', 'fail', 'skip'].includes(statusOf(status).kind);

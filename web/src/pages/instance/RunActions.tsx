@@ -10,6 +10,7 @@ import { paramsOf } from '../run/ParamList';
 import { useDetails, useNewerVersion } from '../run/queries';
 import type { RunView } from '../run/resolve';
 import { RestartWithParams } from '../run/RestartWithParams';
+import { blocksSuccessors } from './estimate';
 
 export function RunActions(view: RunView) {
   const { compare } = useUrlQuery();
@@ -61,7 +62,8 @@ function Restarts(view: RunView) {
       />
     </>
   );
-  if (run.status === 'SUCCEEDED') return all;
+  // With `result_from: leaves`, a run can succeed although a step has failed.
+  if (run.status === 'SUCCEEDED' && !run.steps.some(blocksSuccessors)) return all;
   return (
     <>
       <a className="btn quiet" href={editorHref(place.workflow)}>

@@ -1,14 +1,15 @@
 import { memo } from 'react';
 import type { Progress, StepProgress, Workflow } from '../../api/types';
 import { count, duration, percent, plural } from '../../lib/format';
-import { statusOf } from '../../lib/status';
+import { shownStepStatus, statusOf } from '../../lib/status';
 import { edgesOf } from '../../lib/steps';
 import { Graph, type GraphNode } from '../../ui/Graph';
 import { Glyph, Ring } from '../../ui/status';
 import { endedOf, hasFailures, loopShares } from './estimate';
 
 function nodeOf(step: StepProgress): GraphNode {
-  const { step_id: id, status, start_time, end_time, foreach } = step;
+  const { step_id: id, start_time, end_time, foreach } = step;
+  const status = shownStepStatus(step);
   const { kind, word } = statusOf(status, 'step');
   const state =
     kind === 'ok' && start_time && end_time

@@ -2,7 +2,7 @@ import type { CSSProperties } from 'react';
 import type { Reason, StepProgress } from '../../api/types';
 import { clock, clockSeconds, count, day, duration, percent } from '../../lib/format';
 import { below, placeHref } from '../../lib/links';
-import { statusOf } from '../../lib/status';
+import { shownStepStatus, statusOf } from '../../lib/status';
 import { idColumnPx, typeWord } from '../../lib/steps';
 import { useUrlQuery } from '../../lib/url';
 import { SearchField } from '../../ui/SearchField';
@@ -44,12 +44,16 @@ export function Timeline({
     <i className={className} style={{ left: share(from - start), width: share(to - from) }} />
   );
   const steps = run.steps.filter((step) =>
-    `${step.step_id} ${statusOf(step.status, 'step').word}`.toLowerCase().includes(q.toLowerCase()),
+    `${step.step_id} ${statusOf(shownStepStatus(step), 'step').word}`
+      .toLowerCase()
+      .includes(q.toLowerCase()),
   );
   const isLong = run.steps.length > 15;
   if (isLong) steps.sort((a, b) => Number(hasFailures(b)) - Number(hasFailures(a)));
 
-  const row = ({ step_id, type, status, attempt, start_time, end_time, foreach }: StepProgress) => {
+  const row = (step: StepProgress) => {
+    const { step_id, type, attempt, start_time, end_time, foreach } = step;
+    const status = shownStepStatus(step);
     const { kind, word } = statusOf(status, 'step');
     const span = spans.get(step_id);
     const waits = kind === 'wait' || kind === 'retry' || status === 'PAUSED';

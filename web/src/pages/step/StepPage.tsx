@@ -5,7 +5,7 @@ import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
 import { placeCrumbs, placeHref, placeWords } from '../../lib/links';
-import { hasEnded, statusOf } from '../../lib/status';
+import { hasEnded, shownStepStatus, statusOf } from '../../lib/status';
 import { runsProcess, typeWord } from '../../lib/steps';
 import { useUrlQuery } from '../../lib/url';
 import { Empty, Loaded } from '../../ui/states';
@@ -66,7 +66,7 @@ export default function StepPage(view: StepView) {
     >
       <div className="title">
         <h1>{step.step_id}</h1>
-        <Status badge status={step.status} of="step" />
+        <Status badge status={shownStepStatus(step)} of="step" />
         <span className="soft cut">
           {typeWord(step.type)}
           {loop?.step.foreach &&
