@@ -57,6 +57,7 @@ nav:
           - guide/environments.md
           - guide/schedules.md
           - guide/pipelines.md
+          - guide/trigger-rules.md
           - guide/passing-data.md
           - guide/files.md
           - guide/loops.md
