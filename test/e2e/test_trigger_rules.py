@@ -44,3 +44,11 @@ def test_rules_decide_steps_and_survive_conversion(node, name, header):
 def test_a_setting_without_effect_is_rejected(node, old, new, message):
     done = node.tutti("push", node.file(f"tutti: 1\nworkflow:\n  id: rules-invalid{JOBS.replace(old, new)}"), code=None)
     assert done.returncode != 0 and message in done.stderr
+
+
+def test_a_rule_after_a_subworkflow_with_an_approval_gets_a_warning(node):
+    node.push("workflow: {id: review, owner: ana, jobs: [job: {id: gate, approval: {prompt: Ship}}]}")
+    parent = """workflow: {id: reviewed, owner: ana, dag: sequential,
+        jobs: [subworkflow: {id: review, version: default}, job: {id: ship, type: noop, trigger_rule: all_done}]}"""
+    assert "without the approval" in node.push(parent).stderr
+    assert "without the approval" not in node.push(parent.replace("all_done", "all_done, requires_success: [review]")).stderr

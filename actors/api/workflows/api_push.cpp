@@ -24,6 +24,7 @@
 #include "runtime/dsl/locations.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/engine/trial/definition.hpp"
+#include "runtime/engine/views/approvals/rule_warnings.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
@@ -214,6 +215,8 @@ std::vector<std::string> warnings_of_steps(const submission& x) {
                                    properties && properties->owner ? properties->owner->name : "");
   std::ranges::move(approver_warnings(x.asked, x.body), std::back_inserter(out));
   std::ranges::move(identity_warnings(*x.deps, x.body.workflow), std::back_inserter(out));
+  std::ranges::move(engine::views::bypassed_approval_warnings(x.deps->rows, x.body.workflow.steps),
+                    std::back_inserter(out));
   if (!x.owner_warning.empty())
     out.push_back(x.owner_warning);
   return out;
