@@ -1,9 +1,12 @@
 #include "runtime/engine/workflow/state_store.hpp"
 
 #include "actors/api/runs/operations.hpp"
+#include "actors/api/trials/callers.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "runtime/engine/views/across_runs/state_entries.hpp"
+#include "runtime/model/environments/names.hpp"
+#include "runtime/model/trials/ids.hpp"
 
 #include <fmt/format.h>
 
@@ -70,19 +73,35 @@ status read_state_body(const request& incoming, engine::change_state_entry& out)
   return unit{};
 }
 
+/// The step of a trial or an environment must not change the state of production.
+status check_state_writer(const api_deps& deps, const request& incoming, const std::string& id) {
+  const auto trial_user = trial_user_of(deps, incoming);
+  if (!trial_user)
+    return trial_user.error();
+  const auto& step = incoming.caller.step;
+  if ((!trial_user->empty() && !model::trial_base_id(id))
+      || (step && model::environment_of(step->workflow_id) != model::environment_of(id)))
+    return error{ec::forbidden, "the step cannot change the state of workflow [" + id
+                                  + "], which is outside its trial or environment"};
+  return unit{};
+}
+
 void change_state(const api_deps& deps, const request& incoming, const responder& respond) {
   const auto key = state_parameter(incoming, "key");
+  const auto id = param_reader{incoming}.required_text("workflowId");
   engine::change_state_entry change{.key = key};
   auto valid = filter_reader{incoming, deps.now()}.check({"key"});
   if (valid)
     valid = check_state_key(key);
+  if (valid)
+    valid = check_state_writer(deps, incoming, id);
   if (valid && incoming.method == "PUT")
     valid = read_state_body(incoming, change);
   if (!valid)
     return reply(respond, valid.error());
   deps.ask(
-    engine::workflow_entity(param_reader{incoming}.required_text("workflowId")),
-    engine::make_message(std::move(change)), [respond, key](const result<engine::answer>& got) {
+    engine::workflow_entity(id), engine::make_message(std::move(change)),
+    [respond, key](const result<engine::answer>& got) {
       const auto* done = got ? std::get_if<engine::workflow_acted>(&*got) : nullptr;
       if (done == nullptr)
         return respond(got ? answer_of(*got) : to_response(got.error()));

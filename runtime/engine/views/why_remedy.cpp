@@ -157,6 +157,8 @@ status add_step_remedy(json::object& out, const shard_reader& from, const run_na
     offer(out, signal_command(*attempt), "Bypass signal", "PUT", actions + "bypass");
   else if (!attempt->hook_params.empty())
     return unit{}; // A hook cannot be skipped or restarted.
+  else if (attempt->is_rescheduled())
+    offer(out, "retry " + words, "Call now", "PUT", actions + "retry");
   else if (why.waits_for == "retry")
     offer(out, "retry " + words, "Retry now", "PUT", actions + "retry");
   else if (model::is_terminal(now) && !model::is_complete(now))
