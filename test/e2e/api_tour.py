@@ -229,6 +229,9 @@ def visit_loop(call):
     call("list_step_iterations", stepId="train", first=2, **run)
     call("get_step_iteration", stepId="train", **run)
     call("summarize_step_iterations", stepId="train", statusCount="true", valueCount=2, **run)
+    call("list_runs_by_time", workflowId="search")
+    call("set_state_entry", {"value": 4711}, workflowId="search", key="last_id")
+    call.each("list_state_entries delete_state_entry", workflowId="search", key="last_id")
     call("set_run_note", {"text": "Depth 2 needs more memory."}, **run)
     call.each("get_attention list_runs list_failure_causes")
     failed = {"workflow_id": "search", "workflow_instance_id": run["workflowInstanceId"], "workflow_run_id": 1}

@@ -63,10 +63,10 @@ TABLE = [
         unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill upload_blob"""),
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, """push_workflow push_workflow_yaml update_properties
         add_tag remove_tag activate_version deactivate_workflow upload_outputs upload_bundle"""),
-    ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, "start_trial_step preview_source"),
+    ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, "start_trial_step preview_source set_state_entry delete_state_entry"),
     # The ID of the neighbour's trial is in the neighbour's namespace.
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner", "neighbour"}, "push_trial push_trial_yaml"),
-    ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "get_test_result"),
+    ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "get_test_result list_runs_by_time list_state_entries"),
     ("run on connection", from_role("run", "connection"), "test_connection"),
     ("admin on workflow", from_role("admin", *WORKFLOW) | {"owner"}, "delete_workflow"),
     ("admin on scope", from_role("admin", *WORKFLOW) | {"owner"}, "grant_role revoke_role"),
@@ -91,6 +91,8 @@ TABLE = [
 ]
 # What a step of another workflow may do, although its owner is an admin of the cluster.
 OPEN_TO_STEPS = """get_capabilities get_caller start_run get_version find_run_by_request get_run_status get_progress stream_progress explain_run
+    get_run get_run_summary get_step_outputs list_iteration_outputs get_overview
+    list_runs_by_time list_state_entries set_state_entry delete_state_entry
     renew_step_token upload_outputs announce_signal list_signal_instances get_signal_instance download_bundle download_blob"""
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
 
