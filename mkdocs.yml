@@ -78,6 +78,8 @@ nav:
           - guide/templates.md
           - guide/copy.md
           - guide/pods.md
+          - guide/rescheduling.md
+          - guide/state.md
           - guide/limits.md
           - guide/priorities.md
           - guide/approvals.md
