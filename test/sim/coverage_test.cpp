@@ -73,6 +73,8 @@ constexpr const char* required_cases[] = {
   "plans: applied",
   "plans: rejected",
   "pods: successes",
+  "reschedules: calls",
+  "reschedules: successes",
   "pods: evictions",
   "pods: vanished pods",
   "pods: restarted containers",

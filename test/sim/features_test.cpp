@@ -33,6 +33,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"dropped-messages", "is lost"},
   {"forgotten-executors", "is released while its job runs"},
   {"leaky-environments", "an environment has touched production"},
+  {"lost-call-state", "has the wrong state"},
   {"leaky-trials", "a trial has changed production"},
 };
 

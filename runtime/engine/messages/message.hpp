@@ -73,7 +73,8 @@ using message = std::variant<
   seek_source, review_source_messages, count_source_rejections, offer_key, advance_key, follow_key,
   producer_changed, report_step, rerun_keys, describe_run, run_described, declare_signal,
   replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed,
-  accept_deployment, deploy_object, object_deployed, count_bundle_uses, forget_deployments>;
+  accept_deployment, deploy_object, object_deployed, count_bundle_uses, forget_deployments,
+  change_state_entry>;
 
 using message_ptr = std::shared_ptr<const message>;
 

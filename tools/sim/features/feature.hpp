@@ -172,6 +172,7 @@ std::unique_ptr<feature> make_push_plans(feature_context context);
 std::unique_ptr<feature> make_rollups(feature_context context);
 std::unique_ptr<feature> make_reruns(feature_context context);
 std::unique_ptr<feature> make_rules(feature_context context);
+std::unique_ptr<feature> make_reschedules(feature_context context);
 std::unique_ptr<feature> make_shares(feature_context context);
 std::unique_ptr<feature> make_sinks(feature_context context);
 std::unique_ptr<feature> make_sources(feature_context context);

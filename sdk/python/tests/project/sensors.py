@@ -1,0 +1,57 @@
+"""Steps that reschedule or skip themselves."""
+
+import datetime as dt
+
+import tutti
+
+STATE = {"text": "${x} $(y) 'ä😀'\n\0", "numbers": [2 ** 70, 0.1, 1e300, -0.0, 1.0], "none": None}
+
+
+def poll(calls):
+    context = tutti.current()
+    if context.call < calls:
+        when = {"after": dt.timedelta(milliseconds=1)} if context.call == 1 else {"at": dt.datetime.now(dt.timezone.utc)}
+        raise tutti.Reschedule(**when, state=[context.state, STATE])
+    return f"attempt {context.attempt}: {context.state!r}"
+
+
+@tutti.step
+def sensor(calls: int, before: str = "") -> str:
+    return before + poll(calls)
+
+
+@tutti.worker("remote_sensor")
+async def remote_sensor(calls: int) -> str:
+    return poll(calls)
+
+
+@tutti.workflow
+def sensing() -> str:
+    return sensor(1, sensor(3))
+
+
+@tutti.workflow(step_defaults={"reuse": True})
+def sensing_in_one_process() -> str:
+    return sensor(1, sensor(3))
+
+
+@tutti.workflow
+def sensing_remotely() -> str:
+    return remote_sensor(3)
+
+
+@tutti.step
+def choose(mode: str) -> int:
+    if mode == "self":
+        raise tutti.Skip("a holiday")
+    tutti.current().mask(mode * 2)
+    print(mode * 2)
+    tutti.current().skip_downstream("left")
+    return 1
+
+
+@tutti.workflow
+def skipping(mode: str) -> None:
+    calls = choose(mode)
+    sensor.named("left")(calls)
+    sensor.named("right")(calls)

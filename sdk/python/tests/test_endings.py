@@ -1,0 +1,32 @@
+"""`tutti.Reschedule` and `tutti.Skip`. The reference is a plain call of the workflow."""
+
+import datetime as dt
+
+import pytest
+import sensors
+from harness import PATIENCE
+
+import tutti
+
+
+@pytest.mark.parametrize("workflow", [sensors.sensing, sensors.sensing_in_one_process, sensors.sensing_remotely])
+def test_a_run_passes_the_same_states_as_a_plain_call(node, workflow):
+    expected = workflow()
+    assert repr([[None, sensors.STATE], sensors.STATE]) in expected
+    with node.serving(sensors.remote_sensor):
+        assert node.start(workflow).result(PATIENCE) == expected
+
+
+@pytest.mark.parametrize(("mode", "status", "log"), [("self", "UNSATISFIED", ""), ("left", "SUCCEEDED", "***\n")])
+def test_a_step_skips_itself_or_a_downstream_step(node, mode, status, log):
+    run = node.start(sensors.skipping, mode)
+    run.result(PATIENCE)
+    assert run.steps() == {"choose": status, "left": "UNSATISFIED", "right": status}
+    assert run.logs("choose") == log
+
+
+@pytest.mark.parametrize("arguments", [{}, {"at": dt.datetime.fromisoformat("2026-01-01")}, {"after": 1, "state": (1, 2)},
+                                       {"after": 1, "state": {1: 2}}, {"after": 1, "state": float("nan")}])
+def test_a_time_or_state_that_would_change_is_rejected(arguments):
+    with pytest.raises(tutti.errors.EncodingError):
+        tutti.Reschedule(**arguments)

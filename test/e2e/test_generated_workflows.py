@@ -1,0 +1,63 @@
+"""Settings for workflows that are translated from other schedulers: sizes, step IDs, triggers and inherited variables."""
+
+import datetime as dt
+import json
+import zoneinfo
+
+import pytest
+from role_harness import definition, texts
+from secret_harness import Run, push_job
+
+OWNER = {"owner": "ana"}
+
+
+def push(node, *parts, code=0, **fields):
+    return node.tutti("push", node.file(json.dumps(definition(*parts, properties=OWNER, **fields)), "workflow.json"), code=code).stderr
+
+
+def backfill_times(node, trigger, first, last):
+    push(node, "timed", time_triggers=[{"type": "CRON", **trigger}])
+    return [slot["run_ts"] // 1000 for slot in node.get(f"/workflows/timed/backfill?from={first}&to={last}")["elements"]]
+
+
+@pytest.mark.parametrize(("count", "size", "option"), [(1000, 2000, ""), (1001, 1, "steps-max"), (200, 3000, "definition-max-bytes")])
+def test_a_workflow_beyond_the_limits_names_the_option(node, count, size, option):
+    steps = [{"step": {"id": f"s{n}", "type": "NoOp", "params": texts(data="x" * size)}} for n in range(count)]
+    hook = {"step": {"id": "alert", "type": "NoOp", "runs_on": "FAILURE"}}
+    assert option in push(node, "large", *steps, hook, code=4 if option else 0)
+
+
+def test_relaxed_step_ids_work_in_expressions_and_commands(node):
+    total = {"total": {"type": "STRING", "expression": "params.getFromStep('add__1', 'sum')"}}
+    steps = [{"step": {"id": "add", "type": "NoOp", "params": texts(sum="1"), "transition": {"successors": {"add__1": "true"}}}},
+             {"step": {"id": "add__1", "type": "NoOp", "params": texts(sum="2"), "transition": {"successors": {"2.show__it": "true"}}}},
+             {"step": {"id": "2.show__it", "type": "Shell", "params": total | texts(script="echo $total")}}]
+    assert "'__'" in push(node, "ids", *steps, code=4)
+    push(node, "ids", *steps, relaxed_step_ids=True)
+    node.tutti("run", "ids")
+    assert node.tutti("logs", "ids", 1, "2.show__it", "-o", "text").stdout == "2\n"
+
+
+@pytest.mark.parametrize(("zone", "day"), [("Europe/Berlin", "2025-03-30"), ("Europe/Berlin", "2025-10-26"), ("America/Santiago", "2025-09-07"),
+                                           ("America/New_York", "2025-11-02"), ("Australia/Lord_Howe", "2025-10-05")])
+def test_wall_clock_times_agree_with_zoneinfo(node, zone, day):
+    days = [dt.date.fromisoformat(day) + dt.timedelta(offset) for offset in (-1, 0, 1)]
+    for hours in ([2], [0, 1, 2, 3, 23]):
+        local = [dt.datetime.combine(date, dt.time(hour, minute), zoneinfo.ZoneInfo(zone)) for date in days for hour in hours for minute in (10, 35)]
+        trigger = {"cron": f"10,35 {','.join(map(str, hours))} * * *", "timezone": zone, "wall_clock": True}
+        assert backfill_times(node, trigger, days[0], days[-1]) == sorted({max(at.timestamp(), at.replace(fold=1).timestamp()) for at in local})
+
+
+def test_a_backfill_keeps_the_bounds_and_can_select_by_interval_start(node):
+    day = [int(dt.datetime(2025, 1, n, tzinfo=dt.timezone.utc).timestamp()) for n in range(1, 6)]
+    trigger = {"cron": "0 0 * * *", "not_before": day[1] * 1000, "not_after": day[3] * 1000}
+    assert backfill_times(node, trigger, "2025-01-01", "2025-01-09") == day[1:4]
+    assert backfill_times(node, trigger | {"backfill_by_interval_start": True}, "2025-01-01", "2025-01-02") == day[1:3]
+
+
+def test_steps_inherit_variables_by_prefix(start_node, monkeypatch):
+    for name in ("SHOP__A", "SHOPPING", "EXACT", "EXACTLY"):
+        monkeypatch.setenv(name, "x=y")
+    node = start_node("--shards", 1, "--step-variables", "SHOP_*,EXACT")
+    push_job(node, "inheriting", script="env | grep x=y | sort")
+    assert Run(node, "inheriting").log() == "EXACT=x=y\nSHOP__A=x=y\n"
