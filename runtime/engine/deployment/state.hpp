@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
-#include "runtime/engine/messages/deployment.hpp"
+#include "runtime/engine/messages/projects/deployment.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/model/blob.hpp"
 
