@@ -37,10 +37,21 @@ public:
 
   /// Before the comparison, whose errors would tell of other teams' objects.
   void check_names() {
-    for (std::size_t index = 0; index < draft_.objects.size(); ++index)
-      if (draft_.objects[index].is_written())
-        if (const auto ok = check_name(draft_.manifest.documents[index]); !ok)
-          draft_.reject(index, ok.error());
+    for (std::size_t index = 0; index < draft_.objects.size(); ++index) {
+      auto& object = draft_.objects[index];
+      const auto& document = draft_.manifest.documents[index];
+      if (!object.is_written())
+        continue;
+      if (const auto ok = check_name(document); !ok) {
+        draft_.reject(index, ok.error());
+      } else if (object.kind == engine::object_kind::workflow
+                 && !draft_.takes_workflow(document.name)) {
+        object.action = engine::object_action::skip;
+        object.warnings.emplace_back(
+          "its ID is outside the prefix of the project, so the environment runs production's "
+          "version as a trial, and does not test this file");
+      }
+    }
   }
 
   boost::json::array check_objects() {
@@ -104,6 +115,12 @@ private:
     if (object.kind == engine::object_kind::workflow)
       return check_workflow(object, difference);
     difference = difference_of_settings(object);
+    // The steps of all teams may use a template that an administrator has pushed.
+    if (const auto* present = std::get_if<model::job_template>(&object.present);
+        present && present->metadata
+        && present->metadata->owner.value_or(model::user{}).name != owner_)
+      return require(req_, {access::role::admin, access::resource::cluster},
+                     "change a job template that the project does not own");
     if (const auto* source = std::get_if<model::source>(&object.definition))
       return check_deployed_source(deps_, req_, *source, object.warnings);
     if (const auto* connection = std::get_if<model::connection>(&object.definition))

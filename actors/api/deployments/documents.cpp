@@ -256,7 +256,8 @@ private:
       const auto step_id = step_of_pin(*body, pointer, child_id);
       if (!step_id)
         return step_id.error();
-      object.pins.set(*step_id, draft_.stored_name(child_id));
+      if (draft_.takes_workflow(child_id))
+        object.pins.set(*step_id, draft_.stored_name(child_id));
     }
     if (const auto expanded = dsl::expand_short_forms(*body, &hints); !expanded)
       return expanded.error();
