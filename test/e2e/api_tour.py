@@ -343,6 +343,19 @@ def visit_projects(call):
     call("delete_project", project="scratch")
 
 
+def visit_deployments(call):
+    call("upload_project_blob", "code", project="depot", sha256=hashlib.sha256(b"code").hexdigest())
+    for hour, target in ((6, {}), (7, {"environment": "pr-42"})):
+        text = f"workflow: {{id: depot.yearly, schedule: '0 {hour} 1 1 *', jobs: [job: {{id: load, type: noop}}]}}"
+        manifest = {"project_file": "project: {name: depot}", "git": {"branch": "main", "sha": f"9fceb0{hour}"},
+                    "documents": [{"path": "yearly.yaml", "format": "yaml", "text": text}]}
+        call("deploy_project", manifest, project="depot", **target)
+    call("promote_deployment", project="depot", **{"from": "pr-42"})
+    call.each("roll_back_deployment list_deployments", project="depot")
+    call("get_deployment", project="depot", number=1)
+    call("get_version", workflowId="depot.yearly")
+
+
 def visit_sinks(call):
     with Receiver() as receiver:
         call("push_sink", {"sink": {"name": "catalog", "format": "openlineage", "url": receiver.url, "workflows": ["sales.*"]}})
@@ -432,7 +445,7 @@ def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
                   visit_services, visit_executors, visit_approvals, visit_blobs, visit_trials, visit_security, visit_sinks, visit_backups,
-                  visit_environments, visit_projects, visit_node):
+                  visit_environments, visit_projects, visit_deployments, visit_node):
         visit(tour)
     return tour
 

@@ -44,6 +44,8 @@ TABLE = [
     ("view on each project", USERS, "list_projects"),
     ("view on project", from_role("view", "project", "cluster"), "get_project get_project_usage"),
     ("edit on project", from_role("edit", "project"), "move_into_project"),
+    ("view on project", from_role("view", "project", "cluster"), "list_deployments get_deployment"),
+    ("edit on project", from_role("edit", "project"), "deploy_project roll_back_deployment promote_deployment upload_project_blob"),
     ("admin on cluster", {"cluster-admin"}, "create_project update_project delete_project"),
     ("view on each secret", USERS, "list_secrets"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, """validate_workflow validate_workflow_yaml get_version
