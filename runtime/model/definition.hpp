@@ -289,6 +289,8 @@ struct workflow {
   /// Its runs are trials: they send no signals or events, and their children are trials too.
   std::optional<bool> trial{};
   std::optional<result_source> result_from{};
+  /// Step IDs may contain `__` and start with a digit. `step__param` cannot name such a step.
+  std::optional<bool> relaxed_step_ids{};
 
   bool operator==(const workflow&) const = default;
 
@@ -301,6 +303,7 @@ struct workflow {
                       field(13, "signal_triggers", &self::signal_triggers),
                       field(8, "criticality", &self::criticality),
                       field(370, "trial", &self::trial),
+                      field(770, "relaxed_step_ids", &self::relaxed_step_ids),
                       field(760, "result_from", &self::result_from),
                       field(9, "instance_step_concurrency", &self::instance_step_concurrency),
                       field(10, "params", &self::params),

@@ -4,6 +4,7 @@
 #include "runtime/model/failure_limit.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/names/permit_weight.hpp"
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
@@ -62,8 +63,12 @@ void check_tags(findings& out, const std::string& path,
   for (const auto& x : *tags)
     twice = !names.insert(x.name).second || twice;
   out.add(path, twice, "[tag list definition] cannot contain duplicate tag names");
-  for (std::size_t i = 0; i < tags->size(); ++i)
-    out.add(in_list(path, ".tags", i) + ".name", name_flaw((*tags)[i].name));
+  for (std::size_t i = 0; i < tags->size(); ++i) {
+    const auto here = in_list(path, ".tags", i);
+    out.add(here + ".name", name_flaw((*tags)[i].name));
+    out.add(here + ".permit_weight", !permit_weight((*tags)[i]),
+            "must be an integer from 1 to " + std::to_string(permit_weight_max));
+  }
 }
 
 /// Whose names a map has. Strict code reads the output of a step as the variable `step__output`.
@@ -214,11 +219,12 @@ flaw type_flaw(const step& x) {
   }
 }
 
-void check_steps(findings& out, const std::string& path, const std::vector<step>& steps) {
+void check_steps(findings& out, const std::string& path, const std::vector<step>& steps,
+                 bool relaxed_ids) {
   for (std::size_t i = 0; i < steps.size(); ++i) {
     const auto& x = steps[i];
     auto here = in_list(path, "", i);
-    out.add(here + ".id", reference_id_flaw(x.id));
+    out.add(here + ".id", relaxed_ids ? workflow_id_flaw(x.id) : reference_id_flaw(x.id));
     if (x.name)
       out.add(here + ".name", display_name_flaw(*x.name));
     check_description(out, here + ".description", x.description);
@@ -247,7 +253,7 @@ void check_steps(findings& out, const std::string& path, const std::vector<step>
       check_params(out, here + ".params", *x.params,
                    step_types::find_strict_code(x) ? param_scope::strict_step : param_scope::other);
     if (x.steps)
-      check_steps(out, here + ".steps", *x.steps);
+      check_steps(out, here + ".steps", *x.steps, relaxed_ids);
   }
 }
 
@@ -265,7 +271,7 @@ void check_workflow(findings& out, const workflow& x) {
     check_signal_triggers(out, *x.signal_triggers);
   if (x.params)
     check_params(out, "workflow.params", *x.params);
-  check_steps(out, "workflow.steps", x.steps);
+  check_steps(out, "workflow.steps", x.steps, x.relaxed_step_ids.value_or(false));
 }
 
 // -- runs -----------------------------------------------------------------------------------------
