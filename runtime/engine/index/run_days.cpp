@@ -36,10 +36,12 @@ interval_set run_day::possible_instances() const {
   return out;
 }
 
-void run_day::list(std::int64_t instance) {
+void run_day::list(std::int64_t instance, std::int64_t highest_before) {
   constexpr std::size_t intervals_max = 32;
+  if (instances.empty() && (highest_before == 0 || instance == highest_before + 1))
+    return;
   if (instances.empty())
-    instances = possible_instances();
+    instances.add(1, highest_before);
   instances.add(instance);
   const auto& all = instances.intervals();
   if (all.size() <= intervals_max)
@@ -52,7 +54,6 @@ void run_day::list(std::int64_t instance) {
 }
 
 void run_day::add(std::int64_t instance, time_state state) {
-  list(instance);
   ++run_day_counter(*this, state);
   if (state == time_state::failed)
     failed_instance = instance;
@@ -63,8 +64,6 @@ void run_day::add(std::int64_t instance, time_state state) {
 }
 
 void run_day::remove(std::int64_t instance, time_state state) {
-  if (instances.empty())
-    list(instance);
   auto& counter = run_day_counter(*this, state);
   counter = std::max<std::int64_t>(counter - 1, 0);
   if (failed_instance == instance)

@@ -29,7 +29,9 @@ struct run_day {
   std::int64_t scheduled_keys = 0;
   std::int64_t unkeyed = 0; ///< instances since protocol 5 that count for no key of the day
   bool has_expired_keys = false;
-  /// Its instances, and maybe others. Empty if an older release has written the row.
+  /// Its instances, and maybe others. Empty stands for all up to `last_instance`: a search goes
+  /// back from there until it has found `total()`. So only gaps are stored, such as those of a
+  /// backfill.
   interval_set instances{};
 
   interval_set possible_instances() const;
@@ -39,7 +41,8 @@ struct run_day {
   /// Its records have expired, or its runs are from before protocol 5 and have none.
   bool lacks_records() const { return has_expired_keys || (keys == 0 && total() > unkeyed); }
 
-  void list(std::int64_t instance);
+  /// Before `add`.
+  void list(std::int64_t instance, std::int64_t highest_before);
   void add(std::int64_t instance, time_state state);
   void remove(std::int64_t instance, time_state state);
 

@@ -52,11 +52,19 @@ struct day_change {
 
 void apply_day_changes(run_day& counts, const std::vector<day_change>& of_runs,
                        const run_day& of_keys) {
-  for (const auto& one : of_runs)
+  auto highest = counts.last_instance;
+  for (const auto& one : of_runs) {
+    if (one.instance > highest || !counts.instances.empty())
+      counts.list(one.instance, highest);
+    highest = std::max(highest, one.instance);
     if (one.added)
       counts.add(one.instance, one.state);
     else
       counts.remove(one.instance, one.state);
+  }
+  // A restart has moved the last instance to another day.
+  if (counts.last_instance < highest && counts.instances.empty())
+    counts.instances.add(1, highest);
   counts.keys += of_keys.keys;
   counts.failed_keys += of_keys.failed_keys;
   counts.stopped_keys += of_keys.stopped_keys;

@@ -339,7 +339,7 @@ TUTTI_MADE(alerting, {
 })
 TUTTI_MADE(time_trigger, {
   if (x.type == time_trigger_type::interval)
-    x.run_in_gap.reset();
+    x.run_in_gap = x.wall_clock = std::nullopt;
   if (x.type == time_trigger_type::predefined)
     x.every_minute.reset();
   if (x.type != time_trigger_type::cron)

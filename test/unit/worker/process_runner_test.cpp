@@ -285,7 +285,8 @@ TEST_CASE_FIXTURE(runner_fixture, "a job sees only the environment it was given"
     names += line.substr(0, line.find('=')) + " ";
   CHECK(names
         == "A HOME LANG MAESTRO_OUTPUT_END MAESTRO_OUTPUT_START PATH PYTHONUNBUFFERED "
-           "TUTTI_ATTACHMENTS TUTTI_EXTERNAL_ID_FILE TUTTI_OUTPUT TUTTI_PARAMS TUTTI_STEP_UUID "
+           "TUTTI_ATTACHMENTS TUTTI_EXTERNAL_ID_FILE TUTTI_MASK_FILE "
+           "TUTTI_OUTPUT TUTTI_PARAMS TUTTI_STEP_UUID "
            "TUTTI_WORK_DIR TZ ");
 }
 

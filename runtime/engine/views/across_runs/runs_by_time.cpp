@@ -64,17 +64,21 @@ private:
   status add_day(std::int64_t day, const run_day& counts) {
     const auto& id = query_.workflow_id;
     const auto instances = counts.possible_instances();
-    for (const auto& [first, last] : instances.intervals()) {
-      std::int64_t previous = 0;
-      auto scanned = scan_rows_back<run_summary>(
-        reader_, rows::summary(id, first, 0), rows::summary(id, last + 1, 0),
-        [&](std::string_view key, const run_summary& summary) {
-          const auto run = rows::parse_run_key(key);
-          if (run && std::exchange(previous, run->instance_id) != run->instance_id
-              && summary.day == day)
-            add_run(*run, summary);
-          return --rows_left_ > 0;
-        });
+    const auto& all = instances.intervals();
+    auto missing = counts.total();
+    std::int64_t previous = 0;
+    const auto visit = [&](std::string_view key, const run_summary& summary) {
+      const auto run = rows::parse_run_key(key);
+      if (run && std::exchange(previous, run->instance_id) != run->instance_id
+          && summary.day == day) {
+        --missing;
+        add_run(*run, summary);
+      }
+      return --rows_left_ > 0 && missing > 0;
+    };
+    for (auto range = all.rbegin(); range != all.rend() && missing > 0; ++range) {
+      auto scanned = scan_rows_back<run_summary>(reader_, rows::summary(id, range->first, 0),
+                                                 rows::summary(id, range->second + 1, 0), visit);
       if (!scanned)
         return scanned;
     }
