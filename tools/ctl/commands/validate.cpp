@@ -1,5 +1,6 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
+#include "runtime/model/projects/project.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/command.hpp"
@@ -96,6 +97,22 @@ void hint_at_same_id(check_result& x, std::map<std::string, std::string>& first_
                         .front());
 }
 
+std::vector<diagnostic> project_file_hints(const local_project& project,
+                                           const definition_file& file, bool remote) {
+  const auto id = text_of(workflow_of(file), "id");
+  if (id.empty())
+    return {};
+  auto hints = hints_of(file);
+  // Only the server knows which workflows were moved into the project.
+  if (!remote && model::project_of_name(id) != project.name)
+    hints.push_back(diagnostics_of({"the workflow id \"" + id + "\" does not start with \""
+                                    + project.name
+                                    + ".\"; a push fails unless the workflow was moved into the "
+                                      "project, which --remote checks"})
+                      .front());
+  return hints;
+}
+
 result<std::vector<check_result>> check_project_files(const invocation& call, bool remote,
                                                       const std::string& directory) {
   const auto project = load_project(call, directory);
@@ -107,11 +124,9 @@ result<std::vector<check_result>> check_project_files(const invocation& call, bo
     by_file[name].mistakes = mistakes;
   // After an error, the other files may not have been checked.
   if (errors->empty())
-    for (const auto& file : project->files) {
-      auto& hints = by_file[file.name].hints;
-      if (const auto kind = dsl::document_kind_in(file.text); kind && *kind == "workflow")
-        std::ranges::move(hints_of(file), std::back_inserter(hints));
-    }
+    for (const auto& file : project->files)
+      std::ranges::move(project_file_hints(*project, file, remote),
+                        std::back_inserter(by_file[file.name].hints));
   std::vector<check_result> all;
   all.reserve(by_file.size());
   for (const auto& [name, found] : by_file)
