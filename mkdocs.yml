@@ -54,6 +54,7 @@ nav:
           - guide/jupyter.md
           - guide/workflows.md
           - guide/trials.md
+          - guide/repository.md
           - guide/deployments.md
           - guide/environments.md
           - guide/schedules.md
