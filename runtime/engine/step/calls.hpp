@@ -12,7 +12,7 @@
 /// UUID (decision 77). Stored: append members only.
 namespace tutti::engine {
 
-inline constexpr std::int64_t calls_max = 1'000'000;
+inline constexpr std::int64_t attempt_calls_max = 1'000'000;
 /// An attempt keeps the logs of its first call, and of this many latest calls.
 inline constexpr std::int64_t kept_call_logs = 20;
 

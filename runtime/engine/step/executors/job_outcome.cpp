@@ -14,8 +14,9 @@ status check_reported_outcome(const step_state& state, const reported_outcome& r
                               const params::masked_outputs& masked) {
   if (reported.kind != outcome_kind::rescheduled)
     return unit{};
-  if (state.call && state.call->number >= calls_max)
-    return bad_request("the step has reached the limit of " + std::to_string(calls_max) + " calls");
+  if (state.call && state.call->number >= attempt_calls_max)
+    return bad_request("the step has reached the limit of " + std::to_string(attempt_calls_max)
+                       + " calls");
   for (const auto& place : masked)
     if ((place.key == outcome_key || place.key.empty())
         && reported.state_json.find(mask_text) != std::string::npos)
