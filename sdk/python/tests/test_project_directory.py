@@ -12,7 +12,8 @@ from test_project import export, write
 
 
 def flow(name, body="return 1", head="", call="work()"):
-    return f"import tutti\n{head}\n@tutti.step\ndef work() -> int:\n    {body}\n\n@tutti.workflow(id='p.{name}')\ndef main() -> int:\n    return {call}\n"
+    return (f"import tutti\n{head}\n@tutti.step\ndef work() -> int:\n    {body}\n\n"
+            f"@tutti.workflow(id='p.{name}')\ndef main() -> int:\n    return {call}\n")
 
 
 def export_all(root, code=0):
@@ -33,8 +34,8 @@ def root(tmp_path):
 
 
 def test_each_file_defines_what_it_does_alone_also_in_another_checkout(root):
-    write(root, {"shared.py": "SEEN = []", **{f"{name}/flow.py": flow(name, head="import shared\nshared.SEEN.append(1)", call="work() + len(shared.SEEN)")
-                                             for name in "ab"}})
+    write(root, {"shared.py": "SEEN = []"})
+    write(root, {f"{name}/flow.py": flow(name, head="import shared\nshared.SEEN.append(1)", call="work() + len(shared.SEEN)") for name in "ab"})
     together, moved = export_all(root), export_all(shutil.copytree(root, root.with_name("moved")))
     for name in "ab":
         definitions = together[f"p.{name}"]["definition"], export(root, f"{name}/flow.py")["workflows"][0]["definition"]
@@ -43,8 +44,8 @@ def test_each_file_defines_what_it_does_alone_also_in_another_checkout(root):
 
 
 def test_a_bundle_has_only_the_definitions_that_its_file_could_use(root):
-    write(root, {"alone.py": flow("alone"), "late.py": flow("late", "import helper"), "helper.py": "from alone import work", "w.yaml": "", "q.sql": "",
-                 "reads.py": flow("reads", "open('./w.yaml')"), "computed.py": flow("computed", "__import__(input())"),
+    write(root, {"alone.py": flow("alone"), "late.py": flow("late", "import helper"), "helper.py": "from alone import work", "w.yaml": "",
+                 "q.sql": "", "reads.py": flow("reads", "open('./w.yaml')"), "computed.py": flow("computed", "__import__(input())"),
                  "a_parent.py": flow("parent", head="from late import main as child", call="child() + work()")})
     exported = export_all(root)
     names = {key: {name for name in zipfile.ZipFile(entry["blobs"][0]["path"]).namelist() if not name.startswith(".tutti")} ^ {"helper.py", "q.sql"}
