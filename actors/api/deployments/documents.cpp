@@ -280,6 +280,8 @@ private:
     if (*source)
       (*source)->name = last_component(document.path);
     document.name = body->workflow.id;
+    if (document.name.empty())
+      return bad_request("workflow.id is required");
     const auto bundles = engine::bundles_of(body->workflow);
     document.bundles.assign(bundles.begin(), bundles.end());
     object.warnings = dsl::to_strings(hints);
@@ -290,6 +292,11 @@ private:
       return bad_request(fmt::format("the ID [{}] is reserved for trials", document.name));
     warn_about_owner(properties.owner.value_or(model::user{}).name, object);
     properties.owner = model::user{owner_, {}, false};
+    // Appointing them takes an administrator, which would block each new environment.
+    if (is_environment() && properties.access_control) {
+      properties.access_control->edit.clear();
+      properties.access_control->admin.clear();
+    }
     const auto git = git_of(document);
     if (draft_.manifest.git)
       body->git_info = git;
