@@ -5,6 +5,7 @@
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
+#include "runtime/model/projects/project.hpp"
 #include "runtime/params/evaluate.hpp"
 
 #include <algorithm>
@@ -65,7 +66,9 @@ json::object definition_json(const workflow_state& state, const model::workflow_
   }
   out["is_latest"] = latest;
   out["is_default"] = active || (state.active_version == 0 && latest);
-  if (const auto& mark = state.deployed)
+  // A workflow that has left its project can be edited again.
+  const auto& owner = state.snapshot.properties.owner;
+  if (const auto& mark = state.deployed; mark && owner && model::project_of_owner(owner->name))
     out["deployment"] = json::object{{"project", mark->project}, {"number", mark->number},
                                      {"workflow_version_id", mark->version}, {"path", mark->path},
                                      {"source_url", mark->source_url}, {"retired", mark->is_retired}};
