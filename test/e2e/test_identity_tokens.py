@@ -54,8 +54,8 @@ def token_of(node, name="report", **job):
     ("load", [], "load", "user:ana", None)])
 def test_the_subject_names_the_project_the_environment_and_the_workflow(node, name, flags, stored, subject, project):
     node.ok("PUT", "/environments/sales@dev", {})
-    document = {"tutti": 1, "workflow": {"id": name, "jobs": [{"job": {"id": "only", "type": "shell"} | JOB}]}}
-    node.tutti("run", node.file(json.dumps(document)), *flags)
+    workflow = {"id": name, "jobs": [{"job": {"id": "only", "type": "shell"} | JOB}]}
+    node.tutti("run", node.file("tutti: 1\nworkflow: " + json.dumps(workflow)), *flags)
     claims = verified(node, node.tutti("logs", stored, 1, "only", "-o", "text").stdout.strip())
     assert (claims["sub"], claims.get("project"), claims["trial"]) == (f"{subject}:workflow:{name}", project, "--trial" in flags)
 
@@ -82,15 +82,15 @@ def test_a_token_is_masked_and_is_no_login(node):
 
 
 def test_a_key_is_published_before_it_signs_and_stays_after_a_rotation(start_node):
-    node = start_node(*OPTIONS)
+    node = start_node(*OPTIONS, "--identity-key-rotation", "1s")
     first = token_of(node)
-    published = keys_of(node).keys()
+    published = keys_of(node)
+    second = eventually(lambda: key_id(token := token_of(node)) != key_id(first) and token)
+    assert key_id(second) in published
     node.stop(signal.SIGKILL)
-    node = start_node(*OPTIONS, "--identity-key-rotation", "1s", folder=node.folder)
-    eventually(lambda: key_id(token_of(node)) != key_id(first))
-    assert len(published) == 2
-    assert published < keys_of(node).keys()
-    assert verified(node, first)["sub"] == verified(node, token_of(node))["sub"]
+    node = start_node(*OPTIONS, folder=node.folder)
+    assert key_id(token_of(node)) == key_id(second)
+    assert verified(node, first)["sub"] == verified(node, second)["sub"]
 
 
 def test_an_expired_or_deleted_key_is_withdrawn(start_node):

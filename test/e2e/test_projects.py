@@ -34,7 +34,7 @@ def editor(node, team):
 
 def push(user, name, code=0, **job):
     job = {"id": "only", "type": "shell", "script": "true", "retry": {"errors": 0, "platform": 0}} | job
-    file = user.node.file(json.dumps({"tutti": 1, "workflow": {"id": name, "jobs": [{"job": job}]}}))
+    file = user.node.file("tutti: 1\nworkflow: " + json.dumps({"id": name, "jobs": [{"job": job}]}))
     return user.node.tutti("push", file, token=user.token, code=code)
 
 
