@@ -186,13 +186,14 @@ result<definition_file> read_definition(const std::string& name) {
   if (name.ends_with(dsl::project_file_name) && dsl::has_root_key(file->text, "project"))
     return bad_request("'" + name + "' is a project file; name its directory instead");
   bundle_cache bundles;
-  if (!file->kind())
-    complete_definition(*file, bundles);
+  complete_definition(*file, bundles);
   return file;
 }
 
 void complete_definition(definition_file& file, bundle_cache& bundles) {
-  if (file.json)
+  // Parsing would be most of the time that the push of a large project takes.
+  const auto mentions = [&](const char* key) { return file.text.find(key) != std::string::npos; };
+  if (file.json || !(mentions("file") || mentions("bundle")) || file.kind())
     return;
   auto whole = dsl::inline_script_files(file.text, [&](const std::string& script) {
     return read_script(std::filesystem::path{file.name}.parent_path() / script);

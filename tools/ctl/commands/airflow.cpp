@@ -14,8 +14,7 @@ exit_code forward_to_airflow_package(const invocation& call) {
     for (const auto& value : call.given.all(known.name))
       arguments.emplace_back("--")
         .append(known.name)
-        .append(known.value.empty() ? "" : "=")
-        .append(value);
+        .append(known.value.empty() ? "" : "=" + value);
   if (call.json)
     arguments.emplace_back("--json");
   if (!call.given.words.empty())

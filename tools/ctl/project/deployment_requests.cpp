@@ -47,13 +47,13 @@ result<deployment_target> deployment_target_of(const std::string& project,
 }
 
 std::string deployment_options(const arguments& given) {
-  std::string query;
-  for (const auto& [option, name] :
-       {std::pair{"dry-run", "dry_run"}, {"prune", "prune"}, {"triggers", "triggers"}})
-    if (given.has(option))
-      query.append("&").append(name).append("=true");
-  for (const auto& [option, name] :
-       {std::pair{"ttl", "ttl"}, {"expected-deployment", "expected_number"}, {"commit", "commit"}})
+  std::string query = given.has("dry-run") ? "&dry_run=true" : "";
+  // A switch has the value true, unless it is written like `--prune=false`.
+  for (const auto& [option, name] : {std::pair{"prune", "prune"},
+                                     {"triggers", "triggers"},
+                                     {"ttl", "ttl"},
+                                     {"expected-deployment", "expected_number"},
+                                     {"commit", "commit"}})
     if (given.has(option))
       query.append("&").append(name).append("=").append(client::percent_encode(given.text(option)));
   return query;

@@ -17,11 +17,16 @@ namespace fs = std::filesystem;
 
 constexpr std::size_t scanned_max_bytes = std::size_t{16} << 20U;
 
+/// Makes the keywords of a UTF-16 file readable, so that it is rejected instead of ignored.
+std::string narrowed_text(std::string text) {
+  std::erase_if(text, [](char byte) { return byte == '\0' || byte == '\xFE' || byte == '\xFF'; });
+  return text;
+}
+
 /// For a file that cannot be parsed. In JSON, only the first key counts, and `workflow`.
-bool mentions_definition_key(const definition_file& file) {
+bool mentions_definition_key(std::string_view text) {
   constexpr std::array keys{"tutti",      "workflow", "Workflow", "definition",
                             "connection", "source",   "signal"};
-  const std::string_view text = file.text;
   const auto start = text.substr(std::min(text.find_first_not_of("{\" \t\r\n"), text.size()));
   return text.find("\"workflow\":") != std::string_view::npos
          || std::ranges::any_of(keys, [&](const char* key) {
@@ -32,9 +37,12 @@ bool mentions_definition_key(const definition_file& file) {
 
 /// A damaged definition counts, because `--prune` would retire one that is ignored.
 bool is_meant_as_definition(const definition_file& file) {
+  // Saves parsing most files.
+  if (file.text.find("\nworkflow:") != std::string::npos)
+    return true;
   const auto kind = dsl::document_kind_in(file.text);
   if (!kind)
-    return mentions_definition_key(file);
+    return mentions_definition_key(narrowed_text(file.text));
   if (!kind->empty())
     return *kind != "project";
   dsl::report ignored;
@@ -122,7 +130,7 @@ private:
     if (!file)
       return file.error();
     if (path.ends_with(".py"))
-      list_for_python(path, python_kind_of(file->text), is_airflow).push_back(path);
+      list_for_python(path, python_kind_of(narrowed_text(file->text)), is_airflow).push_back(path);
     else if (is_meant_as_definition(*file))
       found_.documents.push_back(*std::move(file));
     else if (path != dsl::project_file_name)

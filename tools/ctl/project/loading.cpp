@@ -1,5 +1,6 @@
 #include "tools/ctl/project/loading.hpp"
 
+#include "actors/http/utf8.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/project/directory_scan.hpp"
 #include "tools/ctl/python_export.hpp"
@@ -79,9 +80,11 @@ result<local_project> load_project(const invocation& call, const std::filesystem
   bundle_cache bundles;
   for (auto& file : project.files) {
     definitions.push_back(std::filesystem::path{file.name}.lexically_relative(directory));
-    if (!file.kind())
-      complete_definition(file, bundles);
-    if (file.incomplete)
+    complete_definition(file, bundles);
+    if (!http::is_utf8(file.text) || !http::is_utf8(definitions.back()))
+      project.errors[file.name]
+        = diagnostics_of({"the file or its name is not UTF-8; save it as UTF-8"});
+    else if (file.incomplete)
       project.errors[file.name] = mistakes_of(file, *file.incomplete);
   }
   auto added = add_exported(call, airflow_package,
