@@ -17,7 +17,7 @@ def push(node, *parts, code=0, **fields):
 
 def backfill_times(node, trigger, first, last):
     push(node, "timed", time_triggers=[{"type": "CRON", **trigger}])
-    return [slot["run_ts"] // 1000 for slot in node.get(f"/workflows/timed/backfill?from={first}&to={last}")["elements"]]
+    return [slot["run_ts"] // 1000 for slot in node.get(f"/workflows/timed/backfill?from={first}&to={last}")["runs"]]
 
 
 @pytest.mark.parametrize(("count", "size", "option"), [(1000, 2000, ""), (1001, 1, "steps-max"), (200, 3000, "definition-max-bytes")])
@@ -25,6 +25,12 @@ def test_a_workflow_beyond_the_limits_names_the_option(node, count, size, option
     steps = [{"step": {"id": f"s{n}", "type": "NoOp", "params": texts(data="x" * size)}} for n in range(count)]
     hook = {"step": {"id": "alert", "type": "NoOp", "runs_on": "FAILURE"}}
     assert option in push(node, "large", *steps, hook, code=4 if option else 0)
+
+
+@pytest.mark.parametrize(("weight", "code"), [(2, 0), (0, 4)])
+def test_the_strict_format_has_weights_and_total_retries(node, weight, code):
+    job = {"id": "a", "type": "shell", "script": "true", "retry": {"total": 1}, "tags": [{"name": "gpu", "permit_weight": weight}]}
+    node.run("tutti: 1\nworkflow: " + json.dumps({"id": "weighted", "jobs": [{"job": job}]}), code=code)
 
 
 def test_relaxed_step_ids_work_in_expressions_and_commands(node):

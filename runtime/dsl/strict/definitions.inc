@@ -21,7 +21,7 @@ tags:
   items:
     anyOf:
       - *text
-      - properties: {name: *text, namespace: *text, permit: *integer, attributes: {type: object}}
+      - properties: {name: *text, namespace: *text, permit: *integer, permit_weight: *integer, attributes: {type: object}}
 params: {type: object, description: Values by name}
 declaredParams:
   type: object
