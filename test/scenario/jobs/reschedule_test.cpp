@@ -163,8 +163,10 @@ TEST_CASE("external work stays open between calls, and a stop cancels it") {
   call_world w;
   w.start_job();
   auto end = w.ending(again());
+  end.files.warnings = {"no output file"};
   end.external_id = "app-1";
   w.tell(end);
+  CHECK_FALSE(w.step_tells("a", "no output file"));
   w.pass(30);
   CHECK(w.variable("TUTTI_EXTERNAL_ID") == "app-1");
   w.done("a", {}, again());

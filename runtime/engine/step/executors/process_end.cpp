@@ -95,7 +95,9 @@ void process_executor::on_job_ended(const job_update& x) {
   attempt_.set_external(false);
   attempt_.cancel_wake();
   record_process(x);
-  record_files(x.files);
+  // The files of a step are those of its last call.
+  if (x.exit_code != 0 || requested_outcome(attempt_, x.outputs_json) != outcome_kind::rescheduled)
+    record_files(x.files);
   process_.logs = x.logs;
   process_.storage_obstacle.clear();
   if (const auto& ending = mem_.state.ending;
@@ -137,8 +139,6 @@ void process_executor::reschedule(const job_update& update, const reported_outco
   process_.pod.reset();
   process_.usage.reset();
   process_.awaits_environment = false;
-  std::erase_if(process_.files,
-                [](const auto& file) { return file.kind == model::file_kind::output; });
   if (external_id_)
     external_id_->seq = 0;
   attempt_.reschedule(request, update.start_time != 0 ? update.time - update.start_time : 0,
