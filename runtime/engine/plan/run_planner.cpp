@@ -218,6 +218,11 @@ status run_planner::describe_attempt(planned_step& step, const run_in_plan& run,
   const auto previous = load_step_params(earlier, *around.rows);
   if (!previous)
     return previous.error();
+  // The next call has the params of its attempt.
+  if (is_retry && attempt->state.is_rescheduled()) {
+    step.params = list_params(*previous, *previous);
+    return unit{};
+  }
   step_state next;
   next.attempt = attempt->state.attempt + 1;
   next.step_uuid = around.make_uuid();

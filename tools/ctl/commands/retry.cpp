@@ -23,7 +23,8 @@ command retry_command() {
     .flags = with_plan_flags({}),
     .help
     = "  INSTANCE can be 'latest'. The step must be waiting for a retry, and this uses up that\n"
-      "  retry. For a step that has no retries left, use 'tutti restart'.\n",
+      "  retry. For a step that has no retries left, use 'tutti restart'.\n"
+      "  A step that has rescheduled itself gets its next call now, and uses no retry.\n",
     .examples = "  tutti retry backfill 3 load\n",
     .run = handle_retry,
   };

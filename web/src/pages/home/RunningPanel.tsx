@@ -13,6 +13,7 @@ const WAITS: Record<string, string> = {
   signal: 'waiting for signal',
   permit: 'waiting for permit',
   retry: 'waiting for retry',
+  rescheduled: 'rescheduled',
   breakpoint: 'at a breakpoint',
   approval: 'waiting for approval',
   process: 'waiting for a slot',
