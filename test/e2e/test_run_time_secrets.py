@@ -53,3 +53,13 @@ def test_a_step_fails_rather_than_store_or_change_a_masked_value(node, script, m
     push_job(node, "failing", script=script)
     assert message in Run(node, "failing").failure()
     eventually(lambda: files_with(node, "session-12333321") == [])
+
+
+def test_an_environment_has_its_own_secrets_under_a_prefix(node):
+    node.ok("POST", "/projects", {"name": "sales"})
+    node.tutti("env", "set", "sales@pr-1")
+    set_secret(node, "vars/live", "of production")
+    push_job(node, "sales.reader", secrets={"ALL": {"secret": "vars/*", "as": "file", "mask": False}}, script='cat "$ALL"')
+    node.tutti("--env", "pr-1", "secret", "set", "vars/test", "--file", node.file("of the branch", "secret"))
+    node.tutti("--env", "pr-1", "run", node.folder / "workflow.yaml")
+    assert node.tutti("--env", "pr-1", "logs", "sales.reader", 1, "only", "-o", "text").stdout.strip() == '{"test":"of the branch"}'
