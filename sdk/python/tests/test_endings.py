@@ -30,3 +30,11 @@ def test_a_step_skips_itself_or_a_downstream_step(node, mode, status, log):
 def test_a_time_or_state_that_would_change_is_rejected(arguments):
     with pytest.raises(tutti.errors.EncodingError):
         tutti.Reschedule(**arguments)
+
+
+def test_the_result_of_a_skipped_step_is_never_left_out_silently(node):
+    assert node.start(sensors.filling, [1, 0, 2]).result(PATIENCE) == [1, None, 2]
+    with pytest.raises(tutti.TuttiError, match="has no result"):
+        node.start(sensors.skipped_result).result(PATIENCE)
+    with pytest.raises(tutti.RunFailed, match="was skipped in an iteration"):
+        node.start(sensors.collecting, [1, 0, 2]).result(PATIENCE)

@@ -115,6 +115,8 @@ private:
     const auto step_status = attempt->attempt == 0 ? model::step_status::not_created
                                                    : attempt->state.status;
     json::object out{{"status", model::to_string(step_status)}, {"outputs", json::object{}}};
+    if (attempt->skip && step_status == model::step_status::unsatisfied)
+      out["skipped"] = true;
     if (attempt->repeat)
       out["loop_values"] = plain_values_json(attempt->repeat->values);
     if (!attempt->has_params)

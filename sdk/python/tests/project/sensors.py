@@ -55,3 +55,25 @@ def skipping(mode: str) -> None:
     calls = choose(mode)
     sensor.named("left")(calls)
     sensor.named("right")(calls)
+
+
+@tutti.step
+def unless_zero(n: int) -> int:
+    if n == 0:
+        raise tutti.Skip
+    return n
+
+
+@tutti.workflow
+def skipped_result() -> int:
+    return unless_zero(0)
+
+
+@tutti.workflow
+def collecting(numbers: list[int]) -> list[int]:
+    return [unless_zero(n) for n in numbers]
+
+
+@tutti.workflow
+def filling(numbers: list[int]) -> list[int | None]:
+    return [unless_zero(n) for n in tutti.each(numbers, fill_failed=True)]

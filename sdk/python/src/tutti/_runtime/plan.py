@@ -39,6 +39,10 @@ class _NoOutput(Exception):
     """The step failed or was skipped in this iteration."""
 
 
+class _SkippedOutput(EncodingError):
+    """Leaving the item out would shift the later ones against the list that the loop runs over."""
+
+
 class _FailedPair(NamedTuple):
     """An entry whose second part needs a step that failed. It is None in a list, and in a dict the key gets None."""
 
@@ -174,6 +178,9 @@ class Evaluator:
 
     def _output(self, loop: str, step_id: str, name: str) -> Any:
         step = self._iterations[loop]["steps"].get(step_id, {})
+        if step.get("skipped"):
+            raise _SkippedOutput(f"step {step_id} was skipped in an iteration, so it has no result there. Return None instead of skipping it, "
+                                 "or loop with tutti.each(..., fill_failed=True)")
         if step.get("status") != "SUCCEEDED":
             raise _NoOutput
         if name in step.get("masked", ()):
@@ -221,8 +228,8 @@ class Evaluator:
             if plan[0] == "select":
                 return self._filled(plan[2] if self.evaluate(plan[1]) else plan[3])
             return [self._lazy(plan[1])] if plan[0] == "entry" else self._items(plan) if is_input(plan) else self._entries(plan)
-        except _NoOutput:
+        except (_NoOutput, _SkippedOutput):
             if plan[0] == "entry" and plan[1][:2] == ["collection", "tuple"] and len(plan[1][2]) == 2:
-                with contextlib.suppress(_NoOutput):
+                with contextlib.suppress(_NoOutput, _SkippedOutput):
                     return [_FailedPair(_decoded(key)) for key in self._entries(plan[1][2][0])[:1]] or [None]
             return [None]

@@ -89,6 +89,8 @@ class RunOperations:
             if self.only_step is not None and schema is not None:
                 raise TuttiError(f"{self} ran only the step {self.only_step}, so the workflow has no result; use outputs()") from None
             return {}, NONE
+        if schema is not None and step["runtime_state"]["status"] == "UNSATISFIED":
+            raise TuttiError(f"{self} has no result, because a step that it depends on was skipped")
         params = {name: param.get("evaluated_result") for name, param in step.get("params", {}).items()}
         return params, schema or _plain_schema(params)
 
