@@ -14,7 +14,7 @@ import clang_tidy
 
 EXEMPT = pathlib.Path("tools/dev/lint_exempt.txt")
 TOOLS = pathlib.Path("build/lint/bin")
-EXTENSIONS = ("sdk/metaflow/src/", "sdk/jupyter/src/")
+EXTENSIONS = ("sdk/airflow/src/", "sdk/metaflow/src/", "sdk/jupyter/src/")
 SDK_USERS = ("sdk/python/src/", "examples/python/")
 
 

@@ -21,6 +21,7 @@ COPIES = (
     ("examples/java/pom.xml", MAVEN, (_MAVEN_ARTIFACT,)),
     ("packaging/container/Dockerfile", SEMVER, (r'org\.opencontainers\.image\.version="(.*?)"',)),
     ("packaging/helm/tutti/Chart.yaml", SEMVER, (r"^version: (\S+)", r"^appVersion: (\S+)")),
+    ("sdk/airflow/pyproject.toml", PYTHON, _PYTHON_PROJECT),
     ("sdk/java/pom.xml", MAVEN, (_MAVEN_ARTIFACT,)),
     ("sdk/jupyter/pyproject.toml", PYTHON, _PYTHON_PROJECT),
     ("sdk/metaflow/pyproject.toml", PYTHON, _PYTHON_PROJECT),

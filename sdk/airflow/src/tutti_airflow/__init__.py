@@ -1,0 +1,1 @@
+"""Runs Airflow DAGs on Tutti. Only `tutti_airflow.internals` imports Airflow."""

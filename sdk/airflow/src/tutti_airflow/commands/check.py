@@ -1,0 +1,39 @@
+"""`tutti airflow check`: which DAGs of a folder run on Tutti, and why the others do not."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import textwrap
+from pathlib import Path
+from typing import Any, TextIO
+
+from tutti_airflow.errors import Rejected
+from tutti_airflow.model import Findings
+from tutti_airflow.push.compiler import Compilation
+
+
+def _messages(findings: Findings) -> dict[str, Any]:
+    return {"errors": list(dict.fromkeys(findings.errors)), "warnings": list(dict.fromkeys(findings.warnings))}
+
+
+def _lines(entry: dict[str, Any]) -> str:
+    return "".join(f"{level}: {message}\n" for level in ("error", "warning") for message in entry[f"{level}s"])
+
+
+def run(args: argparse.Namespace, output: TextIO) -> int:
+    compilation = Compilation(Path(os.path.abspath(args.path)), f"{args.project}." if args.project else "")
+    if not compilation.parsed:
+        raise Rejected(f"{args.path} has no DAGs")
+    dags = [{"dag_id": one.dag_id, "file": os.path.relpath(one.file), "tasks": len(one.dag.tasks) if one.dag else 0,
+             "runs": not one.findings.errors and not compilation.findings.errors, **_messages(one.findings)} for one in compilation.parsed]
+    report = {"dags": dags, **_messages(compilation.findings)}
+    if args.json:
+        print(json.dumps(report, indent=2), file=output)
+    else:
+        for entry in dags:
+            print(f"{'OK' if entry['runs'] else 'REJECTED':8}  {entry['dag_id'] or '-'}  ({entry['file']})", file=output)
+            output.write(textwrap.indent(_lines(entry), " " * 10))
+        print(f"{_lines(report)}{sum(bool(entry['runs']) for entry in dags)} of {len(dags)} can be pushed", file=output)
+    return 4 if compilation.has_errors() else 0

@@ -1,0 +1,66 @@
+"""`tutti airflow load`: stores exported Variables and connections as secrets, and pools as tag limits."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import re
+import sys
+from typing import Any, TextIO
+
+from tutti_airflow import exports, names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.server import Server
+
+_NAME_CHARS_MAX = 200
+_VALUE_BYTES_MAX = 32 << 10
+_KIND_BYTES_MAX = 512 << 10
+
+
+def _secrets(prefix: str, values: dict[str, str]) -> dict[str, str]:
+    secrets = {prefix + names.secret_part(key): value for key, value in values.items()}
+    for name, value in secrets.items():
+        if len(name) > _NAME_CHARS_MAX or len(value.encode()) > _VALUE_BYTES_MAX:
+            raise Rejected(f"cannot store {name[:_NAME_CHARS_MAX]}: a secret has a name of at most {_NAME_CHARS_MAX} characters, "
+                           f"and a value of at most {_VALUE_BYTES_MAX >> 10} KiB")
+    if len(json.dumps(values)) > _KIND_BYTES_MAX:
+        raise Rejected(f"a task can receive at most {_KIND_BYTES_MAX >> 10} KiB of secrets under {prefix}. Use a secrets backend for the rest")
+    return secrets
+
+
+def _limits(pools: dict[str, dict[str, Any]]) -> dict[str, int | None]:
+    if pools.pop("default_pool", None):
+        print("warning: default_pool is not loaded. The server option process-slots limits all tasks", file=sys.stderr)
+    for name, pool in pools.items():
+        if not re.fullmatch(r"(?!maestro_)[\w .:/-]{1,256}", name, re.ASCII):
+            raise Rejected(f'the pool "{name}" cannot be a tag: use ASCII letters, digits, spaces and _ . : / -')
+        for field in sorted(field for field, value in pool.items() if value and field not in ("slots", "description")):
+            print(f'warning: {field} of the pool "{name}" has no effect', file=sys.stderr)
+    return {name: None if pool["slots"] < 0 else pool["slots"] for name, pool in pools.items()}
+
+
+def run(args: argparse.Namespace, output: TextIO) -> int:
+    """Checks all files before the first write."""
+    if not (args.variables or args.connections or args.pools):
+        raise Rejected("nothing to load; pass --variables, --connections or --pools")
+    prefix = f"{args.project}." if args.project else ""
+    variables = exports.read_variables(args.variables) if args.variables else {}
+    secrets = _secrets(prefix + names.VARIABLES, {key: names.VALUE_MARK + value for key, value in variables.items()})
+    secrets |= _secrets(prefix + names.CONNECTIONS, exports.read_connections(args.connections) if args.connections else {})
+    limits = _limits(exports.read_pools(args.pools) if args.pools else {})
+    if not args.dry_run:
+        server = Server()
+        for name, value in secrets.items():
+            server.call("PUT", "secrets", name=name, body={"value": value})
+        for tag, limit in limits.items():
+            if limit is None:
+                server.call("DELETE", "tag-permits", tag=tag)
+            else:
+                server.call("POST", "tag-permits", body={"tag": tag, "max_allowed": limit})
+    if args.json:
+        print(json.dumps({"dry_run": args.dry_run, "secrets": list(secrets), "limits": limits}, indent=2), file=output)
+        return 0
+    verb = "Would set" if args.dry_run else "Set"
+    output.writelines(f"{verb} the secret {name}\n" for name in secrets)
+    output.writelines(f"{verb} the limit of the tag {tag} to {'none' if limit is None else limit}\n" for tag, limit in limits.items())
+    return 0

@@ -1,0 +1,167 @@
+"""Parses a DAG folder for a push, and describes its DAGs as plain data."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from airflow import settings
+from airflow.dag_processing.importers import get_importer_registry
+from airflow.sdk import Asset, plugins_manager
+from airflow.sdk.configuration import conf
+from airflow.sdk.execution_time import task_runner
+from airflow.sdk.listener import get_listener_manager
+from airflow.serialization.encoders import encode_asset_like
+from airflow.serialization.serialized_objects import DagSerialization
+
+from tutti_airflow import names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.internals import fields, parsing
+from tutti_airflow.internals.timetables import describe_schedule, to_ms
+from tutti_airflow.model import Dag, Expansion, Findings, Parsed, Task
+
+# Gets `names.VARIABLES` or `names.CONNECTIONS`, a key, and the findings of the file that reads it.
+Lookup = Callable[[str, str, Findings], str | None]
+
+_UI_PARTS = ("flask_blueprints", "fastapi_apps", "fastapi_root_middlewares", "external_views", "react_apps", "appbuilder_views",
+             "appbuilder_menu_items", "admin_views", "menu_links")
+
+
+class _ParseSupervisor:
+    """Answers the requests of a file's top level."""
+
+    def __init__(self, lookup: Lookup, findings: Findings) -> None:
+        self._lookup, self._findings = lookup, findings
+
+    def send(self, msg: Any) -> Any:
+        if msg.type == "GetVariable":
+            return parsing.variable_response(msg.key, self._lookup(names.VARIABLES, msg.key, self._findings))
+        if msg.type == "GetConnection":
+            return parsing.connection_response(msg.conn_id, self._lookup(names.CONNECTIONS, msg.conn_id, self._findings))
+        if msg.type != "MaskSecret":
+            self._findings.errors.append(f"the request {msg.type} is not supported while a file is parsed. Move it into a task")
+            raise Rejected(self._findings.errors[-1])
+        return None
+
+
+def dag_files(path: str) -> list[str]:
+    """Applies `.airflowignore`."""
+    return sorted(map(str, get_importer_registry().list_dag_files(path, safe_mode=conf.getboolean("core", "dag_discovery_safe_mode"))))
+
+
+def check_plugins(lookup: Lookup, findings: Findings) -> None:
+    task_runner.SUPERVISOR_COMMS = _ParseSupervisor(lookup, findings)
+    plugins, errors = plugins_manager._get_plugins()
+    findings.errors += [f"the plugin {name} cannot be imported: {error}" for name, error in errors.items()]
+    findings.warnings += [f"{part} of the plugin {plugin.name} has no effect, because Airflow's UI does not run"
+                          for plugin in plugins for part in _UI_PARTS if getattr(plugin, part, None)]
+    findings.warnings += [f"the listener {name} is never called; only those for task instances are"
+                          for name, hook in vars(get_listener_manager().hook).items()
+                          if hook.get_hookimpls() and not name.startswith(("on_task_instance", "on_starting", "before_stopping"))]
+    if not getattr(settings.task_instance_mutation_hook, "is_noop", True):
+        findings.errors.append("task_instance_mutation_hook is not supported. Use task_policy")
+
+
+def parse(files: list[str], lookup: Lookup) -> Iterator[Parsed]:
+    bag = parsing.new_bag()
+    for file in files:
+        task_runner.SUPERVISOR_COMMS = _ParseSupervisor(lookup, of_file := Findings())
+        bag.import_errors.clear()
+        dags = sorted(bag.process_file(file, safe_mode=False), key=lambda dag: dag.dag_id)
+        of_file.errors += [f"Airflow cannot import the file: {error.strip()}" for error in bag.import_errors.values()]
+        if not os.path.isfile(file):
+            of_file.errors.append("the file cannot be read")
+        if not dags and (of_file.errors or of_file.warnings):
+            yield Parsed(file, None, of_file)
+        for dag in dags:
+            findings = Findings(list(of_file.errors), list(of_file.warnings))
+            yield Parsed(file, dag.dag_id, findings, _describe_dag(dag, findings))
+
+
+def _describe_dag(dag: Any, findings: Findings) -> Dag | None:
+    try:
+        serialized = DagSerialization.serialize_dag(dag)
+    except Exception as error:
+        findings.errors.append(f"Airflow cannot serialize the DAG: {error}")
+        return None
+    fields.DAG.check(dag, serialized, "", findings)
+    _check_group(serialized["task_group"], findings)
+    for entry in serialized["tasks"]:
+        _check_task(dag.task_dict[entry["__var"]["task_id"]], entry["__var"], findings)
+    schedule = describe_schedule(dag, serialized["timetable"], findings)
+    used = [encode_asset_like(one) for task in dag.tasks for one in (*task.inlets, *task.outlets) if isinstance(one, Asset)]
+    paused = dag.is_paused_upon_creation
+    return Dag(
+        id=dag.dag_id, name=dag.dag_display_name, description=dag.description or "", tags=sorted(dag.tags), graph_digest=parsing.graph_digest(dag),
+        tasks={task.task_id: _describe_task(task) for task in dag.tasks},
+        groups={name: sorted(task.task_id for task in group.iter_tasks()) for name, group in dag.task_group_dict.items()},
+        params={name: dag.params.get_param(name).value for name in dag.params}, schedule=schedule,
+        assets={asset["name"]: asset for asset in _assets([*used, *filter(None, [schedule.asset_condition])], findings)},
+        max_active_runs=dag.max_active_runs, max_active_tasks=dag.max_active_tasks, fail_fast=dag.fail_fast,
+        timeout_seconds=dag.dagrun_timeout.total_seconds() if dag.dagrun_timeout else None,
+        starts_paused=conf.getboolean("core", "dags_are_paused_at_creation") if paused is None else paused,
+        callbacks=[result for result in names.DAG_HOOKS if getattr(dag, f"on_{result.lower()}_callback")])
+
+
+def _assets(encoded: list[dict[str, Any]], findings: Findings) -> Iterator[dict[str, Any]]:
+    for one in encoded:
+        yield from _assets(one.get("objects", []), findings)
+        if one["__type"] == "asset":
+            asset = {name: one[name] for name in ("name", "uri", "group", "extra")}
+            findings.errors += [f'asset "{one["name"]}": {name} is not supported' for name in sorted(one.keys() - {"__type", *asset})]
+            yield asset
+
+
+def _check_group(group: dict[str, Any], findings: Findings) -> None:
+    fields.GROUP.check(None, group, f'task group "{group["_group_id"]}": ', findings)
+    for _, child in group["children"].values():
+        if isinstance(child, dict):
+            _check_group(child, findings)
+
+
+def _check_task(task: Any, serialized: dict[str, Any], findings: Findings) -> None:
+    subject, operator = f'task "{task.task_id}": ', task.operator_class if task.is_mapped else type(task)
+    bases = {base.__name__ for base in operator.__mro__}
+    # An operator can serialize fields for its own use.
+    base = next(base for base in operator.__mro__ if base.__name__ == "BaseOperator")
+    own = {*task.template_fields, *(set(operator.get_serialized_fields()) - set(base.get_serialized_fields()))}
+    fields.TASK.check(task, serialized.keys() - own, subject, findings)
+
+    def setting(name: str) -> Any:
+        return (task.partial_kwargs.get(name) if task.is_mapped else None) or getattr(task, name, None)
+
+    errors = {
+        f"{operator.__name__} is not supported, like all human-in-the-loop operators. Start a Tutti workflow with an approval step":
+            any(".hitl" in base.__module__ for base in operator.__mro__),
+        # The standard sensors defer to the same trigger in `execute`.
+        "start_from_trigger is not supported. Defer in execute()":
+            setting("start_from_trigger") and not operator.__module__.startswith("airflow.providers.standard."),
+        "nested mapped task groups are not supported": len(list(task.iter_mapped_task_groups())) + task.is_mapped > 1,
+    }
+    warnings = {
+        "ExternalTaskMarker has no effect: a restart does not reach other DAGs": "ExternalTaskMarker" in bases,
+        "reset_dag_run cannot clear a run. The task fails if the run exists": "TriggerDagRunOperator" in bases and setting("reset_dag_run"),
+        "weight_rule has no effect. A task's priority is its own priority_weight":
+            not any(rule in str(task.weight_rule).lower() for rule in ("downstream", "absolute")),
+    }
+    findings.errors += [subject + message for message, applies in errors.items() if applies]
+    findings.warnings += [subject + message for message, applies in warnings.items() if applies]
+
+
+def _describe_task(task: Any) -> Task:
+    mapped = parsing.expansion_of(task)
+    teardown = "REQUIRED_TEARDOWN" if task.on_failure_fail_dagrun else "TEARDOWN"
+    return Task(
+        id=task.task_id, name=task.task_display_name, operator=task.operator_name, upstream=set(task.upstream_task_ids),
+        downstream=set(task.downstream_task_ids), trigger_rule=parsing.rule_of(task),
+        lifecycle="SETUP" if task.is_setup else teardown if task.is_teardown else None,
+        expansion=None if mapped is None else Expansion(mapped.node_id, sorted({one.task_id for one in mapped.iter_mapped_dependencies()})),
+        is_empty=task.inherits_from_empty_operator and not (task.on_execute_callback or task.on_success_callback or task.outlets or task.inlets),
+        can_skip=task.inherits_from_skipmixin, reports_failure=bool(task.on_failure_callback or (task.email and task.email_on_failure)),
+        window=[date and to_ms(date) for date in (task.start_date, task.end_date)],
+        retries=task.retries or 0, retry_seconds=task.retry_delay.total_seconds(), depends_on_past=task.depends_on_past,
+        pool=None if task.pool == "default_pool" else task.pool, pool_slots=task.pool_slots,
+        queue=None if task.queue == conf.get("operators", "default_queue") else task.queue, priority_weight=task.priority_weight,
+        run_as_user=task.run_as_user or conf.get("core", "default_impersonation", fallback=None) or None,
+        limit_in_dag=task.max_active_tis_per_dag, limit_in_run=task.max_active_tis_per_dagrun)

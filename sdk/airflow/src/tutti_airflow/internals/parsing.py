@@ -1,0 +1,52 @@
+"""Imports DAG files, for a push and for a task."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+from pathlib import Path
+from typing import Any
+
+from airflow import settings
+from airflow.dag_processing.dagbag import BundleDagBag
+from airflow.dag_processing.importers import python_importer
+from airflow.sdk import Connection
+from airflow.sdk.execution_time import comms
+from airflow.sdk.execution_time.supervisor import block_orm_access
+from airflow.utils.file import get_unique_dag_module_name
+
+block_orm_access()
+# An XCom names the module of its class, and the path of the bundle differs between nodes.
+python_importer.get_unique_dag_module_name = lambda path: get_unique_dag_module_name(os.path.relpath(path, settings.DAGS_FOLDER))
+
+
+def new_bag() -> Any:
+    return BundleDagBag(collect_dags=False, load_op_links=False, bundle_path=Path(settings.DAGS_FOLDER), bundle_name="dags-folder")
+
+
+def expansion_of(task: Any) -> Any:
+    """The mapped task itself, its mapped group, or None."""
+    return task if task.is_mapped else task.get_closest_mapped_task_group()
+
+
+def graph_digest(dag: Any) -> str:
+    graph = sorted((task.task_id, sorted(task.downstream_task_ids), rule_of(task), task.retries or 0, expansion_of(task) is not None,
+                    task.inherits_from_empty_operator) for task in dag.tasks)
+    return hashlib.sha256(json.dumps(graph).encode()).hexdigest()[:16]
+
+
+def rule_of(task: Any) -> str:
+    return str(getattr(task.trigger_rule, "value", task.trigger_rule))
+
+
+def variable_response(key: str, value: str | None) -> Any:
+    return comms.ErrorResponse(error=comms.ErrorType.VARIABLE_NOT_FOUND) if value is None else comms.VariableResult(key=key, value=value)
+
+
+def connection_response(conn_id: str, text: str | None) -> Any:
+    if text is None:
+        return comms.ErrorResponse(error=comms.ErrorType.CONNECTION_NOT_FOUND)
+    found = (Connection.from_json if text.lstrip().startswith("{") else Connection.from_uri)(text, conn_id=conn_id)
+    parts = {name: getattr(found, name) for name in ("host", "schema", "login", "password", "port", "extra")}
+    return comms.ConnectionResult(conn_id=conn_id, conn_type=found.conn_type or "generic", **parts)

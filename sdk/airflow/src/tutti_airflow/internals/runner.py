@@ -1,0 +1,195 @@
+"""Calls Airflow's task runner, and turns its last message into the result of the step."""
+
+from __future__ import annotations
+
+import json
+import math
+import types
+from typing import Any
+
+from airflow.models.taskinstance import TaskInstance
+from airflow.sdk.api.datamodels._generated import TaskInstanceState
+from airflow.sdk.configuration import conf
+from airflow.sdk.exceptions import AirflowException, AirflowTaskTerminated
+from airflow.sdk.execution_time import task_runner
+from airflow.sdk.listener import get_listener_manager
+
+from tutti_airflow import names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.internals import deferral, parsing, store_requests
+from tutti_airflow.internals.session import Session, log
+from tutti_airflow.internals.timetables import from_ms, to_ms
+from tutti_airflow.run import outputs
+from tutti_airflow.run.attempt import Attempt
+
+_RETRY_SECONDS_MAX = 86_400
+_OUT_OF_WINDOW = {"status": "skipped", "reason": "The logical date is outside the task's start_date and end_date"}
+
+
+def run_task(attempt: Attempt) -> None:
+    if not attempt.is_in_window():
+        attempt.report(_OUT_OF_WINDOW)
+        return
+    session, deferred = Session(attempt), json.loads(attempt.earlier_call.get("deferred", "null"))
+    progress = {"start": session.start_ms, "pokes": attempt.earlier_call.get("pokes", 0)}
+    try:
+        while True:
+            state, message, error = _execute(session, deferred)
+            if state != "deferred":
+                break
+            deferred = deferral.describe(message)
+            session.dag = session.parse()  # The task must not see what it has changed in its operator.
+    except deferral.Wait as wait:
+        reason = f"Deferred to {deferred['trigger'].rpartition('.')[2]}"
+        attempt.reschedule(wait.until_ms, reason, progress | {"deferred": json.dumps(deferred)}, keep_xcoms=True)
+        return
+    except AirflowTaskTerminated:
+        session.check_requests()
+        raise
+    attempt.outputs[outputs.STATE] = state
+    if session.supervisor.rejection or state in ("failed", "up_for_retry"):
+        raise _failure(session, state, message, error)
+    if state == "up_for_reschedule":
+        progress["pokes"] += 1
+        attempt.reschedule(to_ms(message.reschedule_date) + 1, "The sensor's condition is not met", progress, keep_xcoms=False)
+    elif state == "skipped":
+        attempt.report({"status": "skipped", "reason": "The task has skipped itself"})
+    else:
+        store_requests.announce_outlets(attempt, message)
+        if conf.getboolean("state_store", "clear_on_success"):
+            store_requests.task_store(attempt).clear()
+        attempt.report({"skip_downstream": steps} if (steps := _skipped_steps(session)) else None)
+
+
+def _execute(session: Session, deferred: dict[str, Any] | None) -> tuple[str, Any, BaseException | None]:
+    resumption, event = deferral.await_event(deferred, session.task_instance(), session.supervisor) if deferred else ({}, None)
+    try:
+        get_listener_manager().hook.on_starting(component=task_runner.TaskRunnerMarker())
+    except Exception:
+        log.exception("error calling listener")
+    ti = session.task_instance(**resumption)
+    context = _context(ti)
+    if hasattr(event, "task_instance_state"):
+        state, message, error = _end_from_trigger(ti, context, event)
+    else:
+        state, message, error = task_runner.run(ti, context, log)
+    context["exception"] = error
+    task_runner.finalize(ti, state, context, log, error)
+    return state.value, message, error
+
+
+def _context(ti: Any) -> Any:
+    try:
+        return ti.get_template_context()
+    except ValueError as error:
+        raise Rejected(f"the params of the run are invalid: {error}") from None
+
+
+def _end_from_trigger(ti: Any, context: Any, event: Any) -> tuple[Any, Any, BaseException | None]:
+    state, message, error = TaskInstanceState(event.task_instance_state), None, None
+    for key, value in (event.xcoms or {}).items():
+        ti.xcom_push(key, value)
+    if state == TaskInstanceState.SUCCESS:
+        message, state = task_runner._handle_current_task_success(context, ti)
+    elif state == TaskInstanceState.FAILED:
+        message, state = task_runner._finalize_task_failure(ti)
+        error = AirflowException("the trigger has failed the task")
+    ti.state = state
+    return state, message, error
+
+
+def _failure(session: Session, state: str, message: Any, error: BaseException | None) -> BaseException:
+    attempt, rejection = session.attempt, session.supervisor.rejection
+    outcome: dict[str, Any] = {"keep_outputs": True}
+    if is_retried := state == "up_for_retry" and not rejection:
+        row = types.SimpleNamespace(task=session.dag.task_dict[attempt.task_id], dag_id=attempt.spec.dag_id, task_id=attempt.task_id,
+                                    logical_date=session.run_fields["logical_date"], try_number=attempt.try_number, end_date=from_ms(0),
+                                    retry_delay_override=message.retry_delay_seconds, log=log)
+        outcome["retry_after"] = min(math.ceil(TaskInstance.next_retry_datetime(row).timestamp()), _RETRY_SECONDS_MAX)
+    attempt.report(outcome)
+    # The launcher would take `sys.exit(0)` for a success.
+    if error is None or isinstance(error, SystemExit):
+        error = AirflowException("the task has failed; see its log" if error is None else f"the task has called sys.exit({error.code!r})")
+    vars(error).update(tutti_retryable=is_retried, tutti_platform=False)
+    return rejection or error
+
+
+def _skipped_steps(session: Session) -> list[str]:
+    attempt, steps = session.attempt, set()
+    own = session.dag.task_dict[attempt.task_id]
+    for task_id in attempt.skipped_tasks:
+        if (mapped := parsing.expansion_of(session.dag.task_dict[task_id])) is None:
+            steps.add(names.step_id(task_id))
+        # Airflow skips an expanded task only if it is directly downstream, and expands literal values when it creates the run.
+        elif task_id in own.downstream_task_ids or next(mapped.iter_mapped_dependencies(), None) is not None:
+            if not {root.task_id for root in mapped.roots} <= attempt.skipped_tasks:
+                raise Rejected(f'skipping only a part of the mapped task group "{mapped.node_id}" is not supported')
+            steps.add(names.step_id(mapped.node_id) + names.EXPAND)
+    return sorted(steps)
+
+
+def expand(attempt: Attempt) -> None:
+    """Counts the instances of a mapped task or group."""
+    if not attempt.is_in_window():
+        attempt.report(_OUT_OF_WINDOW)
+        return
+    session = Session(attempt)
+    ti = session.task_instance()
+    context, mapped = _context(ti), parsing.expansion_of(ti.task)
+
+    def length(argument: Any) -> int:
+        if (value := argument.resolve(context) if hasattr(argument, "resolve") else argument) is None:
+            raise Rejected(f'cannot expand "{mapped.node_id}": an upstream task has pushed no XCom to map over')
+        return len(value)
+
+    arguments = (mapped._get_specified_expand_input() if ti.task.is_mapped else mapped._expand_input).value
+    count = attempt.outputs[outputs.COUNT] = math.prod(map(length, arguments.values())) if isinstance(arguments, dict) else length(arguments)
+    attempt.report(None if count else {"status": "skipped", "reason": "There are no items to map over"})
+
+
+def report_crashes(attempt: Attempt) -> None:
+    """Calls the failure callbacks of task instances whose own process could not."""
+    loop = attempt.spec.loops.get(attempt.task_id)
+    task_ids = [task_id for task_id, other in attempt.spec.loops.items() if other == loop] or [attempt.task_id]
+    crashed = [one for task_id in task_ids for one in attempt.instance.task_instances(task_id, [outputs.STATE])
+               if one.state == "failed" and one.outputs.values.get(outputs.STATE) != "failed"]
+    if not crashed:
+        return
+    session = Session(attempt)
+    for one in crashed:
+        attempt.task_id, attempt.map_index = one.task_id, one.map_index
+        ti = session.task_instance()
+        ti.state, error = TaskInstanceState.FAILED, AirflowException(attempt.instance.params["failure_message"])
+        context = _context(ti) | {"exception": error}
+        _call_all(ti.task.on_failure_callback, context)
+        if ti.task.email_on_failure:
+            task_runner._send_error_email_notification(ti.task, ti, context, error, log)
+
+
+def call_dag_callbacks(attempt: Attempt) -> None:
+    """The context is that of the failed task, or else of the last one."""
+    session, params = Session(attempt), attempt.instance.params
+    has_succeeded = params["run_status"] == "SUCCEEDED"
+    session.run_fields["state"] = "success" if has_succeeded else "failed"
+    if (failed := attempt.spec.renamed.get(params["failed_step"], params["failed_step"])) in session.dag.task_dict:
+        attempt.task_id = failed
+    candidates = attempt.instance.task_instances(attempt.task_id)
+    chosen = next((one for one in candidates if one.state == "failed"), candidates[-1])
+    attempt.map_index, attempt.xcoms = chosen.map_index, chosen.outputs.xcoms()
+    ti = session.task_instance()
+    ti.state = TaskInstanceState(chosen.state or "upstream_failed")
+    reason = "success" if has_succeeded else "timed_out" if params["run_status"] == "TIMED_OUT" else "task_failure"
+    _call_all(session.dag.on_success_callback if has_succeeded else session.dag.on_failure_callback, _context(ti) | {"reason": reason})
+
+
+def _call_all(callbacks: Any, context: Any) -> None:
+    """A failed callback does not prevent the others, but fails the hook."""
+    errors = []
+    for callback in callbacks if isinstance(callbacks, (list, tuple)) else filter(None, [callbacks]):
+        try:
+            callback(context)
+        except Exception as error:
+            log.exception("Callback failed")
+            errors.append(error)
+    if errors:
+        raise errors[0]

@@ -1,0 +1,82 @@
+"""A step's DAG, parsed again as Airflow does for each task, and connected to the supervisor."""
+
+from __future__ import annotations
+
+import os
+import signal
+import time
+import uuid
+from typing import Any
+
+import structlog
+from airflow import settings
+from airflow.dag_processing.bundles.local import LocalDagBundle
+from airflow.sdk.api.datamodels._generated import TaskInstanceState, TIRunContext
+from airflow.sdk.definitions.context import _AIRFLOW_PARSING_CONTEXT_DAG_ID
+from airflow.sdk.execution_time import task_runner
+
+from tutti.errors import TuttiError
+from tutti_airflow.errors import Rejected
+from tutti_airflow.internals import parsing
+from tutti_airflow.internals.run_requests import run_fields
+from tutti_airflow.internals.supervisor import Supervisor
+from tutti_airflow.internals.timetables import from_ms
+from tutti_airflow.run.attempt import Attempt
+
+log = structlog.get_logger("task")
+_BUNDLE = LocalDagBundle(name="dags-folder", path=settings.DAGS_FOLDER)
+_prepare = task_runner._prepare
+
+
+class Session:
+    def __init__(self, attempt: Attempt) -> None:
+        self.attempt = attempt
+        self.supervisor = task_runner.SUPERVISOR_COMMS = Supervisor(attempt)
+        self.start_ms: int = attempt.earlier_call.get("start") or time.time_ns() // 1_000_000
+        self.run_fields = run_fields(attempt.spec.dag_id, attempt.run)
+        self.dag = self.parse()
+        task_runner._prepare = self._prepare
+        self._exit_on_sigterm()
+
+    def parse(self) -> Any:
+        spec, bag = self.attempt.spec, parsing.new_bag()
+        os.environ[_AIRFLOW_PARSING_CONTEXT_DAG_ID] = spec.dag_id
+        bag.process_file(os.path.join(settings.DAGS_FOLDER, spec.file), safe_mode=False)
+        del os.environ[_AIRFLOW_PARSING_CONTEXT_DAG_ID]
+        self.check_requests()
+        if (dag := bag.dags.get(spec.dag_id)) is None and bag.import_errors:
+            raise TuttiError(f"Airflow cannot import {spec.file}: {''.join(bag.import_errors.values()).strip()}")
+        if dag is None or parsing.graph_digest(dag) != spec.graph_digest:
+            change = ("no longer defines it" if dag is None else "now gives it other tasks, dependencies, rules or retries"
+                      if self.attempt.task_id in dag.task_dict else f'no longer defines the task "{self.attempt.task_id}"')
+            raise Rejected(f'the DAG "{spec.dag_id}" has changed since the push: {spec.file} {change}. '
+                           "Push it again, with the current values of the Variables that the file reads")
+        task_runner._register_deserialization_allowed_classes(dag, log)
+        return dag
+
+    def check_requests(self) -> None:
+        """A rejected request fails the step, even if the task has caught the exception."""
+        if self.supervisor.rejection:
+            raise self.supervisor.rejection
+
+    def task_instance(self, **resumption: Any) -> Any:
+        attempt = self.attempt
+        task = self.dag.task_dict[attempt.task_id]
+        retries = task.retries or 0
+        context = TIRunContext(dag_run=self.run_fields, max_tries=retries, should_retry=attempt.try_number <= retries,
+                               task_reschedule_count=attempt.earlier_call.get("pokes", 0), **resumption)
+        identity = f"{attempt.instance.path} {self.run_fields['clear_number']} {task.task_id} {attempt.map_index} {attempt.try_number}"
+        return task_runner.RuntimeTaskInstance.model_construct(
+            id=uuid.uuid5(uuid.NAMESPACE_URL, identity), dag_id=task.dag_id, task_id=task.task_id, run_id=attempt.run.run_id,
+            try_number=attempt.try_number, map_index=attempt.map_index, dag_version_id=uuid.UUID(attempt.spec.graph_digest * 2), queue=task.queue,
+            task=task, bundle_instance=_BUNDLE, _ti_context_from_server=context, max_tries=retries, start_date=from_ms(self.start_ms),
+            state=TaskInstanceState.RUNNING)
+
+    def _prepare(self, ti: Any, *arguments: Any) -> Any:
+        """The runner has just installed a handler for SIGTERM that returns, after which the task would continue."""
+        self.supervisor.on_kill = lambda: ti.task.on_kill()  # noqa: PLW0108 - The runner replaces `ti.task` with a copy.
+        self._exit_on_sigterm()
+        return _prepare(ti, *arguments)
+
+    def _exit_on_sigterm(self) -> None:
+        signal.signal(signal.SIGTERM, lambda number, _: self.supervisor.kill(128 + number))

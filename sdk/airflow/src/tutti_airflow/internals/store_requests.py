@@ -1,0 +1,121 @@
+"""Requests for Variables, connections, assets and state stores."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import time
+from collections.abc import Callable
+from typing import Any
+
+from airflow.sdk._shared.secrets_masker import _secrets_masker
+from airflow.sdk.execution_time import comms
+
+from tutti_airflow import names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.internals import parsing
+from tutti_airflow.run import assets, stores
+from tutti_airflow.run.attempt import Attempt
+
+
+def _shared_store(attempt: Attempt, *scope: str) -> stores.Store:
+    return stores.Store(attempt.server, attempt.spec.prefix + names.STATE_WORKFLOW, *scope)
+
+
+def _variables(attempt: Attempt) -> stores.Variables:
+    return stores.Variables(_shared_store(attempt, "variables"))
+
+
+def _variable_keys(attempt: Attempt, request: Any) -> Any:
+    keys = [key for key in _variables(attempt).names() if key.startswith(request.prefix or "")]
+    return comms.VariableKeysResult(keys=keys[request.offset:request.offset + request.limit], total_entries=len(keys))
+
+
+def _change_variable(attempt: Attempt, request: Any) -> Any:
+    value = getattr(request, "value", None)
+    if value and (_secrets_masker().should_hide_value_for_key(request.key) or any(secret in value for secret in attempt.secrets)):
+        raise Rejected(f'a task cannot set the Variable "{request.key}": it is sensitive, and would be stored without encryption')
+    _variables(attempt).set(request.key, value)
+    return comms.OKResponse(ok=True)
+
+
+def _get_connection(attempt: Attempt, request: Any) -> Any:
+    try:
+        return parsing.connection_response(request.conn_id, stores.connection(request.conn_id))
+    except Exception:  # The message could contain the password.
+        raise Rejected(f'the secret of the connection "{request.conn_id}" is not a valid connection in JSON or URI format') from None
+
+
+def _asset(request: Any) -> dict[str, Any]:
+    return assets.find(getattr(request, "name", None), getattr(request, "uri", None))
+
+
+def _assets_of_alias(attempt: Attempt, request: Any) -> Any:
+    found = {event["asset"]["name"]: event["asset"] for event in assets.newest_first(attempt.instance, names.ALIASES, request.alias_name)}
+    return comms.AssetsByAliasResult(assets=list(found.values()))
+
+
+def _events(attempt: Attempt, request: Any) -> Any:
+    kind, name = (names.ALIASES, request.alias_name) if hasattr(request, "alias_name") else (names.ASSETS, _asset(request)["name"])
+    recent = itertools.takewhile(lambda event: not request.after or event["timestamp"] >= request.after.timestamp(),
+                                 assets.newest_first(attempt.instance, kind, name))
+    matching = (event for event in recent if not request.before or event["timestamp"] <= request.before.timestamp())
+    ordered = itertools.islice(reversed(list(matching)) if request.ascending else matching, request.limit or None)
+    return comms.AssetEventsResult(asset_events=[event | {"created_dagruns": []} for event in ordered])
+
+
+def announce_outlets(attempt: Attempt, success: Any) -> None:
+    """Turns the message `SucceedTask` into signals."""
+    reported, events = success.outlet_events or [], {}
+    if any(event.get("partition_key") for event in reported):
+        raise Rejected("partitioned asset events are not supported")
+    extras = {event["dest_asset_key"]["name"]: event["extra"] for event in reported if "source_alias_name" not in event}
+    for outlet in success.task_outlets or []:
+        if outlet.type != "AssetAlias":
+            asset = _asset(outlet)
+            events[asset["name"], ""] = {"asset": asset, "extra": extras.get(asset["name"], {}), "aliases": []}
+            continue
+        for event in (one for one in reported if one.get("source_alias_name") == outlet.name):
+            asset = assets.find(**event["dest_asset_key"])
+            key = asset["name"], json.dumps(event["extra"], sort_keys=True)
+            events.setdefault(key, {"asset": asset, "extra": event["extra"], "aliases": []})["aliases"].append(outlet.name)
+    source = {"source_dag_id": attempt.spec.dag_id, "source_task_id": attempt.task_id, "source_run_id": attempt.run.run_id,
+              "source_map_index": attempt.map_index}
+    for number, event in enumerate(events.values()):
+        attempt.signals += assets.signal_outputs(attempt.spec.prefix, f"{attempt.uuid}-{number}", event | source)
+
+
+def task_store(attempt: Attempt) -> stores.Store:
+    return stores.Store(attempt.server, attempt.instance.workflow_id, "airflow", attempt.instance.number, attempt.task_id, attempt.map_index)
+
+
+def _use_store(attempt: Attempt, request: Any) -> Any:
+    is_of_task = "TaskStateStore" in request.type
+    store = task_store(attempt) if is_of_task else _shared_store(attempt, "assets", _asset(request)["name"])
+    if request.type.startswith("Get"):
+        if found := store.get(request.key):
+            return (comms.TaskStateStoreResult if is_of_task else comms.AssetStateStoreResult)(value=found[0])
+        return comms.ErrorResponse(error=comms.ErrorType.TASK_STORE_NOT_FOUND if is_of_task else comms.ErrorType.ASSET_STORE_NOT_FOUND)
+    if request.type.startswith("Set"):
+        expiry = getattr(request, "expires_at", None)
+        store.set(request.key, request.value, expiry and int((expiry.timestamp() - time.time()) * 1000))
+    elif request.type.startswith("Delete"):
+        store.delete(request.key)
+    else:
+        store.clear()
+    return comms.OKResponse(ok=True)
+
+
+HANDLERS: dict[str, Callable[[Attempt, Any], Any]] = {
+    "GetVariable": lambda attempt, request: parsing.variable_response(request.key, _variables(attempt).get(request.key)),
+    "GetVariableKeys": _variable_keys,
+    **dict.fromkeys(("PutVariable", "DeleteVariable"), _change_variable),
+    "GetConnection": _get_connection,
+    **dict.fromkeys(("GetAssetByName", "GetAssetByUri"), lambda attempt, request: comms.AssetResult(**_asset(request))),
+    "GetAssetsByAlias": _assets_of_alias,
+    **dict.fromkeys(("GetAssetEventByAsset", "GetAssetEventByAssetAlias"), _events),
+    # The push has reported the assets whose names or URIs conflict.
+    "ValidateInletsAndOutlets": lambda attempt, request: comms.InactiveAssetsResult(inactive_assets=[]),
+    **{verb + store: _use_store for verb in ("Get", "Set", "Delete", "Clear")
+       for store in ("TaskStateStore", "AssetStateStoreByName", "AssetStateStoreByUri")},
+}

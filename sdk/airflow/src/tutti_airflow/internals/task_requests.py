@@ -1,0 +1,91 @@
+"""Requests about the task itself, and XComs."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from airflow.sdk._shared.secrets_masker import _secrets_masker
+from airflow.sdk.configuration import conf
+from airflow.sdk.execution_time import comms
+
+from tutti_airflow.errors import Rejected
+from tutti_airflow.internals.run_requests import find_run, history
+from tutti_airflow.internals.timetables import from_ms
+from tutti_airflow.run import outputs
+from tutti_airflow.run.attempt import Attempt
+
+
+def _values(attempt: Attempt, request: Any, map_index: int | None = None) -> Iterator[Any]:
+    if (run := find_run(attempt, request.dag_id, request.run_id)) is None:
+        return
+    yield from attempt.xcom_values(run, request.task_id, request.key, map_index)
+    if getattr(request, "include_prior_dates", False):
+        for earlier in history(attempt, request.dag_id).before(run.logical_date or run.run_after, undated=True):
+            yield from attempt.xcom_values(earlier, request.task_id, request.key, map_index)
+
+
+def _index(request: Any) -> int:
+    return -1 if request.map_index is None else int(request.map_index)
+
+
+def _get_item(attempt: Attempt, request: Any) -> Any:
+    try:
+        return comms.XComSequenceIndexResult(root=list(_values(attempt, request))[request.offset])
+    except IndexError:
+        return comms.ErrorResponse(error=comms.ErrorType.XCOM_NOT_FOUND)
+
+
+def _get_slice(attempt: Attempt, request: Any) -> Any:
+    values = list(_values(attempt, request))
+    if request.include_prior_dates:  # Airflow defines no order between runs, and usually returns the oldest first.
+        values.reverse()
+    return comms.XComSequenceSliceResult(root=values[request.start:request.stop:request.step])
+
+
+def _own_xcoms(attempt: Attempt, request: Any) -> dict[str, Any]:
+    own = attempt.spec.dag_id, attempt.run.run_id, attempt.task_id, attempt.map_index
+    if (request.dag_id, request.run_id, request.task_id, _index(request)) != own:
+        raise Rejected(f'{request.type} for the task "{request.task_id}" is not supported: a task instance can change only its own XComs')
+    return attempt.xcoms
+
+
+def _set(attempt: Attempt, request: Any) -> None:
+    if request.mapped_length and request.mapped_length > (limit := conf.getint("core", "max_map_length", fallback=1024)):
+        raise Rejected(f"cannot map over {request.mapped_length} items: AIRFLOW__CORE__MAX_MAP_LENGTH is {limit}")
+    if not request.key:
+        raise ValueError("the key of an XCom must not be empty")
+    _own_xcoms(attempt, request)[request.key] = json.loads(json.dumps(request.value, allow_nan=False))
+
+
+def _delete(attempt: Attempt, request: Any) -> None:
+    _own_xcoms(attempt, request).pop(request.key, None)
+
+
+def _mask(attempt: Attempt, request: Any) -> None:
+    """Airflow has already decided which parts of the value are secret."""
+    for pattern in list(_secrets_masker().patterns):
+        attempt.mask(re.sub(r"\\(.)", r"\1", pattern, flags=re.DOTALL))
+
+
+def _first_start(attempt: Attempt, request: Any) -> Any:
+    return comms.TaskRescheduleStartDate(start_date=from_ms(attempt.earlier_call["start"]) if attempt.earlier_call else None)
+
+
+HANDLERS: dict[str, Callable[[Attempt, Any], Any]] = {
+    "GetXCom": lambda attempt, request: comms.XComResult(key=request.key, value=next(_values(attempt, request, _index(request)), None)),
+    "GetXComCount": lambda attempt, request: comms.XComCountResponse(len=len(list(_values(attempt, request)))),
+    "GetXComSequenceItem": _get_item,
+    "GetXComSequenceSlice": _get_slice,
+    "SetXCom": _set,
+    "DeleteXCom": _delete,
+    "MaskSecret": _mask,
+    "GetTaskRescheduleStartDate": _first_start,
+    "SetRenderedFields": lambda attempt, request: attempt.outputs.update(outputs.encode_templates(request.rendered_fields)),
+    "SetRenderedMapIndex": lambda attempt, request: attempt.outputs.update({outputs.MAP_INDEX: request.rendered_map_index}),
+    "SkipDownstreamTasks": lambda attempt, request: attempt.skipped_tasks.update(one if isinstance(one, str) else one[0] for one in request.tasks),
+    # The task runner also returns its last message, which `runner` turns into the step's result.
+    **dict.fromkeys(("SucceedTask", "TaskState", "RetryTask", "DeferTask", "RescheduleTask"), lambda attempt, request: None),
+}

@@ -1,0 +1,84 @@
+"""A parsed DAG as plain data. `internals.describe` produces it, and `push` consumes it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any
+
+
+@dataclass
+class Findings:
+    errors: list[str] = field(default_factory=list)  # Each one prevents the push.
+    warnings: list[str] = field(default_factory=list)
+
+
+@dataclass
+class Expansion:
+    """A mapped task, or a mapped task group."""
+
+    id: str
+    inputs: list[str]  # The tasks whose XComs it maps over.
+
+
+@dataclass
+class Task:
+    id: str
+    name: str
+    operator: str
+    upstream: set[str]
+    downstream: set[str]
+    trigger_rule: str
+    lifecycle: str | None
+    expansion: Expansion | None
+    is_empty: bool
+    can_skip: bool
+    reports_failure: bool
+    window: list[int | None]
+    retries: int
+    retry_seconds: float
+    depends_on_past: bool
+    pool: str | None
+    pool_slots: int
+    queue: str | None
+    priority_weight: int
+    run_as_user: str | None
+    limit_in_dag: int | None
+    limit_in_run: int | None
+
+
+@dataclass
+class Schedule:
+    timetable: dict[str, Any] | None = None
+    anchor_ms: int = 0
+    time_triggers: list[dict[str, Any]] = field(default_factory=list)
+    asset_condition: dict[str, Any] | None = None
+
+
+@dataclass
+class Dag:
+    id: str
+    name: str
+    description: str
+    tags: list[str]
+    graph_digest: str
+    tasks: dict[str, Task]
+    groups: dict[str, list[str]]
+    params: dict[str, Any]
+    schedule: Schedule
+    assets: dict[str, dict[str, Any]]
+    max_active_runs: int
+    max_active_tasks: int
+    timeout_seconds: float | None
+    fail_fast: bool
+    starts_paused: bool
+    callbacks: list[str]  # The keys of `names.DAG_HOOKS`.
+
+
+@dataclass
+class Parsed:
+    """A DAG, or a file that could not be imported."""
+
+    file: str
+    dag_id: str | None
+    findings: Findings
+    dag: Dag | None = None

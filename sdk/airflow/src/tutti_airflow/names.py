@@ -1,0 +1,77 @@
+"""Tutti's names for Airflow's objects. Runs, secrets and signals are stored under them, so they must never change."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+
+STATE_WORKFLOW = "airflow-state"
+VARIABLES = "airflow/variables/"
+CONNECTIONS = "airflow/connections/"
+ASSETS = "airflow/assets/"
+ALIASES = "airflow/aliases/"
+
+# A secret has at least four bytes, so the secret of a Variable may start with this mark.
+VALUE_MARK = "airflow-value:"
+
+# The environment variables with the paths of the secret files.
+VARIABLES_FILE = "AIRFLOW_TUTTI_VARIABLES"
+CONNECTIONS_FILE = "AIRFLOW_TUTTI_CONNECTIONS"
+
+# Workflow parameters.
+SPEC_PARAM = "airflow_dag"
+INITIATOR_PARAM = "airflow_initiator"
+CONF_PARAM = "conf"
+RUN_PARAM = "dag_run"
+
+# Suffixes of the steps that Tutti adds to a task.
+EXPAND = ".expand"
+ITERATION = ".task"
+CRASH_HOOK = ".on_crash"
+DAG_HOOKS = {"SUCCESS": "dag.on_success", "FAILURE": "dag.on_failure"}
+
+_STEP_ID_CHARS_MAX = 128 - len(CRASH_HOOK)
+
+
+def _escaped(text: str, unsafe: str, mark: str) -> str:
+    return re.sub(unsafe, lambda found: "".join(f"{mark}{byte:02X}" for byte in found[0].encode()), text)
+
+
+def _unescaped(text: str, mark: str) -> str:
+    return re.sub(f"(?:{re.escape(mark)}[0-9A-F]{{2}})+", lambda found: bytes.fromhex(found[0].replace(mark, "")).decode(errors="replace"), text)
+
+
+def workflow_id(prefix: str, dag_id: str) -> str:
+    return dag_id if dag_id.startswith(prefix) else prefix + dag_id
+
+
+def step_id(task_id: str) -> str:
+    """The task ID itself, unless it is too long, reserved or not ASCII."""
+    if len(task_id) <= _STEP_ID_CHARS_MAX and re.fullmatch(r"(?!maestro_)\w[\w.-]*", task_id, re.ASCII | re.IGNORECASE):
+        return task_id
+    return f"task_{re.sub('[^A-Za-z0-9]+', '_', task_id)[:80]}-{hashlib.sha256(task_id.encode()).hexdigest()[:12]}"
+
+
+def secret_part(key: str) -> str:
+    return _escaped(key, r"[^A-Za-z0-9_.-]|^\.", "-/")
+
+
+def key_of_secret_part(part: str) -> str:
+    return _unescaped(part, "-/")
+
+
+def signal_part(name: str) -> str:
+    return _escaped(name, r"[^A-Za-z0-9_.:/=-]", "@")
+
+
+def name_of_signal_part(part: str) -> str:
+    return _unescaped(part, "@")
+
+
+def output_part(key: str) -> str:
+    """The name of an output cannot have two underscores in a row."""
+    return _escaped(key, r"[^A-Za-z0-9_]|(?<![A-Za-z0-9])_", "-")
+
+
+def key_of_output_part(part: str) -> str:
+    return _unescaped(part, "-")

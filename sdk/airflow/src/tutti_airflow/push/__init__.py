@@ -1,0 +1,1 @@
+"""Turns a DAG folder into workflow definitions and a bundle."""

@@ -1,0 +1,91 @@
+"""Packs a DAG folder. All its DAGs share one bundle, and therefore their warm parents."""
+
+from __future__ import annotations
+
+import ast
+import contextlib
+import importlib.util
+import json
+import re
+import sys
+from collections.abc import Collection
+from pathlib import Path
+from typing import Any
+
+import tutti_airflow
+from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
+from tutti._project.layout import list_files
+from tutti._project.lock import LOCK_NAME, find_lock
+from tutti_airflow.push.folder import Folder
+from tutti_airflow.spec import FOLDER_FILE, FolderSpec
+
+_AIRFLOW_FILES = re.compile(r"(airflow\.(cfg|db.*)|airflow_settings\.yaml|webserver_config\.py|.*passwords?\.(txt|json\.generated))")
+_CHANGES_STATE = re.compile(rb"Variable\.(set|update|delete)|asset_state_store")
+# A file that does this may rely on importing a library afterwards.
+_PREPARES_IMPORTS = re.compile(rb"environ\[[^\]]*\]\s*=[^=]|environ\.(update|setdefault)|putenv|load_dotenv|sys\.path\.insert")
+_WITH_EFFECTS = {"__future__", "__main__", "antigravity", "this", "tutti", "tutti_airflow"}
+
+
+class Contents:
+    def __init__(self, folder: Folder, dag_files: list[str], omitted: Collection[str]) -> None:
+        """Call it after the files are parsed."""
+        self._folder = folder
+        listings = [list_files(str(directory)) for directory in folder.directories()]
+        listed = {file for listing in listings for file in listing.included} - set(omitted)
+        private = {file for file in listed if _AIRFLOW_FILES.fullmatch(Path(file).name)}
+        self._left_out = [*private, *(file for listing in listings for file in listing.left_out)]
+        self.reported = [file for listing in listings for file in listing.reported]
+        self._files = sorted({*(listed - private), *dag_files, *self._imported_files()})
+        self._sources = [Path(file).read_bytes() for file in self._files if file.endswith(".py")]
+        lock = find_lock(str(folder.home), None, None)
+        self.lock = lock if lock and b'"apache-airflow-core"' in lock.content and "interpreter" not in folder.settings else None
+
+    def changes_shared_state(self) -> bool:
+        return bool(self._folder.settings.get("shared_state", any(map(_CHANGES_STATE.search, self._sources))))
+
+    def pack(self, version: str, assets: dict[str, dict[str, Any]]) -> Bundle:
+        folder, package = self._folder, Path(tutti_airflow.__file__).parent
+        preload = folder.settings["preload"] if "preload" in folder.settings else self._libraries()
+        spec = FolderSpec(str(folder.dags.relative_to(folder.home)), version, preload, assets)
+        generated = {f"{LIBRARY_DIRECTORY}/{file.relative_to(package.parent)}": file.read_bytes() for file in package.rglob("*.py")}
+        generated[FOLDER_FILE] = json.dumps(vars(spec), sort_keys=True).encode()
+        if self.lock:
+            generated[LOCK_NAME] = self.lock.content
+        return build_bundle(str(folder.home), self._files, generated, whole_project=False, left_out=self._left_out)
+
+    def _is_own(self, path: str) -> bool:
+        return path.startswith(f"{self._folder.home}/") and "-packages/" not in path and not path.startswith(f"{sys.base_prefix}/lib")
+
+    def _imported_files(self) -> list[str]:
+        files = [getattr(module, "__dict__", {}).get("__file__") for name, module in list(sys.modules.items())
+                 if name.partition(".")[0] not in _WITH_EFFECTS]
+        return [file for file in files if isinstance(file, str) and self._is_own(file) and Path(file).is_file()]
+
+    def _libraries(self) -> list[str]:
+        """The installed modules that the files import, also inside functions."""
+        wanted, prepared = set(), set()
+        for source in self._sources:
+            wanted |= (found := _imports(source))
+            if _PREPARES_IMPORTS.search(source):
+                prepared |= {name.partition(".")[0] for name in found} - {"airflow"}
+        packages = {name for name in {name.partition(".")[0] for name in wanted} - prepared - _WITH_EFFECTS if self._is_library(name)}
+        # Decorators such as `@task.bash` import their providers on demand.
+        wanted |= {name for name in sys.modules if re.fullmatch(r"airflow\.providers\..*\.decorators\..*", name)}
+        return sorted(name for name in wanted if name.partition(".")[0] in packages and "example_dags" not in name)
+
+    def _is_library(self, name: str) -> bool:
+        with contextlib.suppress(ImportError, ValueError):
+            if spec := importlib.util.find_spec(name):
+                return not any(map(self._is_own, [spec.origin or "", *(spec.submodule_search_locations or ())]))
+        return False
+
+
+def _imports(source: bytes) -> set[str]:
+    try:
+        nodes = list(ast.walk(ast.parse(source)))
+    except (SyntaxError, ValueError):
+        return set()
+    plain = {alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names}
+    froms = [(node.module, alias.name) for node in nodes if isinstance(node, ast.ImportFrom) and node.module and not node.level
+             for alias in node.names]
+    return plain | {f"{module}.{name}" if f"{module}.{name}" in sys.modules else module for module, name in froms}

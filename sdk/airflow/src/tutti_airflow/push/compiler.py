@@ -1,0 +1,121 @@
+"""Parses a DAG folder and compiles its DAGs. A process can do that once, because it imports Airflow for that folder."""
+
+from __future__ import annotations
+
+import functools
+import gc
+import os
+import sys
+from collections.abc import Collection
+from pathlib import Path
+from typing import Any
+
+from tutti.errors import TuttiError
+from tutti_airflow import environment, exports, names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.model import Dag, Findings, Parsed
+from tutti_airflow.push import definition
+from tutti_airflow.push.bundle import Contents
+from tutti_airflow.push.folder import Folder
+from tutti_airflow.push.steps import Json
+from tutti_airflow.server import Server
+
+# The variables that name export files, for the values that DAG files read while they are parsed.
+_EXPORTS = {names.VARIABLES: ("Variable", "TUTTI_AIRFLOW_VARIABLES", exports.read_variables),
+            names.CONNECTIONS: ("connection", "TUTTI_AIRFLOW_CONNECTIONS", exports.read_connections)}
+
+
+class Compilation:
+    def __init__(self, path: Path, prefix: str, *, dag_id: str = "", candidates: list[str] | None = None, omitted: Collection[str] = ()) -> None:
+        version = environment.tested_version()
+        self.folder, self._prefix = Folder.around(path, candidates), prefix
+        self.findings = Findings(warnings=self.folder.apply_environment())
+        self._find = functools.cache(Server(retry_seconds=0).find)
+        files = {kind: os.path.abspath(os.environ[variable]) for kind, (_, variable, _) in _EXPORTS.items() if os.environ.get(variable)}
+        self._values = {kind: _EXPORTS[kind][2](Path(file)) for kind, file in files.items()}
+        self.parsed = self._parse(path, candidates)
+        assets = self._assets()
+        self.contents = Contents(self.folder, [one.file for one in self.parsed if os.path.isfile(one.file)], [*omitted, *files.values()])
+        self.bundle = self.contents.pack(version, assets)
+        self.findings.warnings += [f"{file} is packed although it may hold credentials. List it in .tuttiignore" for file in self.contents.reported]
+        if dag_id:
+            self._select(dag_id)
+        settings = self.folder.settings | {"bundle": f"blob:sha256:{self.bundle.sha256}",
+                                           "default_interpreter": None if self.contents.lock else sys.executable}
+        self.definitions: dict[str, Json] = {}
+        for one in self.parsed:
+            if one.dag and not one.dag.tasks:
+                one.findings.errors.append("the DAG has no tasks")
+            elif one.dag:
+                body = definition.workflow_of(one.dag, os.path.relpath(one.file, self.folder.dags), prefix, settings, assets, one.findings)
+                self._compare_with_server(one.dag, body, one.findings)
+                self.definitions[one.dag.id] = body
+
+    def has_errors(self) -> bool:
+        return bool(self.findings.errors) or any(one.findings.errors for one in self.parsed)
+
+    def _parse(self, path: Path, candidates: list[str] | None) -> list[Parsed]:
+        os.environ["AIRFLOW__LOGGING__LOGGING_LEVEL"] = "CRITICAL"
+        environment.prepare(str(self.folder.home), str(self.folder.dags))
+        gc.disable()
+        from tutti_airflow.internals import describe
+
+        gc.freeze()
+        gc.enable()
+        sys.dont_write_bytecode = True
+        describe.check_plugins(self._lookup, self.findings)
+        if not path.is_dir():
+            return list(describe.parse([str(path)], self._lookup))
+        files = [file for file in describe.dag_files(str(self.folder.dags)) if Path(file).is_relative_to(path) and "-packages/" not in file
+                 and (candidates is None or file in candidates or file.endswith(".zip"))]
+        self.findings.warnings += [f"{file} is not searched for DAGs, because it is outside {self.folder.dags}" for file in candidates or ()
+                                   if not any(map(Path(file).is_relative_to, [*self.folder.directories(), self.folder.home / "tests"]))]
+        return list(describe.parse(files, self._lookup))
+
+    def _select(self, dag_id: str) -> None:
+        found = [one.dag_id for one in self.parsed if one.dag_id]
+        self.parsed = [one for one in self.parsed if one.dag_id in (None, dag_id)]
+        if not self.parsed:
+            raise Rejected(f'the file has no DAG "{dag_id}"; it has: {", ".join(found) or "none"}')
+
+    def _assets(self) -> dict[str, Json]:
+        by_name: dict[str, Json] = {}
+        by_uri: dict[str, Json] = {}
+        for one in self.parsed:
+            for asset in one.dag.assets.values() if one.dag else ():
+                for other in (by_name.setdefault(asset["name"], asset), by_uri.setdefault(asset["uri"], asset)):
+                    if (other["name"], other["uri"]) != (asset["name"], asset["uri"]):
+                        one.findings.errors.append(f'the asset "{asset["name"]}" ({asset["uri"]}) conflicts with "{other["name"]}" ({other["uri"]}): '
+                                                   "names and URIs must be unique")
+        return by_name
+
+    def _on_server(self, *path: str, **query: Any) -> Any:
+        """None if the object does not exist, and False if the server cannot tell."""
+        try:
+            return self._find(*path, **query) if os.environ.get("TUTTI_SERVER") else False
+        except TuttiError:
+            return False
+
+    def _lookup(self, kind: str, key: str, findings: Findings) -> str | None:
+        if (value := self._values.get(kind, {}).get(key)) is not None:
+            return value
+        noun, variable, _ = _EXPORTS[kind]
+        secret = self._prefix + kind + names.secret_part(key)
+        is_stored = any(one["name"] == secret for one in (self._on_server("secrets", prefix=secret, first=1) or {}).get("elements", ()))
+        # With a default in place of the stored value, the schedule or the graph could be wrong.
+        (findings.errors if is_stored else findings.warnings).append(
+            f'the file reads the {noun} "{key}" while it is parsed, and a push cannot read secrets. Set {variable} to a file that has it')
+        return None
+
+    def _compare_with_server(self, dag: Dag, body: Json, findings: Findings) -> None:
+        workflow = body["workflow"]
+        if dag.starts_paused and workflow.keys() & {"time_triggers", "start_on"}:
+            if (stored := self._on_server("workflows", workflow["id"], "overview")) is False:
+                findings.warnings.append("cannot check whether the workflow exists, so is_paused_upon_creation applies")
+            current = stored["properties_snapshot"] if stored else {}
+            body["properties"] |= {name: current.get(name, not stored) for name in ("time_trigger_disabled", "signal_trigger_disabled")}
+            if not stored:
+                findings.warnings.append("its triggers start disabled, because of is_paused_upon_creation")
+        findings.warnings += [f'the pool "{pool}" has no limit. Load the pools, or run: tutti permits {pool} SLOTS'
+                              for pool in sorted({task.pool for task in dag.tasks.values() if task.pool})
+                              if self._on_server("tag-permits", tag=pool) is None]

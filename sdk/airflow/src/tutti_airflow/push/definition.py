@@ -1,0 +1,113 @@
+"""The workflow definition of a DAG."""
+
+from __future__ import annotations
+
+import collections
+import itertools
+import math
+import re
+from typing import Any
+
+from tutti._values.params import is_free_name
+from tutti_airflow import names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.model import Dag, Findings
+from tutti_airflow.push.steps import SCALAR_TYPES, Json, StepWriter, expression, literal
+from tutti_airflow.spec import DagSpec
+
+_TAKEN_PARAMS = (names.CONF_PARAM, names.RUN_PARAM, "priority", "run_status", "run_message", "failed_step", "failure_message", "failure_log")
+_NAME = re.compile(r"[\w .,:@&='(){}+\[\]/-]{1,256}", re.ASCII)
+
+
+def _alternatives(condition: Json, assets: dict[str, Json], findings: Findings) -> list[set[str]]:
+    """A run starts when all signals of one alternative have an event."""
+    if condition["__type"] in ("asset_any", "asset_all"):
+        parts = [_alternatives(part, assets, findings) for part in condition["objects"]]
+        if condition["__type"] == "asset_any" or len(parts) == 1:
+            found = list(itertools.chain(*parts))
+        else:
+            found = [set().union(*choice) for choice in itertools.islice(itertools.product(*parts), 2)]
+        if sum(map(len, found)) != len(set().union(*found)):
+            raise Rejected("the asset condition is not supported: | cannot be inside &, and each asset can occur only once")
+        return found
+    if condition["__type"] == "asset_alias":
+        findings.warnings.append(f'the asset alias "{condition["name"]}" starts a run only for events that are sent through the alias')
+        return [{names.ALIASES + names.signal_part(condition["name"])}]
+    name = condition.get("name") or next((name for name, asset in assets.items() if asset["uri"] == condition["uri"]), None)
+    if name is None:
+        raise Rejected(f'no pushed file defines an asset with the URI "{condition["uri"]}". Refer to the asset by its name')
+    return [{names.ASSETS + names.signal_part(name)}]
+
+
+def _start_on(condition: Json, prefix: str, assets: dict[str, Json], findings: Findings) -> list[Json]:
+    try:
+        alternatives = list(filter(None, _alternatives(condition, assets, findings)))
+    except Rejected as error:
+        findings.errors.append(str(error))
+        return []
+    if len(alternatives) > 1 and any(len(signals) > 1 for signals in alternatives):
+        findings.warnings.append("a run that one side of | starts does not consume the waiting asset events of the other side")
+    return [{prefix + signal: {} for signal in sorted(signals)} for signals in alternatives]
+
+
+def _declared_value(value: Any) -> Any:
+    is_finite = not isinstance(value, (int, float)) or abs(value) < 2**63
+    return value if type(value) in SCALAR_TYPES and is_finite else None
+
+
+def _spec(dag: Dag, file: str, prefix: str, findings: Findings) -> DagSpec:
+    tasks = dag.tasks.values()
+    usual = list(collections.Counter(tuple(task.window) for task in tasks).most_common(1)[0][0])
+    windows = {task.id: task.window for task in tasks if task.window != usual}
+    findings.warnings += [f'task "{task_id}": outside its own start_date and end_date, it is skipped instead of absent' for task_id in windows]
+    params = {name: _declared_value(value) for name, value in dag.params.items()
+              if is_free_name(name) and not name.isupper() and name not in _TAKEN_PARAMS and not name.startswith(("airflow_", "tutti_", "maestro_"))}
+    findings.warnings += [f'the param "{name}" can be set only through conf, because its name is reserved in Tutti'
+                          for name in dag.params if name not in params]
+    return DagSpec(
+        dag_id=dag.id, file=file, prefix=prefix, graph_digest=dag.graph_digest, timetable=dag.schedule.timetable, anchor_ms=dag.schedule.anchor_ms,
+        windows=windows | {"": usual}, params=params, loops={task.id: task.expansion.id for task in tasks if task.expansion},
+        groups={name: None if members == sorted(one for one in dag.tasks if one.startswith(f"{name}.")) else members
+                for name, members in dag.groups.items()},
+        renamed={names.step_id(task_id): task_id for task_id in dag.tasks if names.step_id(task_id) != task_id})
+
+
+def _check(dag: Dag, workflow_id: str, findings: Findings) -> None:
+    if not re.fullmatch(r"[\w.-]{1,128}", workflow_id, re.ASCII) or dag.id == names.STATE_WORKFLOW:
+        findings.errors.append(f"dag_id must have at most 128 ASCII characters, and must not be {names.STATE_WORKFLOW}")
+    if dag.fail_fast and any(task.lifecycle not in (None, "SETUP") for task in dag.tasks.values()):
+        findings.errors.append("fail_fast is not supported with teardown tasks, which would not run")
+    if min(dag.max_active_runs, dag.max_active_tasks) < 1:
+        findings.errors.append("max_active_runs and max_active_tasks must be at least 1. To hold runs, use tutti pause")
+    findings.warnings += [f'the tag "{tag}" is left out, because of its characters' for tag in dag.tags if not _NAME.fullmatch(tag)]
+
+
+def workflow_of(dag: Dag, file: str, prefix: str, settings: Json, assets: dict[str, Json], findings: Findings) -> Json:
+    """The body of a push. It is usable only if `findings` has no errors afterwards."""
+    workflow_id = names.workflow_id(prefix, dag.id)
+    _check(dag, workflow_id, findings)
+    spec = _spec(dag, file, prefix, findings)
+    params = {name: literal(value) for name, value in spec.params.items() if value is not None} | {
+        names.CONF_PARAM: literal("{}"),
+        names.RUN_PARAM: literal("{}"),
+        names.SPEC_PARAM: literal(spec.to_json()) | {"mode": "CONSTANT"},
+        names.INITIATOR_PARAM: expression("STRING", "params.getFromInstance('INITIATOR_TYPE')") | {"mode": "CONSTANT"}}
+    can_exceed_limit = bool(spec.loops) or sum(not task.is_empty for task in dag.tasks.values()) > dag.max_active_tasks
+    optional = {
+        "name": dag.name != dag.id and dag.name[:128],
+        "description": dag.description,
+        "tags": [{"name": tag} for tag in dag.tags if _NAME.fullmatch(tag)],
+        "timeout": dag.timeout_seconds and math.ceil(dag.timeout_seconds),
+        "instance_step_concurrency": can_exceed_limit and dag.max_active_tasks,
+        "time_triggers": dag.schedule.time_triggers,
+        "start_on": dag.schedule.asset_condition and _start_on(dag.schedule.asset_condition, prefix, assets, findings),
+    }
+    return {"properties": {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": dag.max_active_runs}},
+            "workflow": {"id": workflow_id, **{name: value for name, value in optional.items() if value}, "relaxed_step_ids": True,
+                         "result_from": "LEAVES", "params": params, "steps": StepWriter(dag, prefix, settings, findings).steps()}}
+
+
+def state_workflow(prefix: str) -> Json:
+    return {"properties": {},
+            "workflow": {"id": prefix + names.STATE_WORKFLOW, "steps": [{"step": {"id": "nothing", "type": "NoOp"}}],
+                         "description": "Its state store has the asset state of Airflow DAGs, and the Variables that their tasks have set."}}

@@ -1,0 +1,88 @@
+"""The top-level nodes of a workflow. A mapped task or group is one loop, which is exact only for some shapes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from tutti_airflow import names
+from tutti_airflow.model import Dag, Expansion, Task
+
+# With these rules, a task can start before all its upstream tasks have finished.
+_EARLY_RULES = ("always", "one_success", "one_failed", "one_done")
+# If all upstream tasks are skipped, or all are `upstream_failed`, a task with one of these rules gets the same state.
+_FOLLOWING_RULES = ("all_success", "one_success", "none_failed_min_one_success")
+
+
+@dataclass
+class Node:
+    id: str
+    tasks: dict[str, Task]
+    expansion: Expansion | None
+
+    @property
+    def is_group(self) -> bool:
+        return self.id not in self.tasks
+
+    @property
+    def roots(self) -> list[Task]:
+        return [task for task in self.tasks.values() if task.upstream.isdisjoint(self.tasks)]
+
+    @property
+    def first_step(self) -> str:
+        return names.step_id(self.id) + (names.EXPAND if self.expansion else "")
+
+    @property
+    def downstream(self) -> set[str]:
+        return {other for task in self.tasks.values() for other in task.downstream} - self.tasks.keys()
+
+
+def nodes_by_task(dag: Dag) -> dict[str, Node]:
+    nodes: dict[str, Node] = {}
+    for task in dag.tasks.values():
+        node_id = task.expansion.id if task.expansion else task.id
+        nodes.setdefault(node_id, Node(node_id, {}, task.expansion)).tasks[task.id] = task
+    return {task_id: node for node in nodes.values() for task_id in node.tasks}
+
+
+def loop_errors(dag: Dag, node: Node, expansion: Expansion) -> Iterator[str]:
+    first = node.roots[0]
+    for task in (dag.tasks[task_id] for task_id in expansion.inputs):
+        if task.expansion and task.expansion.id != task.id:
+            yield f'mapping over "{task.id}" is not supported, because it is in a mapped group. Collect its results in a task first'
+        elif task.expansion and first.trigger_rule in _EARLY_RULES:
+            yield f'trigger_rule="{first.trigger_rule}" is not supported when mapping over the mapped task "{task.id}"'
+    if node.is_group:
+        yield from _group_errors(dag, node, expansion)
+    elif first.can_skip and any(dag.tasks[task_id].expansion for task_id in node.downstream):
+        yield "a mapped branch or short circuit with mapped downstream tasks is not supported. Raise AirflowSkipException instead"
+
+
+def _always_succeeds(dag: Dag, task_id: str) -> bool:
+    task = dag.tasks[task_id]
+    return task.is_empty and not task.upstream and not task.expansion
+
+
+def _group_errors(dag: Dag, node: Node, expansion: Expansion) -> Iterator[str]:
+    roots = node.roots
+    first = roots[0]
+    may_not_start = any(task_id not in expansion.inputs and not _always_succeeds(dag, task_id) for task_id in first.upstream)
+    may_not_start |= any(dag.tasks[task_id].expansion for task_id in expansion.inputs)
+    for task in node.tasks.values():
+        outside = task.upstream - node.tasks.keys()
+        if task.lifecycle or task.depends_on_past or task.window != first.window:
+            yield f'"{task.id}" is a setup or teardown, or has depends_on_past or its own dates, which is not supported in a mapped group'
+        elif task in roots:
+            if (outside, task.trigger_rule) != (first.upstream, first.trigger_rule):
+                yield f'its first tasks "{first.id}" and "{task.id}" must have the same upstream tasks and trigger_rule'
+        elif missing := outside - first.upstream:
+            yield f'only "{task.id}" depends on "{min(missing)}". Make the whole group depend on it: {min(missing)} >> group'
+        elif (outside and {task.trigger_rule, first.trigger_rule} != {"all_success"}) or (
+                may_not_start and task.trigger_rule not in _FOLLOWING_RULES):
+            yield f'trigger_rule="{task.trigger_rule}" of "{task.id}" is not supported, because it would depend on tasks outside the group'
+    leaves = {task.id for task in node.tasks.values() if task.downstream.isdisjoint(node.tasks)}
+    for task in (dag.tasks[task_id] for task_id in sorted(node.downstream)):
+        inside = task.upstream & node.tasks.keys()
+        is_strict = all(one.trigger_rule == "all_success" for one in (task, *node.tasks.values()))
+        if inside != leaves and not (is_strict and inside > leaves):
+            yield f'"{task.id}" must depend on exactly the last tasks of the group: {", ".join(sorted(leaves))}'

@@ -1,0 +1,155 @@
+"""The steps of a DAG's workflow."""
+
+from __future__ import annotations
+
+import math
+from typing import Any
+
+from tutti._values.params import escape
+from tutti_airflow import names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.model import Dag, Findings, Task
+from tutti_airflow.push import graph
+from tutti_airflow.push.folder import STEP_SETTINGS
+from tutti_airflow.run.outputs import COUNT
+
+Json = dict[str, Any]
+
+SCALAR_TYPES = {str: "STRING", int: "LONG", float: "DOUBLE", bool: "BOOLEAN"}
+_RETRIES_MAX = 99
+_RETRY_SECONDS_MAX = 86_400
+_PLATFORM_RETRIES = 10
+_PLATFORM_RETRY_SECONDS = 10
+_CONCURRENCY_MAX = 500
+
+
+def literal(value: Any) -> Json:
+    if isinstance(value, list):
+        if all(isinstance(item, str) for item in value):
+            return {"type": "STRING_ARRAY", "value": escape(value)}
+        value = {f"_{index}": item for index, item in enumerate(value)}
+    if isinstance(value, dict):
+        if all(isinstance(item, str) for item in value.values()):
+            return {"type": "STRING_MAP", "value": {name: escape(item) for name, item in value.items()}}
+        return {"type": "MAP", "value": {name: literal(item) for name, item in value.items()}}
+    if type(value) not in SCALAR_TYPES:
+        raise Rejected(f"the setting {value} must be in quotes")
+    return {"type": SCALAR_TYPES[type(value)], "value": escape(value)}
+
+
+def expression(kind: str, text: str) -> Json:
+    return {"type": kind, "expression": text}
+
+
+def _transition(step_ids: set[str]) -> Json:
+    return {"transition": {"successors": dict.fromkeys(sorted(step_ids), "true")}}
+
+
+class StepWriter:
+    def __init__(self, dag: Dag, prefix: str, settings: Json, findings: Findings) -> None:
+        """`settings` are those of the folder, with `bundle` and `default_interpreter`."""
+        self._dag, self._prefix, self._settings, self._findings = dag, prefix, settings, findings
+        self._nodes = graph.nodes_by_task(dag)
+
+    def steps(self) -> list[Json]:
+        steps, hooks = [], []
+        for node in {node.id: node for node in self._nodes.values()}.values():
+            first, step_id = node.roots[0], names.step_id(node.id)
+            entry = {"trigger_rule": first.trigger_rule.upper()} if first.upstream else {}
+            own = _transition({self._nodes[task_id].first_step for task_id in node.downstream})
+            own |= {name: value for name in ("lifecycle", "depends_on_past") if (value := getattr(first, name))}
+            if self._dag.fail_fast:
+                own["failure_mode"] = "FAIL_IMMEDIATELY"
+            steps += self._loop(node, entry, own) if node.expansion else [{"step": self._task(first, step_id) | entry | own}]
+            if any(task.reports_failure and not task.is_empty for task in node.tasks.values()):
+                hooks.append(self._python(step_id + names.CRASH_HOOK, "on_crash", first) | {"runs_on": "FAILURE", "hook_for": step_id})
+        last = [task for task in self._dag.tasks.values() if not task.downstream][-1]
+        hooks += [self._python(names.DAG_HOOKS[result], "on_result", last) | {"runs_on": result} for result in self._dag.callbacks]
+        steps += [{"step": hook | {"retry_policy": self._retry_policy(0, 1)}} for hook in hooks]
+        added = {*names.DAG_HOOKS.values(), *(node.id + names.CRASH_HOOK for node in self._nodes.values()),
+                 *(node.id + suffix for node in self._nodes.values() if node.expansion for suffix in (names.EXPAND, names.ITERATION)
+                   if suffix == names.EXPAND or not node.is_group)}
+        self._findings.errors += [f'task "{task_id}": Tutti uses this ID for another step. Rename the task'
+                                  for task_id in sorted(added & self._dag.tasks.keys())]
+        return steps
+
+    def _loop(self, node: graph.Node, entry: Json, own: Json) -> list[Json]:
+        assert node.expansion
+        first, step_id = node.roots[0], names.step_id(node.id)
+        subject = f'{"mapped task group" if node.is_group else "task"} "{node.id}": '
+        self._findings.errors += [subject + error for error in graph.loop_errors(self._dag, node, node.expansion)]
+        head = self._python(node.first_step, "expand", first) | entry | _transition({step_id})
+        head["retry_policy"] = self._retry_policy(first.retries, first.retry_seconds)
+        inputs = [self._nodes[task_id] for task_id in node.expansion.inputs]
+        # Airflow requires the success of the inputs that it has not expanded.
+        if required := sorted({one.first_step for one in inputs if not one.expansion or one.expansion.inputs}):
+            head["requires_success"] = required
+        if first.lifecycle not in (None, "SETUP"):
+            head["lifecycle"] = first.lifecycle
+        count = f"params.getFromStep('{node.first_step}', '{COUNT}')"
+        params = {COUNT: expression("LONG", count),
+                  "loop_params": {"type": "MAP", "value": {"airflow_index": expression("LONG_ARRAY", f"Util.intsBetween(0, {count}, 1)")}}}
+        limits = [limit for task in node.tasks.values() for limit in (task.limit_in_dag, task.limit_in_run) if limit]
+        loop = {"id": step_id, "trigger_rule": "ALL_SUCCESS", "params": params, "steps": [self._in_loop(node, task) for task in node.tasks.values()],
+                "concurrency": min(self._dag.max_active_tasks, _CONCURRENCY_MAX, *limits)}
+        return [{"step": head}, {"foreach": loop | own | ({} if self._dag.fail_fast else {"max_failures": "all"})}]
+
+    def _in_loop(self, node: graph.Node, task: Task) -> Json:
+        step = self._task(task, names.step_id(task.id) + ("" if node.is_group else names.ITERATION))
+        if node.is_group and not task.is_empty:
+            step["params"]["airflow_iteration"] = expression(
+                "STRING", "params.getFromInstance('workflow_id') + '/' + params.getFromInstance('workflow_instance_id')")
+        if not task.upstream.isdisjoint(node.tasks):
+            step["trigger_rule"] = task.trigger_rule.upper()
+        return {"step": step | _transition(set(map(names.step_id, task.downstream & node.tasks.keys())))}
+
+    def _task(self, task: Task, step_id: str) -> Json:
+        labels = {"description": task.operator} | ({"name": task.name[:128]} if task.name != names.step_id(task.id) else {})
+        if task.is_empty:
+            return {"id": step_id, "type": "NoOp"} | labels
+        step = self._python(step_id, "run", task) | labels | {"retry_policy": self._retry_policy(task.retries, task.retry_seconds)}
+        if task.retries > _RETRIES_MAX or (task.retries and task.retry_seconds > _RETRY_SECONDS_MAX):
+            self._findings.errors.append(f'task "{task.id}": retries can be at most {_RETRIES_MAX}, and retry_delay at most one day')
+        if task.retries:
+            step["params"]["airflow_retries"] = expression("LONG", "params.getFromStep('MAESTRO_STEP_ERROR_RETRIES')")
+        if task.priority_weight != 1:
+            step["priority"] = max(-100, min(100, task.priority_weight - 1))
+            if step["priority"] != task.priority_weight - 1:
+                self._findings.warnings.append(f'task "{task.id}": priority_weight counts as {step["priority"] + 1}')
+        return step | ({"tags": tags} if (tags := self._tags(task)) else {})
+
+    def _tags(self, task: Task) -> list[Json]:
+        tags: list[Json] = []
+        if task.pool:
+            tags.append({"name": task.pool} | ({"permit_weight": task.pool_slots} if task.pool_slots != 1 else {}))
+        if task.limit_in_dag and self._dag.max_active_runs > (1 if task.expansion else task.limit_in_dag):
+            tags.append({"name": f"{names.workflow_id(self._prefix, self._dag.id)}/{names.step_id(task.id)}"})
+            self._findings.warnings.append(f'task "{task.id}": max_active_tis_per_dag applies across runs only after: '
+                                           f"tutti permits {tags[-1]['name']} {task.limit_in_dag}")
+        return tags
+
+    def _retry_policy(self, retries: int, seconds: float) -> Json:
+        """A task that fails reports its own delay. This one applies after a crash."""
+        return {"error_retry_limit": retries, "platform_retry_limit": self._settings.get("platform_retries", _PLATFORM_RETRIES),
+                "backoff": {"type": "FIXED_BACKOFF", "error_retry_backoff_in_secs": max(1, min(math.ceil(seconds), _RETRY_SECONDS_MAX)),
+                            "platform_retry_backoff_in_secs": _PLATFORM_RETRY_SECONDS}}
+
+    def _python(self, step_id: str, function: str, task: Task) -> Json:
+        settings = {name: value for name, value in self._settings.items() if name in STEP_SETTINGS}
+        if task.queue and function == "run":
+            if (queue := self._settings.get("queues", {}).get(task.queue)) is None:
+                queue = {"node_labels": {"queue": task.queue}}
+                self._findings.warnings.append(f'tasks of the queue "{task.queue}" run only on nodes with the label queue={task.queue}. '
+                                               f"To change that, add [queues.{task.queue}] to tutti-airflow.toml")
+            settings |= {name: settings.get(name, {}) | value if isinstance(value, dict) else value for name, value in queue.items()}
+        if task.run_as_user and function == "run":
+            settings["run_as"] = task.run_as_user
+        if (default := self._settings["default_interpreter"]) and not settings.keys() & {"interpreter", "kubernetes", "container"}:
+            settings["interpreter"] = default
+        call = {"function": literal(f"tutti_airflow.step:{function}"), "preload": literal(["tutti_airflow.step"]),
+                "args": {"type": "MAP", "value": {"task": literal(task.id)}}}
+        params = {name: literal(value) for name, value in settings.items()}
+        secrets = {variable: {"secret": f"{self._prefix}{kind}*", "as": "file", "mask": False}
+                   for variable, kind in ((names.VARIABLES_FILE, names.VARIABLES), (names.CONNECTIONS_FILE, names.CONNECTIONS))}
+        return {"id": step_id, "type": "Python", "secrets": secrets,
+                "params": params | {"bundle": literal(self._settings["bundle"]), "python": {"type": "MAP", "value": call}}}

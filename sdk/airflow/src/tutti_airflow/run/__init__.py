@@ -1,0 +1,1 @@
+"""What a task reads from and reports to Tutti."""

@@ -1,0 +1,56 @@
+"""Asset events as signal events."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+from tutti_airflow import names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.run.instance import Instance
+from tutti_airflow.spec import bundled_folder
+
+_EVENTS_MAX = 10_000
+_SOURCE_FIELDS = ("source_dag_id", "source_task_id", "source_run_id", "source_map_index")
+
+
+def find(name: str | None, uri: str | None) -> dict[str, Any]:
+    """Events are stored by name, and only the DAG folder knows the name that belongs to a URI."""
+    known = bundled_folder().assets
+    if name:
+        return known.get(name) or {"name": name, "uri": uri or name, "group": "asset", "extra": {}}
+    if found := next((asset for asset in known.values() if asset["uri"] == uri), None):
+        return found
+    raise Rejected(f'no DAG of this folder defines an asset with the URI "{uri}". Refer to the asset by its name')
+
+
+def signal_outputs(prefix: str, event_id: str, event: dict[str, Any]) -> list[dict[str, Any]]:
+    """The entries of a step's dynamic outputs. `event` has `asset`, `extra`, `aliases` and the source."""
+    signals = [names.ASSETS + names.signal_part(event["asset"]["name"]), *(names.ALIASES + names.signal_part(name) for name in event["aliases"])]
+    payload = {name: json.dumps(value) for name, value in event.items()}
+    return [{"type": "MAP", "evaluated_result": {"name": prefix + signal, "event": event_id, "airflow": payload}} for signal in signals]
+
+
+def _decode(event: dict[str, Any]) -> dict[str, Any]:
+    """The `extra` of an event that no task has sent is its parameters and payload."""
+    if event.get("expired"):
+        raise Rejected(f"event {event['seq_id']} of signal {event['name']}, which started the run, has expired")
+    payload, common = event.get("payload") or {}, {"id": event["seq_id"], "timestamp": event["create_time"] / 1000}
+    if isinstance(payload.get("airflow"), dict):
+        return common | {name: json.loads(text) for name, text in payload["airflow"].items()}
+    name = event["name"].partition(names.ASSETS)[2] or event["name"].partition(names.ALIASES)[2]
+    extra = (event.get("params") or {}) | {key: value for key, value in payload.items() if key != "signal_source"}
+    return common | dict.fromkeys(_SOURCE_FIELDS) | {"asset": find(names.name_of_signal_part(name), None), "extra": extra, "aliases": []}
+
+
+def consumed_by(instance: Instance) -> list[dict[str, Any]]:
+    return list(map(_decode, instance.server.elements("workflows", instance.workflow_id, "instances", instance.number, "signal-events")))
+
+
+def newest_first(reader: Instance, kind: str, name: str) -> Iterator[dict[str, Any]]:
+    """`kind` is `names.ASSETS` or `names.ALIASES`."""
+    for count, event in enumerate(reader.server.elements("signals", name=reader.spec.prefix + kind + names.signal_part(name))):
+        if count == _EVENTS_MAX:
+            raise Rejected(f'the query would read more than {_EVENTS_MAX} events of "{name}". Use after(), or ascending(False) with limit()')
+        yield _decode(event)

@@ -1,0 +1,151 @@
+"""Finds and starts the runs of a DAG, or of any other workflow, by Airflow's run IDs and logical dates."""
+
+from __future__ import annotations
+
+import datetime
+import functools
+import json
+import re
+import uuid
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from tutti._values.params import escape
+from tutti_airflow import names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.internals.timetables import Timetable, from_ms, to_ms
+from tutti_airflow.run.instance import Instance, run_state
+from tutti_airflow.server import Server
+from tutti_airflow.spec import DagSpec
+
+RUNS_MAX = 1000
+_PAGE_SIZE = 200
+_PARAM_TYPES = {"STRING": (str,), "LONG": (int,), "DOUBLE": (float, int), "BOOLEAN": (bool,)}
+
+
+@dataclass
+class DagRun:
+    """Times are in milliseconds."""
+
+    instance: Instance
+    run_id: str
+    run_type: str
+    run_after: int
+    logical_date: int | None
+    interval: tuple[int, int] | None
+
+    @classmethod
+    def of(cls, instance: Instance) -> DagRun:
+        """Depends only on the parameters of the instance, so all tasks and restarts agree."""
+        time, initiator, requested = instance.params["RUN_TS"], instance.params.get(names.INITIATOR_PARAM), instance.json_param(names.RUN_PARAM)
+        timetable, stamp = Timetable(instance.spec), from_ms(time).isoformat()
+        if initiator == "SIGNAL":
+            return cls(instance, f"asset_triggered__{stamp}_{instance.number}", "asset_triggered", time, None, None)
+        if initiator == "TIME" or (not requested and timetable.fires_at(time)):
+            run_type, interval = "scheduled" if initiator == "TIME" else "backfill", timetable.scheduled_interval(time)
+            return cls(instance, f"{run_type}__{stamp}", run_type, time, interval[0], interval)
+        run_id, run_type = requested.get("run_id", f"manual__{stamp}"), requested.get("run_type", "manual")
+        if requested.get("undated"):
+            return cls(instance, run_id, run_type, time, None, None)
+        return cls(instance, run_id, run_type, time, time, timetable.manual_interval(time))
+
+
+def _request_id(run_id: str) -> str:
+    return str(uuid.uuid5(uuid.NAMESPACE_URL, f"airflow:{run_id}"))
+
+
+class History:
+    def __init__(self, server: Server, workflow_id: str) -> None:
+        self._server, self.workflow_id = server, workflow_id
+        self._path = ("workflows", workflow_id)
+
+    @functools.cached_property
+    def definition(self) -> Any:
+        if (found := self._server.find(*self._path, "versions", "default")) is None:
+            raise Rejected(f'there is no DAG or workflow "{self.workflow_id}". Push it first')
+        return found["workflow"]
+
+    @functools.cached_property
+    def spec(self) -> DagSpec:
+        return DagSpec.from_json(self.definition.get("params", {}).get(names.SPEC_PARAM, {}).get("value", "{}").replace("$$", "$"))
+
+    def is_paused(self) -> bool:
+        return bool(self._server.call("GET", *self._path, "overview").get("paused"))
+
+    def with_run_id(self, run_id: str) -> DagRun | None:
+        if started := self._server.find(*self._path, "requests", _request_id(run_id)):
+            run = self._run(started)
+            run.run_id = run_id
+            return run
+        if stamp := re.search(r"__(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{6})?\+00:00)", run_id):
+            time = to_ms(datetime.datetime.fromisoformat(stamp[1]))
+            return next((run for run in map(self._run, self._rows(time, time)) if run.run_id == run_id), None)
+        return None
+
+    def with_logical_date(self, date: int) -> DagRun | None:
+        """The newest instance, because running a date again is like clearing its run."""
+        rows = [row for time in {date, Timetable(self.spec).fire_time(date)} for row in self._rows(time, time)]
+        rows.sort(key=lambda row: -row["workflow_instance_id"])
+        return next((run for run in map(self._run, rows) if run.logical_date == date), None)
+
+    def before(self, date: int | None, state: str | None = None, *, undated: bool = False) -> Iterator[DagRun]:
+        """The runs before a logical date, the latest first. With `undated`, a run without one counts with its start."""
+        pending: dict[int, DagRun] = {}
+        last = None if date is None else max(date, Timetable(self.spec).fire_time(date))
+        for row in self._rows(None, last, "SUCCEEDED" if state == "success" else None):
+            # No run has a logical date after its `RUN_TS`.
+            while pending and max(pending) > row["run_ts"]:
+                yield pending.pop(max(pending))
+            if state in (None, run_state(row["status"])):
+                run = self._run(row)
+                own = run.run_after if undated and run.logical_date is None else run.logical_date
+                if own is not None and (date is None or own < date) and (own not in pending or _is_newer(run, pending[own])):
+                    pending[own] = run
+        yield from (pending[own] for own in sorted(pending, reverse=True))
+
+    def select(self, dates: list[int], run_ids: list[str]) -> list[DagRun]:
+        if run_ids:
+            return [run for run in map(self.with_run_id, dict.fromkeys(run_ids)) if run and (not dates or run.logical_date in dates)]
+        return list(filter(None, map(self.with_logical_date, dict.fromkeys(dates))) if dates else self.before(None, undated=True))
+
+    def start(self, run_id: str, date: int | None, conf: dict[str, Any]) -> None:
+        if self.spec.dag_id:
+            requested = {"run_id": run_id, "run_type": "operator_triggered", "undated": date is None}
+            params = {name: {"type": "STRING", "value": escape(json.dumps(value))}
+                      for name, value in ((names.RUN_PARAM, requested), (names.CONF_PARAM, conf))}
+        else:
+            params = {name: self._declared_param(name, value) for name, value in conf.items()}
+        if date is not None:
+            params["RUN_TS"] = {"type": "LONG", "value": date}
+        body = {"initiator": {"type": "manual"}, "request_id": _request_id(run_id), "run_params": params}
+        self._server.call("POST", *self._path, "versions", "active", "actions", "start", body=body, validate=True)
+
+    def _declared_param(self, name: str, value: Any) -> dict[str, Any]:
+        if (declared := self.definition.get("params", {}).get(name)) is None:
+            raise Rejected(f'conf has "{name}", but the workflow {self.workflow_id} has no such parameter')
+        item_type, _, container = declared["type"].partition("_")
+        items = list(value.values()) if isinstance(value, dict) else value if isinstance(value, list) else [value]
+        has_shape = container == {dict: "MAP", list: "ARRAY"}.get(type(value), "")
+        if not has_shape or item_type not in _PARAM_TYPES or any(type(item) not in _PARAM_TYPES[item_type] for item in items):
+            raise Rejected(f'"{name}" in conf is a {type(value).__name__}, but that parameter of {self.workflow_id} is a {declared["type"]}')
+        return {"type": declared["type"], "value": dict(zip(value, escape(items), strict=True)) if container == "MAP" else escape(value)}
+
+    def _run(self, row: dict[str, Any]) -> DagRun:
+        return DagRun.of(Instance(self._server, self.workflow_id, row["workflow_instance_id"]))
+
+    def _rows(self, first: int | None, last: int | None, status: str | None = None) -> Iterator[dict[str, Any]]:
+        seen: set[int] = set()
+        while page := self._server.find(*self._path, "runs-by-time", first=_PAGE_SIZE, to=last, status=status, **{"from": first}):
+            rows = [row for row in page["elements"] if row["workflow_instance_id"] not in seen]
+            yield from rows
+            if not page["has_more"]:
+                return
+            seen.update(row["workflow_instance_id"] for row in rows)
+            if not rows or len(seen) >= RUNS_MAX:
+                raise Rejected(f"the query would read too many runs of {self.workflow_id}; the limit is {RUNS_MAX}. Name logical dates or run IDs")
+            last = rows[-1]["run_ts"]
+
+
+def _is_newer(run: DagRun, other: DagRun) -> bool:
+    return int(run.instance.number) > int(other.instance.number)

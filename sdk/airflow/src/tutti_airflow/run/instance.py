@@ -1,0 +1,125 @@
+"""An instance of a workflow, seen as a DAG run with task instances."""
+
+from __future__ import annotations
+
+import functools
+import json
+from dataclasses import dataclass
+from typing import Any
+
+from tutti_airflow import names
+from tutti_airflow.errors import Rejected
+from tutti_airflow.run import outputs
+from tutti_airflow.server import Server
+from tutti_airflow.spec import DagSpec
+
+_RUN_STATES = {"CREATED": "queued", "IN_PROGRESS": "running", "PAUSED": "running", "SUCCEEDED": "success"}
+_TASK_STATES = {
+    **dict.fromkeys(("SUCCEEDED", "SKIPPED", "DISABLED"), "success"),
+    **dict.fromkeys(("FATALLY_FAILED", "INTERNALLY_FAILED", "TIMED_OUT", "STOPPED", "COMPLETED_WITH_ERROR"), "failed"),
+    **dict.fromkeys(("USER_FAILED", "PLATFORM_FAILED", "TIMEOUT_FAILED"), "up_for_retry"),
+    **dict.fromkeys(("RUNNING", "FINISHING"), "running"),
+    "UNSATISFIED": "skipped",
+    "NOT_CREATED": None,
+}
+FINISHED = ("success", "failed", "skipped", "upstream_failed")
+
+
+def run_state(status: str) -> str:
+    return _RUN_STATES.get(status, "failed")
+
+
+@dataclass
+class TaskInstance:
+    task_id: str
+    map_index: int
+    state: str | None  # None if it has not started.
+    outputs: outputs.Outputs
+
+
+class Instance:
+    def __init__(self, server: Server, workflow_id: str, number: int | str, params: dict[str, Any] | None = None) -> None:
+        """A task passes the `params` of its own instance."""
+        self.server, self.workflow_id, self.number, self._known_params = server, workflow_id, number, params
+        self.path = ("workflows", workflow_id, "instances", number, "runs", "latest")
+
+    @functools.cached_property
+    def summary(self) -> Any:
+        return self.server.call("GET", *self.path, "summary")
+
+    @functools.cached_property
+    def params(self) -> dict[str, Any]:
+        if self._known_params is not None:
+            return self._known_params
+        run = self.server.call("GET", *self.path)
+        return {name: param.get("evaluated_result") for name, param in run.get("params", {}).items()} | {"RUN_TS": self.summary["run_ts"]}
+
+    @functools.cached_property
+    def spec(self) -> DagSpec:
+        """Empty for a workflow that is not a DAG."""
+        return DagSpec.from_json(self.params.get(names.SPEC_PARAM) or "{}")
+
+    def json_param(self, name: str) -> dict[str, Any]:
+        try:
+            value = json.loads(self.params.get(name) or "{}") if self.spec.dag_id else {}
+        except (TypeError, ValueError):
+            value = None
+        if not isinstance(value, dict):
+            raise Rejected(f"""the parameter {name} must be a JSON object, as in -p '{name}={{"key": "value"}}'""")
+        return value
+
+    def conf(self) -> dict[str, Any]:
+        changed = {name: self.params[name] for name, default in self.spec.params.items() if self.params.get(name, default) != default}
+        return self.json_param(names.CONF_PARAM) | changed
+
+    def state(self) -> str:
+        return run_state(self.server.call("GET", *self.path, "status")["status"])
+
+    def steps(self) -> dict[str, Any]:
+        return {step["step_id"]: step for step in self.server.call("GET", *self.path, "progress")["steps"]}
+
+    def task_ids(self) -> list[str]:
+        steps = self.steps()
+        added = {*names.DAG_HOOKS.values(), *(step + names.CRASH_HOOK for step in steps),
+                 *(names.step_id(loop) + suffix for loop in self.spec.loops.values() for suffix in ("", names.EXPAND))}
+        return [*(self.spec.renamed.get(step, step) for step in steps if step not in added), *self.spec.loops]
+
+    def group_task_ids(self, group: str) -> list[str]:
+        if group not in self.spec.groups:
+            raise Rejected(f'{self.workflow_id} has no task group "{group}"')
+        listed = self.spec.groups[group]
+        return [task for task in self.task_ids() if task.startswith(f"{group}.")] if listed is None else listed
+
+    def task_instances(self, task_id: str, output_names: list[str] | None = None) -> list[TaskInstance]:
+        """A mapped task that was not expanded has one, with the index -1. `output_names` limits what is read from iterations."""
+        if (loop := self.spec.loops.get(task_id)) is None:
+            return [self.step_at(self.path, task_id, -1)]
+        head = self._parse(task_id, -1, self.server.find(*self.path, "steps", names.step_id(loop) + names.EXPAND, "outputs"))
+        if head.state != "success":
+            return [head]
+        step = self._step_id(task_id)
+        iterations = self.server.elements(*self.path, "steps", names.step_id(loop), "iterations", "outputs", first=1000, step=step,
+                                          names=",".join(output_names) if output_names else None)
+        found = {iteration["iteration"] - 1: iteration["steps"].get(step) for iteration in iterations}
+        return [self._parse(task_id, index, found.get(index)) for index in range(head.outputs.values.get(outputs.COUNT, 0))]
+
+    def with_final_states(self, task_ids: list[str], output_names: list[str] | None = None) -> list[TaskInstance]:
+        """Like `task_instances`, but also tells `upstream_failed` from a task that may still start."""
+        steps = self.steps()
+        found = [one for task_id in task_ids for one in self.task_instances(task_id, output_names)]
+        for one in found:
+            step = steps.get(names.step_id(self.spec.loops.get(one.task_id, one.task_id)), {})
+            if one.state is None and (step.get("reason") == "upstream_failed" or step.get("status") == "FATALLY_FAILED"):
+                one.state = "upstream_failed"
+        return found
+
+    def step_at(self, run_path: tuple[object, ...], task_id: str, map_index: int) -> TaskInstance:
+        return self._parse(task_id, map_index, self.server.find(*run_path, "steps", self._step_id(task_id), "outputs"))
+
+    def _step_id(self, task_id: str) -> str:
+        return names.step_id(task_id) + (names.ITERATION if self.spec.loops.get(task_id) == task_id else "")
+
+    def _parse(self, task_id: str, map_index: int, step: dict[str, Any] | None) -> TaskInstance:
+        step = step or {"status": "NOT_CREATED"}
+        values = outputs.Outputs(step.get("outputs") or {}, self.server.read_blob, step.get("masked") or (), bool(self.spec.dag_id))
+        return TaskInstance(task_id, map_index, _TASK_STATES.get(step["status"], "scheduled"), values)

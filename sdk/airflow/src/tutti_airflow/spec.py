@@ -1,0 +1,50 @@
+"""What a push records for the tasks: about one DAG in a workflow parameter, and about the folder in the bundle."""
+
+from __future__ import annotations
+
+import functools
+import json
+import os
+from dataclasses import dataclass, field, fields
+from typing import Any
+
+FOLDER_FILE = ".tutti/airflow.json"
+
+
+@dataclass
+class DagSpec:
+    """Stored with runs, and read by the tasks of other bundles: only add fields, with defaults."""
+
+    dag_id: str = ""
+    file: str = ""
+    prefix: str = ""
+    graph_digest: str = ""
+    timetable: dict[str, Any] | None = None
+    anchor_ms: int = 0  # One time of a `timedelta` schedule.
+    windows: dict[str, list[int | None]] = field(default_factory=dict)  # `start_date` and `end_date` by task; "" is the default.
+    params: dict[str, Any] = field(default_factory=dict)  # The params that `-p` can set, with the values that the workflow declares.
+    loops: dict[str, str] = field(default_factory=dict)  # For each mapped task, its own ID or that of its mapped group.
+    groups: dict[str, list[str] | None] = field(default_factory=dict)  # None if the tasks are those with the group's prefix.
+    renamed: dict[str, str] = field(default_factory=dict)  # The task IDs of steps that have another ID.
+
+    def to_json(self) -> str:
+        return json.dumps({name: value for name, value in vars(self).items() if value}, separators=(",", ":"), sort_keys=True)
+
+    @classmethod
+    def from_json(cls, text: str) -> DagSpec:
+        stored = json.loads(text)
+        return cls(**{one.name: stored[one.name] for one in fields(cls) if one.name in stored})
+
+
+@dataclass
+class FolderSpec:
+    dags: str  # Relative to the bundle.
+    airflow: str
+    preload: list[str]
+    assets: dict[str, dict[str, Any]]
+
+
+@functools.cache
+def bundled_folder() -> FolderSpec:
+    with open(os.path.join(os.environ["TUTTI_BUNDLE"], FOLDER_FILE), "rb") as file:
+        return FolderSpec(**json.load(file))

@@ -1,0 +1,25 @@
+"""Installs the wheels into a temporary directory, and starts one node."""
+
+import os
+import pathlib
+import sys
+import tempfile
+
+import pytest
+from harness import Node
+from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
+from wheel_harness import install_sdk_wheels
+
+ROOT = tempfile.TemporaryDirectory(prefix="tutti-airflow-")
+
+install_sdk_wheels(pathlib.Path(ROOT.name, "site"), "python", "airflow")
+os.environ |= {"AIRFLOW_HOME": ROOT.name, "XDG_CONFIG_HOME": ROOT.name, "TUTTI_PYTHON": sys.executable, "AWS_EC2_METADATA_DISABLED": "true"}
+pytest.register_assert_rewrite("airflow_harness")
+
+
+@pytest.fixture(scope="session")
+def node(tmp_path_factory):
+    # Each slot imports Airflow once for each bundle.
+    started = Node(tmp_path_factory.mktemp("node"), "--process-slots", 2, "--shards", 2)
+    yield started
+    started.stop()

@@ -1,0 +1,32 @@
+"""Mapped tasks and groups."""
+
+from airflow.sdk import DAG, task, task_group
+from airflow.sdk.exceptions import AirflowSkipException
+
+
+@task
+def identity(value):
+    return value
+
+
+@task
+def invert(x, factor=1):
+    if x < 0:
+        raise AirflowSkipException
+    return factor * 12 // x
+
+
+@task(trigger_rule="all_done")
+def collect(values):
+    return list(values or [])
+
+
+with DAG("mapping"):
+    @task_group
+    def group(x):
+        return invert(invert(x), x)
+
+    numbers = identity([1, 0, -1, 4])
+    collect(group.expand(x=numbers))
+    collect(invert.override(trigger_rule="all_done").expand(x=invert.expand(x=numbers), factor=[2]))
+    collect(invert.expand(x=identity([])))

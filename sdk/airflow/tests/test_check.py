@@ -1,0 +1,69 @@
+"""`tutti airflow check`, and the readers of settings and export files."""
+
+import json
+
+import pytest
+from airflow_harness import load, make_folder, tutti
+from tutti_airflow import exports
+from tutti_airflow.errors import Rejected
+from tutti_airflow.push.folder import read_settings
+
+GROUP = "g = task_group(group_id='g')(lambda x: (f(x), f(x))[0]).expand(x=[1]); "
+# The arguments of the DAG, its body, and a part of the error.
+REJECTED = [
+    ("schedule='@continuous', max_active_runs=1", "f(1)", "ContinuousTimetable"),
+    ("schedule=datetime.timedelta(seconds=5)", "f(1)", "at least one minute"),
+    ("schedule=MultipleCronTriggerTimetable('0 0 1 * *', '0 0 1 1 *', timezone='UTC')", "f(1)", "times in common"),
+    ("schedule=(Asset('a') | Asset('b')) & Asset('c')", "f(1)", "| cannot be inside &"),
+    ("max_consecutive_failed_dag_runs=2", "f(1)", "max_consecutive_failed_dag_runs"),
+    ("fail_fast=True", "f(1) >> f(2).as_teardown()", "fail_fast"),
+    ("", "f.override(wait_for_downstream=True)(1)", "wait_for_downstream"),
+    ("", "f.override(executor_config={'a': 1}).expand(x=[1])", "executor_config"),
+    ("", "f.override(retries=100)(1)", "at most 99"),
+    ("", "f.expand(x=[1]); EmptyOperator(task_id='f.expand')", "Rename the task"),
+    ("", GROUP + "f(g)", "exactly the last tasks"),
+    ("", "f(Variable.get('stored', 'default'))", 'reads the Variable "stored"'),
+    ("", "Variable.set('a', 'b')", "PutVariable"),
+    ("", "import absent_module", "absent_module"),
+    ("", "pass", "no tasks"),
+]
+
+
+def test_check_names_what_cannot_run(node, tmp_path):
+    cases = [*REJECTED, ("schedule='@once'", "f.override(pool='unloaded')(1)", "")]
+    folder = make_folder(tmp_path, ignored="DAG(", **{
+        f"case_{number:02}": f"@task\ndef f(x): pass\nwith DAG('case_{number}', {arguments}): {body}\n"
+        for number, (arguments, body, _) in enumerate(cases)})
+    (folder / ".airflowignore").write_text("ignored.py\n")
+    load(node, variables={"stored": "1"})
+    report = json.loads(tutti(node, "airflow", "check", folder, code=4, AIRFLOW__CORE__DEFAULT_TIMEZONE="Asia/Tokyo").stdout)
+    *rejected, accepted = report["dags"]
+    for (_, _, message), dag in zip(REJECTED, rejected, strict=True):
+        assert message in " ".join(dag["errors"])
+        assert not dag["runs"]
+    assert accepted["runs"]
+    assert ["@once" in accepted["warnings"][0], "tutti permits unloaded" in accepted["warnings"][1]] == [True, True]
+    assert "AIRFLOW__CORE__DEFAULT_TIMEZONE" in report["warnings"][0]
+
+
+@pytest.mark.parametrize(("read", "content", "message"), [
+    (exports.read_variables, b"a=s3cret", "not valid JSON"),
+    (exports.read_variables, b'{"a": "s3cret\xe9"}', "Unicode"),
+    (exports.read_variables, b'{"a": 1, "a": "s3cret"}', "same key twice"),
+    (exports.read_connections, b'["s3cret"]', "JSON object"),
+    (exports.read_connections, b'{"a": {"conn_type": "http", "pasword": "s3cret"}}', '"pasword"'),
+    (exports.read_pools, b'{"a": {"slots": "4"}}', "an integer"),
+    (read_settings, b"python = 's3cret'", "python is not a setting"),
+    (read_settings, b"[queues.gpu.env]\nA = 1", "queues.gpu.env must"),
+])
+def test_a_bad_file_is_rejected_without_showing_values(tmp_path, read, content, message):
+    (path := tmp_path / "file").write_bytes(content)
+    with pytest.raises(Rejected, match=message) as caught:
+        read(path)
+    assert "s3cret" not in str(caught.value)
+
+
+def test_load_writes_nothing_if_a_file_is_bad(node):
+    tutti(node, "airflow", "load", "--variables", node.file('{"unwritten": 1}', "v.json"), "--pools", node.file("[]", "p.json"), code=2)
+    load(node, "--dry-run", variables={"unwritten": 1})
+    assert "unwritten" not in json.dumps(node.get("/secrets?first=100"))

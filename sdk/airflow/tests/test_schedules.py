@@ -1,0 +1,65 @@
+"""The server's triggers and the data intervals of tasks, against Airflow's timetables."""
+
+import datetime
+import itertools
+
+import pendulum
+import pytest
+from airflow.sdk import DAG, CronDataIntervalTimetable, CronTriggerTimetable, DeltaDataIntervalTimetable, MultipleCronTriggerTimetable
+from airflow.serialization.encoders import coerce_to_core_timetable, encode_timetable
+from airflow.timetables.base import TimeRestriction
+from tutti_airflow.internals.timetables import Timetable, describe_schedule, from_ms, to_ms
+from tutti_airflow.model import Findings
+from tutti_airflow.spec import DagSpec
+
+CHANGES = [("Europe/Berlin", "2025-03-30"), ("Europe/Berlin", "2025-10-26"), ("America/New_York", "2025-03-09"), ("America/New_York", "2025-11-02"),
+           ("America/Santiago", "2025-09-07"), ("America/Santiago", "2025-04-06")]
+NUMBERS = itertools.count()
+
+
+def airflow_runs(dag):
+    core, last = coerce_to_core_timetable(dag.timetable), None
+    while run := core.next_dagrun_info(last_automated_data_interval=last, restriction=TimeRestriction(dag.start_date, dag.end_date, True)):
+        last = run.data_interval
+        yield tuple(from_ms(to_ms(time)).isoformat() for time in (run.run_after, *last))
+
+
+def tutti_runs(node, dag):
+    schedule = describe_schedule(dag, encode_timetable(dag.timetable), findings := Findings())
+    assert not findings.errors
+    workflow = {"id": dag.dag_id, "time_triggers": schedule.time_triggers, "steps": [{"step": {"id": "a", "type": "NoOp"}}]}
+    node.ok("POST", "/workflows", {"properties": {"owner": "ana"}, "workflow": workflow})
+    runs = node.get(f"/workflows/{dag.dag_id}/backfill?from={dag.start_date.subtract(days=3).date()}&to={dag.end_date.add(days=3).date()}")["runs"]
+    timetable = Timetable(DagSpec(timetable=schedule.timetable, anchor_ms=schedule.anchor_ms))
+    for time in (run["run_ts"] for run in runs):
+        yield tuple(from_ms(one).isoformat() for one in (time, *timetable.scheduled_interval(time)))
+        assert timetable.fires_at(time), from_ms(time)
+
+
+def assert_agreement(node, schedule, zone, day, days=1):
+    middle = pendulum.parse(day, tz=zone).add(minutes=7)
+    dag = DAG(f"schedule_{next(NUMBERS)}", schedule=schedule, catchup=True, start_date=middle.subtract(days=days), end_date=middle.add(days=days + 1))
+    expected = list(airflow_runs(dag))
+    assert len(expected) > 1
+    if isinstance(schedule, CronDataIntervalTimetable):
+        # Airflow loses an interval if several times are in the hour that the clocks skip. Tutti runs it.
+        lost = [(after[1], before[2], after[1]) for before, after in itertools.pairwise(expected) if before[2] != after[1]]
+        assert not lost or schedule.expression == "0,30 1-3 * * *"
+        expected = sorted(expected + lost)
+    assert list(tutti_runs(node, dag)) == expected
+
+
+@pytest.mark.parametrize("cron", ["@daily", "30 2 * * *", "30 1,23 * * *", "0,30 1-3 * * *", "0 */2 * * *", "15 * * * *"])
+@pytest.mark.parametrize("kind", [CronTriggerTimetable, CronDataIntervalTimetable])
+@pytest.mark.parametrize(("zone", "day"), CHANGES)
+def test_cron_schedules_agree_when_the_clocks_change(node, cron, kind, zone, day):
+    assert_agreement(node, kind(cron, timezone=zone), zone, day)
+
+
+@pytest.mark.parametrize("schedule", [
+    "0 6 * * MON-FRI", "0 0 1,15 * 7", "0 0 */10 * 1", "0 0 L * *", "0 9 * * 1#2", "0 9 * * L5", "0 0 * * FRI-MON", "@quarterly", "@weekly",
+    datetime.timedelta(days=3), DeltaDataIntervalTimetable(datetime.timedelta(hours=100)),
+    CronTriggerTimetable("0 3 * * 1", timezone="Europe/Berlin", interval=datetime.timedelta(days=2)),
+    MultipleCronTriggerTimetable("0 3 * * 1", "30 4 1 * *", timezone="Asia/Tokyo")], ids=str)
+def test_other_schedules_agree(node, schedule):
+    assert_agreement(node, schedule, "Europe/Berlin", "2025-03-30", days=100)
