@@ -112,7 +112,7 @@ TEST_CASE("a subworkflow outside the project is a trial with the environment's s
   world w;
   w.push(R"(
     run_strategy: LAST_ONLY
-    jobs: [job: {id: a, type: shell, command: work, secrets: {KEY: hr/key}, announce: {done: {n: 1}}}])",
+    jobs: [job: {id: a, type: shell, command: work, secrets: {KEY: {secret: hr/key}}, announce: {done: {n: 1}}}])",
          {.workflow = "hr.load"});
   w.start("hr.load");
   const auto before = state_of_workflow(w, "hr.load");
@@ -136,7 +136,7 @@ TEST_CASE("a step stays in its environment even if its definition has production
   closed.request.max_allowed = 0;
   REQUIRE(w.ask(permits_entity(), closed));
   w.push(R"(
-    jobs: [job: {id: a, type: shell, command: work, tags: [gpu], secrets: {KEY: key}, wait_for: {ready: {n: 1}}, announce: {done: {n: 1}}}])",
+    jobs: [job: {id: a, type: shell, command: work, tags: [gpu], secrets: {KEY: {secret: key}}, wait_for: {ready: {n: 1}}, announce: {done: {n: 1}}}])",
          {.workflow = prefix + "sales.wf"});
   w.start(prefix + "sales.wf");
   w.announce("ready", R"({"n": 1})");

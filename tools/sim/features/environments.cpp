@@ -49,7 +49,7 @@ public:
     deploy(child, dice(2) == 0);
     deploy(fmt::format(
              R"(workflow: {{id: {}, owner: sim, project: environments, n: 1, jobs: [
-        job: {{id: use, type: shell, command: work, retry: {{errors: 0, platform: 0}}, secrets: {{KEY: {}}}}},
+        job: {{id: use, type: shell, command: work, retry: {{errors: 0, platform: 0}}, secrets: {{KEY: {{secret: {}}}}}}},
         subworkflow: {{id: own, workflow_id: "${{project}}.child"}},
         subworkflow: {{id: other, workflow_id: "${{project}}"}}]}})",
              branch_parent, branch_secret),
