@@ -50,6 +50,7 @@ def test_commands_select_the_copy_and_leave_production_alone(server):
     assert in_branch(server, "logs", "sales.daily", 1, "a").stdout.strip() == "test/sales@pr-1"
     for words in (["why", "sales.daily"], ["runs", "sales.daily"], ["restart", "sales.daily", 1], ["pause", "sales.daily"]):
         assert PREFIX + "sales.daily" in in_branch(server, *words).stdout
+    assert "add --env pr-1" in in_branch(server, "runs", "sales.daily", "-o", "text").stderr
     assert listed(server, "/runs?workflow=sales.daily", "workflow_id") == []
     assert listed(server, "/workflows?q=daily", "workflow_id", BRANCH) == [PREFIX + "sales.daily"]
     assert listed(server, "/attention?q=daily", "workflow_id") == []
@@ -60,7 +61,7 @@ def test_commands_select_the_copy_and_leave_production_alone(server):
 def test_a_shared_secret_is_not_used_even_if_everyone_may(server):
     server.tutti("secret", "set", "shared/key", "--file", server.file("of-production", "secret"))
     grant(server, "everyone", "run secret:shared/key")
-    file = server.file(flow("sales.secret", 'test "$$KEY" = of-the-branch', "secrets: {KEY: shared/key},"))
+    file = server.file(flow("sales.secret", 'test "$$KEY" = of-the-branch', "secrets: {KEY: {secret: shared/key}},"))
     in_branch(server, "run", file, code=1)
     assert PREFIX + "shared/key" in in_branch(server, "why", "sales.secret", 1).stdout
     in_branch(server, "secret", "set", "shared/key", "--file", server.file("of-the-branch", "secret"))
@@ -73,7 +74,7 @@ def test_a_shared_secret_is_not_used_even_if_everyone_may(server):
 def test_a_connection_and_its_secrets_are_the_environment_s_own(server):
     connection = "connection: {name: dwh, url: 'postgresql://db.example.com/x', password: {secret: dwh/password}}"
     server.push(connection)
-    file = server.file("workflow: {id: sales.query, jobs: [job: {id: a, type: SQL, sql: {connection: dwh, query: select 1}}]}", "query.yaml")
+    file = server.file("workflow: {id: sales.query, jobs: [job: {id: a, type: Sql, sql: {connection: dwh, query: select 1}}]}", "query.yaml")
     in_branch(server, "run", file, code=1)
     assert f"unknown connection [{PREFIX}dwh]" in in_branch(server, "why", "sales.query", 1).stdout
     in_branch(server, "push", server.file(connection))
@@ -125,7 +126,7 @@ def test_a_role_on_environments_gives_none_on_production(tmp_path):
         create(node)
         ci, stranger = User(node, "ci", "edit project:sales@pr-1"), User(node, "hilda")
         in_branch(node, "secret", "set", "key", "--file", node.file("of-the-branch", "secret"), token=ci.token)
-        file = node.file(flow("sales.daily", job="secrets: {KEY: key}, announce: {done: {n: 1}},"))
+        file = node.file(flow("sales.daily", job="secrets: {KEY: {secret: key}}, announce: {done: {n: 1}},"))
         in_branch(node, "run", file, token=ci.token)
         assert "lacks the permission" in node.tutti("push", file, token=ci.token, code=None).stderr
         assert stranger.get("/environments")["elements"] == []
@@ -146,7 +147,7 @@ def test_an_expired_environment_is_deleted_across_a_crash(tmp_path):
         project.mkdir()
         for name, text in {
             "tutti": "project: {name: sales}",
-            "template": "{owner: ana, status: STABLE, support: ana, test_workflows: [x], definition: {job_type: sales.say, step_type: Shell}}",
+            "template": "owner: ana\nstatus: STABLE\nsupport: ana\ntest_workflows: [x]\ndefinition: {job_type: sales.say, step_type: Shell}",
             "source": "source: {signal: sales.ticket, webhook: {secret: sales/hook, verify: github}}",
             "signal": "signal: {name: sales.done, freshness: 1d}",
             "flow": "workflow: {id: sales.slow, schedule: '0 0 * * *', jobs: [job: {id: a, type: sleep, sleep_seconds: 3600}]}",
@@ -157,7 +158,7 @@ def test_an_expired_environment_is_deleted_across_a_crash(tmp_path):
             node.tutti(*selection, "push", project)
             node.tutti(*selection, "push", node.file("connection: {name: dwh, url: 'sqlite:///x.db', max_steps: 1}"))
             node.tutti(*selection, "signal", "sales.done")
-            node.tutti(*selection, "backfill", "sales.slow", "--from", "2025-01-01", "--to", "2025-12-31", "--detach")
+            node.tutti(*selection, "backfill", "sales.slow", "--from", "2025-01-01", "--to", "2025-12-31")
         lists = ("/workflows", "/secrets", "/connections", "/sources", "/signal-names", "/signal-declarations", "/job-templates", "/instances")
         assert [path for path in lists if PREFIX not in json.dumps(node.get(path))] == []
         node.tutti("env", "set", "pr-1", "--ttl", "1s")

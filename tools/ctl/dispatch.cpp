@@ -131,7 +131,13 @@ exit_code run_command_line(const command& top, const std::vector<std::string>& t
     return report_usage(call, ok.error().message);
   if (auto ok = client::http_client::to(call.server); !ok)
     return report_usage(call, ok.error().message);
-  return names_iterations(target, call.given) ? act_on_iterations(target, call) : target.run(call);
+  const auto code = names_iterations(target, call.given) ? act_on_iterations(target, call)
+                                                         : target.run(call);
+  // A suggested command that repeats a plain name would act on production.
+  if (call.given.has("env") && !call.json)
+    around.err << "tutti: to stay in the environment, add --env " << call.environment
+               << " to the next command\n";
+  return code;
 }
 
 } // namespace
