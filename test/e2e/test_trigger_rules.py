@@ -20,12 +20,11 @@ JOBS = """
 @pytest.mark.parametrize(("name", "header"), [("rules-strict", "tutti: 1\n"), ("rules-maestro", "")])
 def test_rules_decide_steps_and_survive_conversion(node, name, header):
     path = node.file(f"{header}workflow:\n  id: {name}{JOBS}")
-    node.tutti("run", path)
+    assert "ALL_SKIPPED is not met" in node.tutti("run", path, "-o", "text").stdout
     progress = node.get(f"/workflows/{name}/instances/1/runs/1/progress")
     assert progress["status"] == "SUCCEEDED"
     assert [step.get("reason", step["status"]) for step in progress["steps"]] == [
         "SUCCEEDED", "exit_code", "upstream_failed", "SUCCEEDED", "SUCCEEDED", "skipped"]
-    assert "upstream failed" in node.tutti("get", name, 1).stdout
     assert "upstream step [load] failed" in node.tutti("why", name, 1).stdout
     assert "ALL_SKIPPED is not met" in node.tutti("why", name, 1, "unused").stdout
     as_json = node.tutti("convert", path).stdout
@@ -35,7 +34,7 @@ def test_rules_decide_steps_and_survive_conversion(node, name, header):
 
 
 @pytest.mark.parametrize(("old", "new", "message"), [
-    ("one_failed", "one_fails", "trigger_rule"),
+    ("one_failed", "one_fails", "such as all_done"),
     ("lifecycle: setup", "trigger_rule: all_done", "no upstream step"),
     ("[create]", "[unused]", "not upstream"),
     ("trigger_rule: one_failed, ", "", "needs a trigger_rule"),

@@ -241,7 +241,7 @@ def test_a_step_cannot_read_a_changed_object_of_a_library(change, tmp_path, monk
 
 
 @pytest.mark.parametrize(("body", "line", "problem"), [
-    ("try:\n    echo(n)\nexcept ValueError:\n    pass", 2, "`try`"), ("try:\n    n = echo(n)\nfinally:\n    echo(n)", 1, "`finally`"),
+    ("try:\n    echo(n)\nexcept ValueError:\n    pass", 2, "`try`"), ("try:\n    echo(n)\nfinally:\n    echo(1)", 2, "`try`"),
     ("try:\n    with contextlib.nullcontext():\n        k = xs[0]\nexcept IndexError:\n    k = 0\necho(k)", 3, "`try`"),
     ("with contextlib.suppress(ValueError):\n    echo(n)", 1, "context manager"),
     ("echo(type(n) == int)", 1, "type of a value"), ("echo(isinstance(echo(1)[0], int))", 1, "type of a value"),

@@ -67,11 +67,8 @@ def note(text):
 def say(text) -> int:
     note(os.environ.get("TARGET", text) + SETTINGS["suffix"])
     return 1
-@contextlib.contextmanager
-def cluster():
-    try:
-        yield
-    finally:
+class cluster(contextlib.AbstractContextManager):
+    def __exit__(self, *failure):
         say("delete")
 SETTINGS = {"suffix": ""}
 @tutti.workflow

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from types import FunctionType
 from typing import Any
 
-from tutti._trace import builtin_calls, concurrency, effects, library, loop_variables
+from tutti._trace import builtin_calls, cleanups, concurrency, effects, library, loop_variables
 from tutti._trace.aliases import is_part_of_operand
 from tutti._trace.expr import Invocation, Item, PartlyChanged, Pickled, Unknown
 from tutti._trace.frames import error_here
@@ -84,7 +84,7 @@ def managed_async(manager: Any) -> Any:
 
 def at_try(event: str, line: int) -> None:
     if tracer := current_tracer():
-        getattr(tracer.cleanups, event)(sys._getframe(1), line)
+        getattr(cleanups, event)(tracer, sys._getframe(1), line)
 
 
 def awaited(value: Any) -> Any:

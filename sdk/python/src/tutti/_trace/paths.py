@@ -218,10 +218,10 @@ def _check_effects(tracers: list[Tracer]) -> None:
 
 
 def _check_failures(function: Callable[..., Any], arguments: Mapping[str, Expr], tracers: list[Tracer]) -> None:
-    failures = [(tracer, point) for tracer in tracers for point in range(len(tracer.cleanups.failure_points))]
+    failures = [(tracer, point) for tracer in tracers for point in range(len(tracer.try_blocks.failure_points))]
     if len(failures) > _FAILURES_MAX:
         raise DefinitionError(f"the branches of this workflow have more than {_FAILURES_MAX} steps and expressions inside `try`. Move them into "
-                              "a subworkflow", failures[0][0].cleanups.failure_points[0][0].location)
+                              "a subworkflow", failures[0][0].try_blocks.failure_points[0][0].location)
     for tracer, point in failures:
         warned = dict(tracer.shared.warnings)
         check_failure(tracer, _try_path(function, arguments, tracer.shared, [], tracer.passes, (tracer, point)), point)

@@ -13,7 +13,6 @@ from typing import Any, cast
 from tutti._api.active import active_tracer
 from tutti._trace.aliases import Aliases
 from tutti._trace.capture import capture, group_passes
-from tutti._trace.cleanups import Cleanups
 from tutti._trace.computable import can_fail, is_computable
 from tutti._trace.expr import COMPARISONS, Collection, Expr, Gather, Invocation, Item, Literal, Operation, Output, PartlyChanged, Splice, Unknown
 from tutti._trace.frames import call_position, calling_frames, error_at, error_here, format_location, is_user_file, user_location
@@ -24,6 +23,7 @@ from tutti._trace.recompile import is_rewritten
 from tutti._trace.shared import Shared
 from tutti._trace.source import branch_lines, compiled_tries, enclosing_tries, is_while_test
 from tutti._trace.tasks import current_task, other_tasks, waiting_frames
+from tutti._trace.try_blocks import TryBlocks
 from tutti._values.schema import BOOL, NONE, Schema, optional
 from tutti.errors import DefinitionError
 
@@ -81,7 +81,7 @@ class Tracer:
 
     def __init__(self, shared: Shared, answers: Sequence[bool], passes: int, root: FrameType, failure: tuple[Tracer, int] | None = None) -> None:
         """`failure` repeats the path of an earlier trace, with a failure at one of its `failure_points`."""
-        self.cleanups = Cleanups(self, failure[1] if failure else None)
+        self.try_blocks = TryBlocks(shared, failure[1] if failure else None)
         self._earlier_decisions = failure[0].decisions if failure else {}
         self.shared = shared
         self.passes = passes
@@ -228,7 +228,7 @@ class Tracer:
             if frame.f_globals.get("__name__", "").startswith("asyncio."):
                 if is_step and frame.f_code.co_name == "wait":
                     raise error_here(f"asyncio.wait cannot catch the failure of {what}. To wait for all results, use asyncio.gather. {CATCH_IN_STEP}")
-            elif any(tries := self.tries(frame)) or (is_step and len(tries) > self.cleanups.protect(frame)):
+            elif any(tries := self.tries(frame)) or (is_step and len(tries) > self.try_blocks.protect(frame)):
                 raise error_at(f"`try` cannot catch the failure of {what}. {CATCH_IN_STEP}",
                                format_location(frame.f_code.co_filename, frame.f_lineno))
         if is_step and (name := next(filter(None, map(catching_library, calling_frames(self._root))), "")):
@@ -236,11 +236,12 @@ class Tracer:
         for manager in self.managers:
             if not manager.is_exiting and manager.can_swallow():
                 raise error_at(f"this context manager cannot catch the failure of {what}. {CATCH_IN_STEP}", manager.location)
-            if is_step and manager.is_exiting and manager.exits_on_failure and manager.has_calls and not self.cleanups.protect_exit(manager.frame):
+            if is_step and manager.is_exiting and manager.exits_on_failure and manager.has_calls \
+                    and not self.try_blocks.protect_exit(manager.frame):
                 raise error_at("this context manager calls a step when it exits, which would not run after a failure in the block. "
                                "Use `try` and `finally`, or give that step to the workflow as on_exit=", manager.location)
             manager.has_calls |= not manager.is_exiting
-        self.cleanups.note_operation(is_step)
+        self.try_blocks.note_operation(is_step)
 
     def node(self, kind: Kind, name: str, identity: Hashable, **fields: Any) -> Node:
         """The node of this call, which other paths share. `identity` tells apart different calls from the same place."""
@@ -265,7 +266,7 @@ class Tracer:
         """With `after_all`, the call waits for all earlier ones. With `ordered`, all later ones also wait for it."""
         if node.kind not in ("evaluate", "value", "marker"):
             self._check_handlers("a step, which runs later", is_step=True)
-        self.cleanups.note_node(node)
+        self.try_blocks.note_node(node)
         is_effect = ordered and node.kind != "marker"
         for loop in self.open_loops:
             if loop.is_inline or (is_effect and not loop.has_effects):
