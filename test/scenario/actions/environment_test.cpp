@@ -156,7 +156,7 @@ TEST_CASE("triggers are off until they are requested, and then get only the envi
     start_on: {ready: {n: $n}}
     jobs: [job: {id: a, type: noop, "!got<long>": "params.getFromSignal('ready', 'n')"}])~";
   deploy(w, keys);
-  deploy(w, "\n    schedule: '0 * * * *'" + one_noop(), "sales.hourly");
+  deploy(w, "schedule: '0 * * * *'\n" + one_noop(), "sales.hourly");
   w.announce(prefix + "ready", R"({"n": 1})");
   w.pass(7200);
   CHECK(w.run(copy_of()) == "NC");
