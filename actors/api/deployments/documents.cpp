@@ -18,6 +18,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <tuple>
 
 namespace tutti::http {
@@ -328,6 +329,15 @@ void read_documents(deployment_draft& draft, const deployment_manifest& previous
     return draft.reject(dsl::project_file_name,
                         bad_request(fmt::format("the file is of project [{}], not of [{}]",
                                                 file->name, draft.target.project)));
+  // With a misspelled directory, its connections would go to production.
+  const auto& directory = file->environment_connections;
+  const auto is_inside = [&](const auto& document) { return document.path.starts_with(directory); };
+  if (!directory.empty() && std::ranges::none_of(draft.manifest.documents, is_inside))
+    return draft.reject(
+      dsl::project_file_name,
+      bad_request(fmt::format(
+        "environment_connections names [{}], which has no definitions; correct or remove the key",
+        directory)));
   draft.project_file = std::move(*file);
   manifest_reader{draft}.read(previous, prunes);
 }
