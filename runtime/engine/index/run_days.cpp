@@ -30,7 +30,7 @@ std::int64_t& run_day_counter(run_day& day, time_state state) {
 
 interval_set run_day::possible_instances() const {
   constexpr std::int64_t any_instance = std::int64_t{1} << 62U;
-  auto out = instances;
+  auto out = instances.value_or(interval_set{});
   if (out.empty() && total() > 0)
     out.add(1, last_instance != 0 ? last_instance : any_instance);
   return out;
@@ -38,19 +38,19 @@ interval_set run_day::possible_instances() const {
 
 void run_day::list(std::int64_t instance, std::int64_t highest_before) {
   constexpr std::size_t intervals_max = 32;
-  if (instances.empty() && (highest_before == 0 || instance == highest_before + 1))
+  if (!instances && (highest_before == 0 || instance == highest_before + 1))
     return;
-  if (instances.empty())
-    instances.add(1, highest_before);
-  instances.add(instance);
-  const auto& all = instances.intervals();
+  if (!instances)
+    instances.emplace().add(1, highest_before);
+  instances->add(instance);
+  const auto& all = instances->intervals();
   if (all.size() <= intervals_max)
     return;
   const auto gap_before = [&](std::size_t at) { return all[at].first - all[at - 1].second; };
   std::size_t closest = 1;
   for (std::size_t at = 2; at < all.size(); ++at)
     closest = gap_before(at) < gap_before(closest) ? at : closest;
-  instances.add(all[closest - 1].second, all[closest].first);
+  instances->add(all[closest - 1].second, all[closest].first);
 }
 
 void run_day::add(std::int64_t instance, time_state state) {

@@ -4,6 +4,7 @@
 #include "runtime/engine/workflow/state.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -29,10 +30,10 @@ struct run_day {
   std::int64_t scheduled_keys = 0;
   std::int64_t unkeyed = 0; ///< instances since protocol 5 that count for no key of the day
   bool has_expired_keys = false;
-  /// Its instances, and maybe others. Empty stands for all up to `last_instance`: a search goes
+  /// Its instances, and maybe others. Absent stands for all up to `last_instance`: a search goes
   /// back from there until it has found `total()`. So only gaps are stored, such as those of a
   /// backfill.
-  interval_set instances{};
+  std::optional<interval_set> instances{};
 
   interval_set possible_instances() const;
 

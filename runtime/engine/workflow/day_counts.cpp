@@ -54,7 +54,7 @@ void apply_day_changes(run_day& counts, const std::vector<day_change>& of_runs,
                        const run_day& of_keys) {
   auto highest = counts.last_instance;
   for (const auto& one : of_runs) {
-    if (one.instance > highest || !counts.instances.empty())
+    if (one.instance > highest || counts.instances)
       counts.list(one.instance, highest);
     highest = std::max(highest, one.instance);
     if (one.added)
@@ -63,8 +63,8 @@ void apply_day_changes(run_day& counts, const std::vector<day_change>& of_runs,
       counts.remove(one.instance, one.state);
   }
   // A restart has moved the last instance to another day.
-  if (counts.last_instance < highest && counts.instances.empty())
-    counts.instances.add(1, highest);
+  if (counts.last_instance < highest && !counts.instances)
+    counts.instances.emplace().add(1, highest);
   counts.keys += of_keys.keys;
   counts.failed_keys += of_keys.failed_keys;
   counts.stopped_keys += of_keys.stopped_keys;

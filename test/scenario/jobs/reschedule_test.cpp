@@ -87,7 +87,7 @@ TEST_CASE("a rescheduled step is called again at its time, with its state, under
   w.tell(resume_entity{});
   w.tell(late);
   CHECK(w.steps() == "a#1 RUNNING");
-  CHECK(w.launch().step_uuid == late.step_uuid);
+  CHECK_FALSE(w.has_job("a"));
   w.pass(1);
   w.tell(late);
   CHECK(w.steps() == "a#1 STARTING");
