@@ -35,11 +35,11 @@ def test_the_strict_format_has_weights_and_total_retries(node, weight, code):
 
 def test_relaxed_step_ids_work_in_expressions_and_commands(node):
     total = {"total": {"type": "STRING", "expression": "params.getFromStep('add__1', 'sum')"}}
-    steps = [{"step": {"id": "add", "type": "NoOp", "params": texts(sum="1"), "transition": {"successors": {"add__1": "true"}}}},
+    steps = [{"step": {"id": "add", "type": "NoOp", "params": texts(sum="1")}},
              {"step": {"id": "add__1", "type": "NoOp", "params": texts(sum="2"), "transition": {"successors": {"2.show__it": "true"}}}},
              {"step": {"id": "2.show__it", "type": "Shell", "params": total | texts(script="echo $total")}}]
     assert "'__'" in push(node, "ids", *steps, code=4)
-    push(node, "ids", *steps, relaxed_step_ids=True)
+    assert "warning" not in push(node, "ids", *steps, relaxed_step_ids=True)
     node.tutti("run", "ids")
     assert node.tutti("logs", "ids", 1, "2.show__it", "-o", "text").stdout == "2\n"
 

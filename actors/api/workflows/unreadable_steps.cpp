@@ -96,7 +96,10 @@ private:
   void check_references(const model::step& reader, const std::string& part,
                         const params::reference_set& references) {
     for (const auto& reference : references) {
-      const auto split = reference.find("__");
+      // With relaxed_step_ids, the ID itself may contain the separator.
+      const auto last = reference.rfind("__");
+      const auto split = locations_.contains(reference.substr(0, last)) ? last
+                                                                        : reference.find("__");
       const auto* source = other_step(reader, reference.substr(0, split));
       if (split == std::string::npos || source == nullptr)
         continue;
