@@ -41,7 +41,7 @@ def make_folder(directory, *copied, settings="", **sources):
 def tutti(node, *words, code=0, **variables):
     done = subprocess.run([BIN / "tutti", *map(str, words)], capture_output=True, text=True, check=False, cwd=node.folder,
                           env=os.environ | _credentials(node) | variables, timeout=RUN_SECONDS_MAX)
-    assert code in (None, done.returncode), done.stdout + done.stderr
+    assert code in (None, done.returncode), (done.stdout + done.stderr)[-3000:]
     return done
 
 

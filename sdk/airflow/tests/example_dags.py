@@ -14,9 +14,10 @@ OUTSIDE = {"example_dag_decorator.py", "example_retry_policy.py", "tutorial_obje
            "example_kubernetes_executor.py", "example_local_kubernetes_executor.py"}
 # `dag.test()` does not finish these: they wait for a person, or for a run or a timeout that needs a scheduler.
 ENDLESS = {"example_hitl_operator.py", "example_hitl_request_input.py", "example_external_task_marker_dag.py",
-           "example_external_task_parent_deferrable.py", "example_asset_sensor.py", "example_sensors.py"}
-# `dag.test()` cannot start these without the plugins of the examples, or without a required param.
-INCOMPLETE = {"example_params_ui_tutorial.py", "example_custom_weight.py", "example_workday_timetable.py", "example_asset_partition.py"}
+           "example_external_task_parent_deferrable.py", "example_sensors.py"}
+# `dag.test()` cannot start these without the plugins of the examples, a required param, or a newer Airflow.
+INCOMPLETE = {"example_params_ui_tutorial.py", "example_custom_weight.py", "example_workday_timetable.py", "example_asset_partition.py",
+              "example_asset_sensor.py"}
 
 _FIXED = {
     r"random\.randint\(": "min(",
@@ -27,6 +28,7 @@ _FIXED = {
     r"(BranchDateTimeOperator|BranchDayOfWeekOperator)\(": r"\1(use_task_logical_date=True,",
     r"TriggerDagRunOperator\(": "TriggerDagRunOperator(trigger_run_id='fixed',",
     r'bash_command="date"': 'bash_command="date -u -d @0 +%F"',
+    r'dag_folder="\$AIRFLOW_HOME/dags"': 'dag_folder=/dev/null',
     r"sleep [2-5]\b": "sleep 0",
 }
 

@@ -12,6 +12,7 @@ from airflow_harness import WITHOUT_TRIGGERS, compare, make_folder, tutti
 REJECTED = {
     "example_asset_allow_teams.py": "access_control",
     "example_asset_partition.py": "Partition",
+    "example_asset_sensor.py": "needs Airflow 3.4",
     "example_asset_with_watchers.py": "watchers",
     "example_custom_weight.py": "DecreasingPriorityStrategy",
     "example_hitl_operator.py": "human-in-the-loop",
@@ -34,7 +35,8 @@ def answers(node, tmp_path_factory):
 @pytest.mark.parametrize("name", [*COMPARED, "edge_cases.py", "rules.py"])
 def test_states_and_xcoms_agree_with_airflow(node, answers, name):
     assert answers[name]
-    assert {dag: found for dag, expected in answers[name].items() if (found := compare(node, dag, expected))} == {}
+    found = [f"{dag} {task}: {pair}" for dag, expected in answers[name].items() for task, pair in compare(node, dag, expected).items()]
+    assert not found, "\n".join(found)
 
 
 def test_the_other_examples_are_few_and_rejected_by_name(node, tmp_path):

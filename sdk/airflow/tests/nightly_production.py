@@ -29,10 +29,10 @@ def produce(task_reschedule_count=None):
 def measure(text):
     return text[0] + str(len(text))
 
-@task(outlets=[Asset("sizes")])
+@task(outlets=[Asset("sizes"), Asset("names")])
 def publish(size, asset_state_store=None):
-    asset_state_store.set("size", size)
-    return [asset_state_store.get("size"), os.getuid()]
+    asset_state_store[Asset("sizes")].set("size", size)
+    return [asset_state_store[Asset("sizes")].get("size"), os.getuid()]
 
 @task_group
 def each(text):
@@ -44,7 +44,7 @@ with DAG("main"):
 with DAG("child"):
     EmptyOperator(task_id="nothing")
 
-with DAG("listener", schedule=Asset("sizes")):
+with DAG("listener", schedule=Asset("sizes") & Asset("names")):
     BashOperator(task_id="source", bash_command="echo {{ (triggering_asset_events.values() | first)[0].source_dag_run.dag_id }}")
 """
 SETTINGS = f'interpreter = "{PYTHON}"\n[queues.remote]\n'
@@ -72,7 +72,7 @@ def run_main(node, prefix="", letter="x"):
 def test_in_a_sandbox_with_the_roles_of_the_manual(new_node, tmp_path):
     need_namespaces()
     node = new_node(LoginNode, "--sandbox-read", f"{os.path.realpath(sys.prefix)},{sys.base_prefix}", "--run-as", "bob=41002")
-    bob = User(node, "bob", *(f"edit workflow:{name}" for name in ("main", "child", "listener", "airflow-state")),
+    bob = User(node, "bob", *(f"edit workflow:{name}" for name in ("main", "child", "listener", "listener.asset-condition", "airflow-state")),
                "run secret:airflow/*", "run signal:airflow/*")
     load(node, variables=VARIABLES)
     tutti(node, "push", make_folder(tmp_path, main=SOURCE, settings=SETTINGS), TUTTI_TOKEN=bob.token, TUTTI_USER="bob")

@@ -54,3 +54,21 @@ def test_data_moves_from_http_through_s3_to_postgresql(node, tmp_path):
         assert (returned["deferred"], returned["total"]) == ("3 4", 7)
         assert postgres.psql("select amount from orders order by 1") == "3\n4"
         assert list(minio.keys("lake")) == ["orders.txt"]
+
+
+def test_a_task_in_another_interpreter_reads_variables_and_connections(node, tmp_path):
+    load(node, variables={"region": "north"}, connections={"inner": "generic://ana:s3cret-word@db/sales"})
+    tutti(node, "run", make_folder(tmp_path, external="""
+        import sys
+
+        with DAG("external"):
+            @task.external_python(python=sys.executable, expect_airflow=False)
+            def read():
+                from airflow.sdk import Connection, Variable
+                print("password", Connection.get("inner").password)
+                return [Variable.get("region"), Variable.get("absent", "default"), Connection.get("inner").schema]
+
+            read()
+        """) / "external.py", "--detach")
+    assert results(node, "external") == {"read": ["north", "default", "sales"]}
+    assert "password ***" in tutti(node, "logs", "external", 1, "read").stdout

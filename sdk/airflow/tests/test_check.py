@@ -14,7 +14,7 @@ REJECTED = [
     ("schedule='@continuous', max_active_runs=1", "f(1)", "ContinuousTimetable"),
     ("schedule=datetime.timedelta(seconds=5)", "f(1)", "at least one minute"),
     ("schedule=MultipleCronTriggerTimetable('0 0 1 * *', '0 0 1 1 *', timezone='UTC')", "f(1)", "times in common"),
-    ("schedule=(Asset('a') | Asset('b')) & Asset('c')", "f(1)", "| cannot be inside &"),
+    ("schedule=Asset.ref(uri='s3://lake/a')", "f(1)", "by its name"),
     ("max_consecutive_failed_dag_runs=2", "f(1)", "max_consecutive_failed_dag_runs"),
     ("fail_fast=True", "f(1) >> f(2).as_teardown()", "fail_fast"),
     ("", "f.override(wait_for_downstream=True)(1)", "wait_for_downstream"),

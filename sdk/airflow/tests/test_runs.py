@@ -127,10 +127,14 @@ def test_asset_events_of_tasks_and_of_other_senders_start_a_dag(node):
     assert results(node, "consumer")["consume"] == expected
     tutti(node, "restart", "consumer", 1, "--from-beginning")
     assert results(node, "consumer")["consume"] == expected
+    # The first run has consumed both orders, so new rates alone start nothing.
+    node.tutti("signal", "airflow/assets/rates", "-p", "day=8")
+    node.tutti("signal", "airflow/assets/s3://lake/orders", "-p", "rows=1")
+    assert results(node, "consumer", 2)["consume"] == [None, [{"rows": 1}, None], [{"day": 8}, None]]
 
 
 def test_triggers_resume_end_fail_and_time_out(node):
     tasks = finished(node, "deferral", start(node, "deferral"))["tasks"]
     assert {task["task_id"]: (task["state"], task["xcom"]) for task in tasks} == {
-        "custom": ("success", {"return_value": 41}), "broken": ("failed", {}), "ended": ("success", {}), "late": ("failed", {})}
+        "größe": ("success", {"return_value": 41}), "broken": ("failed", {}), "ended": ("success", {}), "late": ("failed", {})}
     assert "TaskDeferralTimeout" in errors(node, "deferral")

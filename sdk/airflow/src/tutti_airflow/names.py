@@ -10,6 +10,8 @@ VARIABLES = "airflow/variables/"
 CONNECTIONS = "airflow/connections/"
 ASSETS = "airflow/assets/"
 ALIASES = "airflow/aliases/"
+JOINS = "airflow/joins/"
+JOIN_WORKFLOW = ".asset-condition"
 
 # A secret has at least four bytes, so the secret of a Variable may start with this mark.
 VALUE_MARK = "airflow-value:"
@@ -25,7 +27,7 @@ CONF_PARAM = "conf"
 RUN_PARAM = "dag_run"
 
 # Suffixes of the steps that Tutti adds to a task.
-EXPAND = ".expand"
+_EXPAND = ".expand"
 ITERATION = ".task"
 CRASH_HOOK = ".on_crash"
 DAG_HOOKS = {"SUCCESS": "dag.on_success", "FAILURE": "dag.on_failure"}
@@ -50,6 +52,11 @@ def step_id(task_id: str) -> str:
     if len(task_id) <= _STEP_ID_CHARS_MAX and re.fullmatch(r"(?!maestro_)\w[\w.-]*", task_id, re.ASCII | re.IGNORECASE):
         return task_id
     return f"task_{re.sub('[^A-Za-z0-9]+', '_', task_id)[:80]}-{hashlib.sha256(task_id.encode()).hexdigest()[:12]}"
+
+
+def expand_step_id(node_id: str) -> str:
+    """Expressions refer to this step, so its ID lacks the separator of references."""
+    return step_id(node_id).replace("__", "_-") + _EXPAND
 
 
 def secret_part(key: str) -> str:

@@ -47,7 +47,7 @@ class Server:
         while page:
             yield from page["elements"]
             more = page.get("page_info") or {}
-            page = more.get("has_next_page") and self.call("GET", *path, first=first, cursor=more["end_cursor"], **query)
+            page = more.get("has_next_page") and self.call("GET", *path, first=first, **query | {"cursor": more["end_cursor"]})
 
     def read_blob(self, ref: dict[str, Any]) -> bytes:
         return ServerStore(*self._link, ref["workflow_id"], ref["instance_id"], os.environ.get("TUTTI_WORK_DIR")).read(ref)

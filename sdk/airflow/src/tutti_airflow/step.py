@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import gc
 import importlib
+import logging
 import os
 import sys
 from collections.abc import Callable
@@ -28,9 +29,10 @@ def _load_airflow() -> None:
     if (version := environment.tested_version()) != folder.airflow:
         raise Rejected(f"the DAG was pushed with Airflow {folder.airflow}, but {sys.executable} has Airflow {version}. Push it again")
     environment.prepare(bundle, os.path.normpath(os.path.join(bundle, folder.dags)))
+    logging.root.setLevel(logging.WARNING)  # Until Airflow has configured its logging.
     # A warm parent traces its imports, and is replaced every five minutes if one reads the date. Airflow keeps no date that tasks use.
     tracer = sys.gettrace()
-    is_warm_parent = "TUTTI_OUTPUT" not in list(os.environ)
+    is_warm_parent = "TUTTI_OUTPUT" not in list(os.environ)  # A lookup would make the variable an input of the parent.
     sys.settrace(None)
     gc.disable()
     try:

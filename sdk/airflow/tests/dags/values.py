@@ -8,14 +8,14 @@ from airflow.sdk import DAG, CronDataIntervalTimetable, Variable, task
 
 VALUES = {"text": "$HOME ${x@y} $$ 'é😀\"\n", "digits": "007", "empty": "", "control": "\x01\t", "flag": False, "huge": 2**62, "float": 1.0,
           "nested": {"a": [1, None, {}]}, "tuple": (1, 2), "decimal": decimal.Decimal("1.10"), "day": datetime.date(2026, 1, 1),
-          "_odd__key é": 1, "k" * 200: 2, "large": list(range(9000)), "json.text": "[1]"}
+          "_odd__key:": 1, "k" * 200: 2, "large": list(range(9000)), "json.text": "[1]"}
 
 with DAG("values", schedule=CronDataIntervalTimetable("0 6 * * *", "Europe/Berlin"), params={"region": "$north", "sizes": [1, 2]}):
     @task(multiple_outputs=True)
     def produce():
         return VALUES
 
-    @task(task_id="größe")
+    @task(task_id="maestro_consume")
     def consume(whole, ti=None):
         assert whole == VALUES
         return {key: repr(ti.xcom_pull("produce", key=key))[:50] for key in [*VALUES, "absent"]}

@@ -31,7 +31,7 @@ def run(args: argparse.Namespace, output: TextIO) -> int:
     _print_findings(compilation)
     if compilation.has_errors():
         if path.is_dir():
-            print("To push the other DAGs, list the files with errors in .airflowignore", file=sys.stderr)
+            print("To push the other DAGs, list the files with errors in .tuttiignore", file=sys.stderr)
         return 2
     if not compilation.definitions and not path.is_dir():
         raise Rejected(f"{source} defines no DAG")
@@ -39,8 +39,8 @@ def run(args: argparse.Namespace, output: TextIO) -> int:
     out.mkdir(parents=True, exist_ok=True)
     (archive := out / f"{bundle.sha256}.zip").write_bytes(bundle.data)
     blobs = [{"sha256": bundle.sha256, "size": len(bundle.data), "path": str(archive)}]
-    bodies = [(one.file, compilation.definitions[one.dag_id]) for one in compilation.parsed if one.dag_id]
-    main = bodies[0][1]["workflow"]["id"] if len(bodies) == 1 else None
+    bodies = [(one.file, body) for one in compilation.parsed if one.dag_id for body in compilation.definitions[one.dag_id]]
+    main = bodies[-1][1]["workflow"]["id"] if len(compilation.definitions) == 1 else None
     if bodies and compilation.contents.changes_shared_state():
         bodies.insert(0, (bodies[0][0], state_workflow(prefix)))
     workflows = [{"id": body["workflow"]["id"], "file": file, "definition": body, "pins": [],

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any
 
 from airflow import settings
 from airflow.dag_processing.importers import get_importer_registry
-from airflow.sdk import Asset, plugins_manager
+from airflow.sdk import Asset, BaseOperator, plugins_manager
 from airflow.sdk.configuration import conf
 from airflow.sdk.execution_time import task_runner
 from airflow.sdk.listener import get_listener_manager
@@ -68,10 +70,13 @@ def parse(files: list[str], lookup: Lookup) -> Iterator[Parsed]:
     for file in files:
         task_runner.SUPERVISOR_COMMS = _ParseSupervisor(lookup, of_file := Findings())
         bag.import_errors.clear()
-        dags = sorted(bag.process_file(file, safe_mode=False), key=lambda dag: dag.dag_id)
+        dags = sorted({id(dag): dag for dag in bag.process_file(file, safe_mode=False)}.values(), key=lambda dag: dag.dag_id)
+        of_file.errors += [f'the file defines the DAG "{dag.dag_id}" twice' for dag in dags if bag.dags[dag.dag_id] is not dag]
         of_file.errors += [f"Airflow cannot import the file: {error.strip()}" for error in bag.import_errors.values()]
         if not os.path.isfile(file):
             of_file.errors.append("the file cannot be read")
+        elif re.search(rb"^\s*from airflow\S*\.hitl import [\s\w(,]*request_input", Path(file).read_bytes(), re.MULTILINE):
+            of_file.errors.append("request_input is not supported, like all human-in-the-loop operators")
         if not dags and (of_file.errors or of_file.warnings):
             yield Parsed(file, None, of_file)
         for dag in dags:
@@ -124,8 +129,7 @@ def _check_task(task: Any, serialized: dict[str, Any], findings: Findings) -> No
     subject, operator = f'task "{task.task_id}": ', task.operator_class if task.is_mapped else type(task)
     bases = {base.__name__ for base in operator.__mro__}
     # An operator can serialize fields for its own use.
-    base = next(base for base in operator.__mro__ if base.__name__ == "BaseOperator")
-    own = {*task.template_fields, *(set(operator.get_serialized_fields()) - set(base.get_serialized_fields()))}
+    own = {*task.template_fields, *(set(operator.get_serialized_fields()) - set(BaseOperator.get_serialized_fields()))}
     fields.TASK.check(task, serialized.keys() - own, subject, findings)
 
     def setting(name: str) -> Any:

@@ -14,11 +14,17 @@ from airflow.dag_processing.importers import python_importer
 from airflow.sdk import Connection
 from airflow.sdk.execution_time import comms
 from airflow.sdk.execution_time.supervisor import block_orm_access
+from airflow.utils import file as file_utilities
 from airflow.utils.file import get_unique_dag_module_name
 
+
+def _module_name(path: str) -> str:
+    """An XCom names the module of its class, and the path of the bundle differs between nodes."""
+    return str(get_unique_dag_module_name(os.path.relpath(path, settings.DAGS_FOLDER)))
+
+
+python_importer.get_unique_dag_module_name = file_utilities.get_unique_dag_module_name = _module_name
 block_orm_access()
-# An XCom names the module of its class, and the path of the bundle differs between nodes.
-python_importer.get_unique_dag_module_name = lambda path: get_unique_dag_module_name(os.path.relpath(path, settings.DAGS_FOLDER))
 
 
 def new_bag() -> Any:

@@ -58,7 +58,9 @@ def _trigger(attempt: Attempt, request: Any) -> Any:
         raise Rejected("TriggerDagRun is not supported with a partition_key, or with a run_after or logical_date in the future")
     existing = target.with_run_id(request.run_id)
     # Tutti's times have milliseconds, in which parallel tasks that use the current time can coincide.
-    if existing := existing or (date and request.logical_date.microsecond % 1000 == 0 and target.with_logical_date(date)):
+    if not existing and date is not None and request.logical_date.microsecond % 1000 == 0:
+        existing = target.with_logical_date(date)
+    if existing:
         if request.reset_dag_run:
             raise Rejected(f"reset_dag_run is not supported. Run: tutti restart {target.workflow_id} {existing.instance.number} --from-beginning")
         return comms.ErrorResponse(error=comms.ErrorType.DAGRUN_ALREADY_EXISTS)

@@ -124,7 +124,7 @@ def _skipped_steps(session: Session) -> list[str]:
         elif task_id in own.downstream_task_ids or next(mapped.iter_mapped_dependencies(), None) is not None:
             if not {root.task_id for root in mapped.roots} <= attempt.skipped_tasks:
                 raise Rejected(f'skipping only a part of the mapped task group "{mapped.node_id}" is not supported')
-            steps.add(names.step_id(mapped.node_id) + names.EXPAND)
+            steps.add(names.expand_step_id(mapped.node_id))
     return sorted(steps)
 
 

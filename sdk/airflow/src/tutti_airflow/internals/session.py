@@ -17,13 +17,28 @@ from airflow.sdk.execution_time import task_runner
 
 from tutti.errors import TuttiError
 from tutti_airflow.errors import Rejected
-from tutti_airflow.internals import parsing
+from tutti_airflow.internals import parsing, subprocesses
 from tutti_airflow.internals.run_requests import run_fields
 from tutti_airflow.internals.supervisor import Supervisor
 from tutti_airflow.internals.timetables import from_ms
 from tutti_airflow.run.attempt import Attempt
 
-log = structlog.get_logger("task")
+
+class _RunnerLog:
+    """Leaves out the lines that Airflow's UI folds away."""
+
+    def __init__(self) -> None:
+        self._log = structlog.get_logger("task")
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._log, name)
+
+    def info(self, event: str, *arguments: Any, **fields: Any) -> None:
+        if not event.startswith(("::group::", "::endgroup::", "Pushing xcom")):
+            self._log.info(event, *arguments, **fields)
+
+
+log = _RunnerLog()
 _BUNDLE = LocalDagBundle(name="dags-folder", path=settings.DAGS_FOLDER)
 _prepare = task_runner._prepare
 
@@ -76,7 +91,9 @@ class Session:
         """The runner has just installed a handler for SIGTERM that returns, after which the task would continue."""
         self.supervisor.on_kill = lambda: ti.task.on_kill()  # noqa: PLW0108 - The runner replaces `ti.task` with a copy.
         self._exit_on_sigterm()
-        return _prepare(ti, *arguments)
+        early_exit = _prepare(ti, *arguments)
+        subprocesses.serve_if_needed(ti.task, self.supervisor)
+        return early_exit
 
     def _exit_on_sigterm(self) -> None:
         signal.signal(signal.SIGTERM, lambda number, _: self.supervisor.kill(128 + number))

@@ -21,7 +21,6 @@ REJECTED = {
     **dict.fromkeys(("AwaitInputTask", "CreateHITLDetailPayload", "GetHITLDetailResponse", "UpdateHITLDetail"),
                     "Tutti has no human-in-the-loop operators"),
     "GetTaskBreadcrumbs": "turn off Airflow's Sentry integration",
-    "ResendLoggingFD": "a subprocess cannot reach the supervisor",
 }
 
 

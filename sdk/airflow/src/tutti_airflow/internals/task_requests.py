@@ -65,7 +65,8 @@ def _delete(attempt: Attempt, request: Any) -> None:
 
 
 def _mask(attempt: Attempt, request: Any) -> None:
-    """Airflow has already decided which parts of the value are secret."""
+    """Airflow decides which parts of the value are secret."""
+    _secrets_masker().add_mask(request.value, request.name)
     for pattern in list(_secrets_masker().patterns):
         attempt.mask(re.sub(r"\\(.)", r"\1", pattern, flags=re.DOTALL))
 
@@ -82,6 +83,7 @@ HANDLERS: dict[str, Callable[[Attempt, Any], Any]] = {
     "SetXCom": _set,
     "DeleteXCom": _delete,
     "MaskSecret": _mask,
+    "ResendLoggingFD": lambda attempt, request: comms.SentFDs(fds=[1]),
     "GetTaskRescheduleStartDate": _first_start,
     "SetRenderedFields": lambda attempt, request: attempt.outputs.update(outputs.encode_templates(request.rendered_fields)),
     "SetRenderedMapIndex": lambda attempt, request: attempt.outputs.update({outputs.MAP_INDEX: request.rendered_map_index}),

@@ -2,22 +2,57 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
+import functools
 import importlib
 import os
 
 from airflow import settings
-from airflow.sdk import plugins_manager, task
+from airflow.sdk import DAG, plugins_manager, task
+from airflow.sdk.definitions._internal.contextmanager import DagContext
+from airflow.sdk.execution_time import task_runner
 from airflow.sdk.listener import get_listener_manager
 
-_MODULES = ("airflow.providers.standard.operators.bash", "airflow.providers.standard.operators.empty", "tutti._values.handler")
+from tutti._values.codec import Codec
+from tutti._values.handler import decode_arguments
+from tutti_airflow.internals import parsing
+
+# Airflow imports these while a task runs.
+_MODULES = ("airflow.sdk.definitions.asset.metadata", "airflow.sdk.execution_time.lazy_sequence", "airflow.sdk.execution_time.macros",
+            "airflow.sdk.execution_time.secrets.execution_api", "airflow.sdk.execution_time.task_mapping", "airflow.sdk.execution_time.timeout",
+            "airflow.version")
+# Python rewrites a function during its first calls, which would make each fork copy its page.
+_REHEARSALS = 10
+
+
+def _identity(value: str) -> str:
+    return value
+
+
+def _rehearse() -> None:
+    with DAG("rehearsal") as dag:
+        first = task(_identity)("{{ 1 }}")
+        task(_identity).expand(value=task(_identity)(first))
+    dag.validate()
+    parsing.new_bag()
+    parsing.graph_digest(dag)
+    operator = first.operator.prepare_for_execution()
+    operator.render_template_fields({}, dag.get_template_env())
+    task_runner._serialize_rendered_fields(operator)
+    decode_arguments(_identity, {"value": ""}, Codec(), strict=True)
 
 
 def warm_up() -> None:
     for name in _MODULES:
         with contextlib.suppress(ImportError):
             importlib.import_module(name)
-    task.python(warm_up)
+    # The runner builds the same schema for each template field.
+    task_runner.TypeAdapter = functools.cache(task_runner.TypeAdapter)
+    atexit.unregister(settings.dispose_orm)
+    for _ in range(_REHEARSALS):
+        _rehearse()
+    DagContext.autoregistered_dags.clear()
     if not os.path.isdir(settings.PLUGINS_FOLDER):
         get_listener_manager()
         plugins_manager.integrate_macros_plugins()

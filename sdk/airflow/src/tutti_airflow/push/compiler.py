@@ -42,14 +42,14 @@ class Compilation:
             self._select(dag_id)
         settings = self.folder.settings | {"bundle": f"blob:sha256:{self.bundle.sha256}",
                                            "default_interpreter": None if self.contents.lock else sys.executable}
-        self.definitions: dict[str, Json] = {}
+        self.definitions: dict[str, list[Json]] = {}
         for one in self.parsed:
             if one.dag and not one.dag.tasks:
                 one.findings.errors.append("the DAG has no tasks")
             elif one.dag:
-                body = definition.workflow_of(one.dag, os.path.relpath(one.file, self.folder.dags), prefix, settings, assets, one.findings)
-                self._compare_with_server(one.dag, body, one.findings)
-                self.definitions[one.dag.id] = body
+                bodies = definition.workflows_of(one.dag, os.path.relpath(one.file, self.folder.dags), prefix, settings, assets, one.findings)
+                self._compare_with_server(one.dag, bodies[-1], one.findings)
+                self.definitions[one.dag.id] = bodies
 
     def has_errors(self) -> bool:
         return bool(self.findings.errors) or any(one.findings.errors for one in self.parsed)

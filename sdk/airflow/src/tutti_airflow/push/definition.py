@@ -3,51 +3,44 @@
 from __future__ import annotations
 
 import collections
-import itertools
+import json
 import math
 import re
 from typing import Any
 
 from tutti._values.params import is_free_name
 from tutti_airflow import names
-from tutti_airflow.errors import Rejected
 from tutti_airflow.model import Dag, Findings
 from tutti_airflow.push.steps import SCALAR_TYPES, Json, StepWriter, expression, literal
+from tutti_airflow.run.asset_join import holds, signals_in
 from tutti_airflow.spec import DagSpec
 
 _TAKEN_PARAMS = (names.CONF_PARAM, names.RUN_PARAM, "priority", "run_status", "run_message", "failed_step", "failure_message", "failure_log")
 _NAME = re.compile(r"[\w .,:@&='(){}+\[\]/-]{1,256}", re.ASCII)
 
 
-def _alternatives(condition: Json, assets: dict[str, Json], findings: Findings) -> list[set[str]]:
-    """A run starts when all signals of one alternative have an event."""
-    if condition["__type"] in ("asset_any", "asset_all"):
-        parts = [_alternatives(part, assets, findings) for part in condition["objects"]]
-        if condition["__type"] == "asset_any" or len(parts) == 1:
-            found = list(itertools.chain(*parts))
-        else:
-            found = [set().union(*choice) for choice in itertools.islice(itertools.product(*parts), 2)]
-        if sum(map(len, found)) != len(set().union(*found)):
-            raise Rejected("the asset condition is not supported: | cannot be inside &, and each asset can occur only once")
-        return found
+def _signal_condition(condition: Json, prefix: str, assets: dict[str, Json], findings: Findings) -> Any:
+    if "objects" in condition:
+        parts = [_signal_condition(part, prefix, assets, findings) for part in condition["objects"]]
+        return ["all" if condition["__type"] == "asset_all" else "any", *parts]
     if condition["__type"] == "asset_alias":
         findings.warnings.append(f'the asset alias "{condition["name"]}" starts a run only for events that are sent through the alias')
-        return [{names.ALIASES + names.signal_part(condition["name"])}]
-    name = condition.get("name") or next((name for name, asset in assets.items() if asset["uri"] == condition["uri"]), None)
-    if name is None:
-        raise Rejected(f'no pushed file defines an asset with the URI "{condition["uri"]}". Refer to the asset by its name')
-    return [{names.ASSETS + names.signal_part(name)}]
+        return prefix + names.ALIASES + names.signal_part(condition["name"])
+    name = condition.get("name") or next((name for name, asset in assets.items() if asset["uri"] == condition["uri"]), "")
+    if not name:
+        findings.errors.append(f'no pushed file defines an asset with the URI "{condition["uri"]}". Refer to the asset by its name')
+    return prefix + names.ASSETS + names.signal_part(name)
 
 
-def _start_on(condition: Json, prefix: str, assets: dict[str, Json], findings: Findings) -> list[Json]:
-    try:
-        alternatives = list(filter(None, _alternatives(condition, assets, findings)))
-    except Rejected as error:
-        findings.errors.append(str(error))
-        return []
-    if len(alternatives) > 1 and any(len(signals) > 1 for signals in alternatives):
-        findings.warnings.append("a run that one side of | starts does not consume the waiting asset events of the other side")
-    return [{prefix + signal: {} for signal in sorted(signals)} for signals in alternatives]
+def _start_on(dag: Dag, prefix: str, writer: StepWriter, condition: Any) -> tuple[list[Json], list[Json]]:
+    """The triggers of the DAG, and the workflow that evaluates its condition, unless each event starts a run."""
+    triggers: list[Json] = [{signal: {}} for signal in signals_in(condition)]
+    if all(holds(condition, trigger) for trigger in triggers):
+        return triggers, []
+    signal = prefix + names.JOINS + dag.id
+    join = {"id": names.workflow_id(prefix, dag.id) + names.JOIN_WORKFLOW, "description": f"Starts {dag.id} when its asset condition is met.",
+            "start_on": triggers, "steps": [{"step": writer.asset_join(json.dumps(condition), signal)}]}
+    return [{signal: {}}], [{"properties": {"run_strategy": "SEQUENTIAL"}, "workflow": join}]
 
 
 def _declared_value(value: Any) -> Any:
@@ -82,8 +75,8 @@ def _check(dag: Dag, workflow_id: str, findings: Findings) -> None:
     findings.warnings += [f'the tag "{tag}" is left out, because of its characters' for tag in dag.tags if not _NAME.fullmatch(tag)]
 
 
-def workflow_of(dag: Dag, file: str, prefix: str, settings: Json, assets: dict[str, Json], findings: Findings) -> Json:
-    """The body of a push. It is usable only if `findings` has no errors afterwards."""
+def workflows_of(dag: Dag, file: str, prefix: str, settings: Json, assets: dict[str, Json], findings: Findings) -> list[Json]:
+    """The bodies of pushes, that of the DAG last. They are usable only if `findings` has no errors afterwards."""
     workflow_id = names.workflow_id(prefix, dag.id)
     _check(dag, workflow_id, findings)
     spec = _spec(dag, file, prefix, findings)
@@ -92,6 +85,8 @@ def workflow_of(dag: Dag, file: str, prefix: str, settings: Json, assets: dict[s
         names.RUN_PARAM: literal("{}"),
         names.SPEC_PARAM: literal(spec.to_json()) | {"mode": "CONSTANT"},
         names.INITIATOR_PARAM: expression("STRING", "params.getFromInstance('INITIATOR_TYPE')") | {"mode": "CONSTANT"}}
+    writer, condition = StepWriter(dag, prefix, settings, findings), dag.schedule.asset_condition
+    start_on, joins = _start_on(dag, prefix, writer, _signal_condition(condition, prefix, assets, findings)) if condition else ([], [])
     can_exceed_limit = bool(spec.loops) or sum(not task.is_empty for task in dag.tasks.values()) > dag.max_active_tasks
     optional = {
         "name": dag.name != dag.id and dag.name[:128],
@@ -100,11 +95,11 @@ def workflow_of(dag: Dag, file: str, prefix: str, settings: Json, assets: dict[s
         "timeout": dag.timeout_seconds and math.ceil(dag.timeout_seconds),
         "instance_step_concurrency": can_exceed_limit and dag.max_active_tasks,
         "time_triggers": dag.schedule.time_triggers,
-        "start_on": dag.schedule.asset_condition and _start_on(dag.schedule.asset_condition, prefix, assets, findings),
+        "start_on": start_on,
     }
-    return {"properties": {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": dag.max_active_runs}},
-            "workflow": {"id": workflow_id, **{name: value for name, value in optional.items() if value}, "relaxed_step_ids": True,
-                         "result_from": "LEAVES", "params": params, "steps": StepWriter(dag, prefix, settings, findings).steps()}}
+    workflow = {"id": workflow_id, **{name: value for name, value in optional.items() if value}, "relaxed_step_ids": True, "result_from": "LEAVES",
+                "params": params, "steps": writer.steps()}
+    return [*joins, {"properties": {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": dag.max_active_runs}}, "workflow": workflow}]
 
 
 def state_workflow(prefix: str) -> Json:

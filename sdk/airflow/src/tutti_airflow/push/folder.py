@@ -35,8 +35,10 @@ class Folder:
         if not path.exists():
             raise Rejected(f"{path} does not exist")
         start = path if path.is_dir() else path.parent
-        if path.is_dir() and (path / "dags").is_dir() and not any(Path(file).parent == path for file in files or ()):
+        if path.name != "dags" and (path / "dags").is_dir():
             dags = path / "dags"
+        elif files and path.name != "dags" and len(nested := {_dags_above(Path(file), path) for file in files} - {path}) == 1:
+            dags = nested.pop()
         else:
             dags = next((one for one in (start, *start.parents) if one.name == "dags" or (one / SETTINGS_FILE).exists()), start)
         home = dags.parent if dags.name == "dags" else dags
@@ -60,13 +62,17 @@ class Folder:
         return [f"not applied: {', '.join(unused)}. Put the settings that DAGs need under [env] in {SETTINGS_FILE}"] if unused else []
 
 
+def _dags_above(file: Path, root: Path) -> Path:
+    return next((one for one in reversed(file.parents) if one.name == "dags" and one.is_relative_to(root)), root)
+
+
 def _check(table: Any, types: dict[str, type], where: str) -> None:
     if not isinstance(table, dict):
         raise Rejected(f"{where.removesuffix('.')} must be a table")
     for name, value in table.items():
         if name not in types:
             raise Rejected(f"{where}{name} is not a setting; expected one of {', '.join(sorted(types))}")
-        if type(value) is not types[name]:
+        if type(table[name]) is not types[name]:
             raise Rejected(f"{where}{name} must be {_TYPE_NAMES[types[name]]}")
         if name in ("env", "node_labels", "preload"):
             items = value if isinstance(value, list) else [*value, *value.values()]

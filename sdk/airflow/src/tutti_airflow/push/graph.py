@@ -30,7 +30,7 @@ class Node:
 
     @property
     def first_step(self) -> str:
-        return names.step_id(self.id) + (names.EXPAND if self.expansion else "")
+        return names.expand_step_id(self.id) if self.expansion else names.step_id(self.id)
 
     @property
     def downstream(self) -> set[str]:

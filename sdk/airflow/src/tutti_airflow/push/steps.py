@@ -52,7 +52,8 @@ class StepWriter:
         self._nodes = graph.nodes_by_task(dag)
 
     def steps(self) -> list[Json]:
-        steps, hooks = [], []
+        steps: list[Json] = []
+        hooks = []
         for node in {node.id: node for node in self._nodes.values()}.values():
             first, step_id = node.roots[0], names.step_id(node.id)
             entry = {"trigger_rule": first.trigger_rule.upper()} if first.upstream else {}
@@ -67,11 +68,16 @@ class StepWriter:
         hooks += [self._python(names.DAG_HOOKS[result], "on_result", last) | {"runs_on": result} for result in self._dag.callbacks]
         steps += [{"step": hook | {"retry_policy": self._retry_policy(0, 1)}} for hook in hooks]
         added = {*names.DAG_HOOKS.values(), *(node.id + names.CRASH_HOOK for node in self._nodes.values()),
-                 *(node.id + suffix for node in self._nodes.values() if node.expansion for suffix in (names.EXPAND, names.ITERATION)
-                   if suffix == names.EXPAND or not node.is_group)}
+                 *(node.first_step for node in self._nodes.values() if node.expansion),
+                 *(node.id + names.ITERATION for node in self._nodes.values() if node.expansion and not node.is_group)}
         self._findings.errors += [f'task "{task_id}": Tutti uses this ID for another step. Rename the task'
                                   for task_id in sorted(added & self._dag.tasks.keys())]
         return steps
+
+    def asset_join(self, condition: str, signal: str) -> Json:
+        call = {"function": literal("tutti_airflow.run.asset_join:evaluate"),
+                "args": {"type": "MAP", "value": {"condition": literal(condition), "signal": literal(signal)}}}
+        return {"id": "evaluate", "type": "Python", "params": self._process_params(call, None)}
 
     def _loop(self, node: graph.Node, entry: Json, own: Json) -> list[Json]:
         assert node.expansion
@@ -104,10 +110,10 @@ class StepWriter:
         return {"step": step | _transition(set(map(names.step_id, task.downstream & node.tasks.keys())))}
 
     def _task(self, task: Task, step_id: str) -> Json:
-        labels = {"description": task.operator} | ({"name": task.name[:128]} if task.name != names.step_id(task.id) else {})
+        labels: Json = {"description": task.operator} | ({"name": task.name[:128]} if task.name != names.step_id(task.id) else {})
         if task.is_empty:
             return {"id": step_id, "type": "NoOp"} | labels
-        step = self._python(step_id, "run", task) | labels | {"retry_policy": self._retry_policy(task.retries, task.retry_seconds)}
+        step: Json = self._python(step_id, "run", task) | labels | {"retry_policy": self._retry_policy(task.retries, task.retry_seconds)}
         if task.retries > _RETRIES_MAX or (task.retries and task.retry_seconds > _RETRY_SECONDS_MAX):
             self._findings.errors.append(f'task "{task.id}": retries can be at most {_RETRIES_MAX}, and retry_delay at most one day')
         if task.retries:
@@ -135,21 +141,23 @@ class StepWriter:
                             "platform_retry_backoff_in_secs": _PLATFORM_RETRY_SECONDS}}
 
     def _python(self, step_id: str, function: str, task: Task) -> Json:
+        call = {"function": literal(f"tutti_airflow.step:{function}"), "preload": literal(["tutti_airflow.step"]),
+                "args": {"type": "MAP", "value": {"task": literal(task.id)}}}
+        secrets = {variable: {"secret": f"{self._prefix}{kind}*", "as": "file", "mask": False}
+                   for variable, kind in ((names.VARIABLES_FILE, names.VARIABLES), (names.CONNECTIONS_FILE, names.CONNECTIONS))}
+        return {"id": step_id, "type": "Python", "secrets": secrets, "params": self._process_params(call, task if function == "run" else None)}
+
+    def _process_params(self, call: Json, task: Task | None) -> Json:
         settings = {name: value for name, value in self._settings.items() if name in STEP_SETTINGS}
-        if task.queue and function == "run":
+        if task and task.queue:
             if (queue := self._settings.get("queues", {}).get(task.queue)) is None:
                 queue = {"node_labels": {"queue": task.queue}}
                 self._findings.warnings.append(f'tasks of the queue "{task.queue}" run only on nodes with the label queue={task.queue}. '
                                                f"To change that, add [queues.{task.queue}] to tutti-airflow.toml")
             settings |= {name: settings.get(name, {}) | value if isinstance(value, dict) else value for name, value in queue.items()}
-        if task.run_as_user and function == "run":
+        if task and task.run_as_user:
             settings["run_as"] = task.run_as_user
         if (default := self._settings["default_interpreter"]) and not settings.keys() & {"interpreter", "kubernetes", "container"}:
             settings["interpreter"] = default
-        call = {"function": literal(f"tutti_airflow.step:{function}"), "preload": literal(["tutti_airflow.step"]),
-                "args": {"type": "MAP", "value": {"task": literal(task.id)}}}
-        params = {name: literal(value) for name, value in settings.items()}
-        secrets = {variable: {"secret": f"{self._prefix}{kind}*", "as": "file", "mask": False}
-                   for variable, kind in ((names.VARIABLES_FILE, names.VARIABLES), (names.CONNECTIONS_FILE, names.CONNECTIONS))}
-        return {"id": step_id, "type": "Python", "secrets": secrets,
-                "params": params | {"bundle": literal(self._settings["bundle"]), "python": {"type": "MAP", "value": call}}}
+        settings["bundle"] = self._settings["bundle"]
+        return {name: literal(value) for name, value in settings.items()} | {"python": {"type": "MAP", "value": call}}

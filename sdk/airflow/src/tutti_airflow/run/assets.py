@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 from collections.abc import Iterator
 from typing import Any
@@ -44,8 +45,28 @@ def _decode(event: dict[str, Any]) -> dict[str, Any]:
     return common | dict.fromkeys(_SOURCE_FIELDS) | {"asset": find(names.name_of_signal_part(name), None), "extra": extra, "aliases": []}
 
 
+def _joined(instance: Instance, event: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """An event of `asset_join` stands for ranges of asset events."""
+    if names.JOINS not in event["name"] or event.get("expired"):
+        yield event
+        return
+    for name, (first, last) in json.loads(event["payload"]["join"]["events"]).items():
+        count = last - first + 1
+        page = instance.server.elements("signals", name=name, first=min(count, 200), cursor=last + 1)
+        found = list(itertools.islice(page, min(count, _EVENTS_MAX)))
+        if [one["seq_id"] for one in found] != list(range(last, first - 1, -1)):
+            raise Rejected(f"the events {first} to {last} of signal {name}, which started the run, have expired or are more than {_EVENTS_MAX}")
+        yield from reversed(found)
+
+
 def consumed_by(instance: Instance) -> list[dict[str, Any]]:
-    return list(map(_decode, instance.server.elements("workflows", instance.workflow_id, "instances", instance.number, "signal-events")))
+    """A step token can list the events of its own instance only, so this reads them by their numbers."""
+    initiator = instance.server.call("GET", *instance.path[:-1], 1)["initiator"]
+    events: list[dict[str, Any]] = []
+    for name, number in initiator["signal_id_map"].items():
+        event: dict[str, Any] = next(instance.server.elements("signals", name=name, first=1, cursor=number + 1), {})
+        events += _joined(instance, event if event.get("seq_id") == number else {"name": name, "seq_id": number, "expired": True})
+    return list(map(_decode, events))
 
 
 def newest_first(reader: Instance, kind: str, name: str) -> Iterator[dict[str, Any]]:

@@ -126,7 +126,7 @@ class History:
             raise Rejected(f'conf has "{name}", but the workflow {self.workflow_id} has no such parameter')
         item_type, _, container = declared["type"].partition("_")
         items = list(value.values()) if isinstance(value, dict) else value if isinstance(value, list) else [value]
-        has_shape = container == {dict: "MAP", list: "ARRAY"}.get(type(value), "")
+        has_shape = container == ("MAP" if isinstance(value, dict) else "ARRAY" if isinstance(value, list) else "")
         if not has_shape or item_type not in _PARAM_TYPES or any(type(item) not in _PARAM_TYPES[item_type] for item in items):
             raise Rejected(f'"{name}" in conf is a {type(value).__name__}, but that parameter of {self.workflow_id} is a {declared["type"]}')
         return {"type": declared["type"], "value": dict(zip(value, escape(items), strict=True)) if container == "MAP" else escape(value)}

@@ -81,7 +81,7 @@ class Instance:
     def task_ids(self) -> list[str]:
         steps = self.steps()
         added = {*names.DAG_HOOKS.values(), *(step + names.CRASH_HOOK for step in steps),
-                 *(names.step_id(loop) + suffix for loop in self.spec.loops.values() for suffix in ("", names.EXPAND))}
+                 *map(names.step_id, self.spec.loops.values()), *map(names.expand_step_id, self.spec.loops.values())}
         return [*(self.spec.renamed.get(step, step) for step in steps if step not in added), *self.spec.loops]
 
     def group_task_ids(self, group: str) -> list[str]:
@@ -94,7 +94,7 @@ class Instance:
         """A mapped task that was not expanded has one, with the index -1. `output_names` limits what is read from iterations."""
         if (loop := self.spec.loops.get(task_id)) is None:
             return [self.step_at(self.path, task_id, -1)]
-        head = self._parse(task_id, -1, self.server.find(*self.path, "steps", names.step_id(loop) + names.EXPAND, "outputs"))
+        head = self._parse(task_id, -1, self.server.find(*self.path, "steps", names.expand_step_id(loop), "outputs"))
         if head.state != "success":
             return [head]
         step = self._step_id(task_id)

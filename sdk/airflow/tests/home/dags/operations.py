@@ -155,7 +155,7 @@ class Deferring(BaseOperator):
 
 
 with DAG("deferral"):
-    Deferring(trigger=Doubling(20), task_id="custom")
+    Deferring(trigger=Doubling(20), task_id="größe")
     Deferring(trigger=Doubling(None), task_id="broken")
     Deferring(trigger=TimeDeltaTrigger(datetime.timedelta(0), end_from_trigger=True), task_id="ended")
     Deferring(trigger=TimeDeltaTrigger(datetime.timedelta(days=1)), timeout=datetime.timedelta(seconds=1), task_id="late")
