@@ -42,6 +42,7 @@ nav:
       - Comparison: comparison.md
       - Migrate:
           - migrate/airflow.md
+          - migrate/rewrite-airflow.md
           - migrate/import-airflow.md
           - migrate/cron.md
           - migrate/import-crontab.md
@@ -50,6 +51,7 @@ nav:
       - Build pipelines:
           - guide/python.md
           - guide/java.md
+          - guide/airflow.md
           - guide/metaflow.md
           - guide/jupyter.md
           - guide/workflows.md

@@ -211,7 +211,7 @@ CASES = {
     "guide/tutorial:report": Case("report for 20260105"),
     "guide/workers:lookup": Case("ada on 20260105", before=poll_enrich, during=enrich),
     "guide/workflows:report": Case("report for 20260105"),
-    "migrate/airflow:orders": Case("extracting 20260105"),
+    "migrate/rewrite-airflow:orders": Case("extracting 20260105"),
     "migrate/cron:export": Case("export --date 20260105"),
     "migrate/import-crontab:cron-backup": Case("backup 2…-…-"),
     "operate/node:workflow": Case("data 512", context='- job: {id: a, type: shell, script: "true"}\n'

@@ -23,7 +23,7 @@ import yaml
 from harness import BIN, PATIENCE, ROOT
 from markdown_pages import all_pages, anchors, code_blocks, links
 
-WALKTHROUGHS = ["README.md", "docs/guide/sql.md", "docs/guide/tutorial.md", "docs/guide/passing-data.md", "docs/migrate/airflow.md",
+WALKTHROUGHS = ["README.md", "docs/guide/sql.md", "docs/guide/tutorial.md", "docs/guide/passing-data.md", "docs/migrate/rewrite-airflow.md",
                 "docs/migrate/cron.md"]
 SEARCHES = {"retry": "guide/retries", "concurrency": "guide/limits", "authentication": "operate/login",
             "high availability": "operate/cluster", "idempotent": "guide/retries", "backfill": "guide/backfills",
