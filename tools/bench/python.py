@@ -3,6 +3,7 @@
 
     tools/bench/python.py --workloads mixed
     tools/bench/python.py --workloads chain,fan_out --systems tutti,tutti-reuse,prefect
+    tools/bench/python.py --workloads mixed --mixed 100 --systems tutti-dags,airflow
     tools/bench/python.py --large 100000
 
 Prints one JSON object for each round and each median, and then a table on standard error. The first call installs the systems into build/.
@@ -25,7 +26,7 @@ from compare.measurement import measure
 from compare.on_airflow import Airflow
 from compare.on_metaflow import Metaflow
 from compare.on_prefect import Prefect, ServedPrefect
-from compare.on_tutti import Tutti
+from compare.on_tutti import DagsOnTutti, Tutti
 from compare.system import Site, System, new_site
 from compare.workloads import Workflow
 from processes import ROOT, adopt_orphans, descendants_cpu_seconds
@@ -33,6 +34,7 @@ from processes import ROOT, adopt_orphans, descendants_cpu_seconds
 SYSTEMS: dict[str, Callable[[Site, list[Workflow], argparse.Namespace], System]] = {
     "tutti": lambda site, workflows, args: Tutti(site, workflows, args.bin),
     "tutti-reuse": lambda site, workflows, args: Tutti(site, workflows, args.bin, reuse=True),
+    "tutti-dags": lambda site, workflows, args: DagsOnTutti(site, workflows, args.bin),
     "airflow": lambda site, workflows, _: Airflow(site, workflows),
     "prefect": lambda site, workflows, _: Prefect(site, workflows, tuned=True),
     "prefect-served": lambda site, workflows, _: ServedPrefect(site, workflows),
@@ -85,7 +87,7 @@ def report(**fields: object) -> None:
 
 
 def report_medians(medians: Medians) -> None:
-    baselines = [name for name in ("tutti", "tutti-reuse") if any(system == name for _, system in medians)]
+    baselines = [name for name in ("tutti", "tutti-reuse", "tutti-dags") if any(system == name for _, system in medians)]
     header = ["Workload", "System", "Wall, s", "CPU, s", "Memory, MB", *(f"CPU relative to {name}" for name in baselines)]
     rows = [header, ["---"] * len(header)]
     for (workload, system), figures in sorted(medians.items(), key=lambda item: item[0][0]):
@@ -122,7 +124,7 @@ def run_large(args: argparse.Namespace) -> int:
 
 def install_systems(systems: list[str]) -> None:
     install.python_environment("python")
-    if "airflow" in systems:
+    if {"airflow", "tutti-dags"} & set(systems):
         install.python_environment("airflow")
     if {"airflow", "prefect", "prefect-served"} & set(systems):
         install.postgresql()
@@ -141,7 +143,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", type=lambda path: pathlib.Path(path).resolve(), default=ROOT / "build/release/bin")
     parser.add_argument("--systems", default="tutti,tutti-reuse,airflow,prefect,prefect-served",
-                        help="default: %(default)s; also prefect-default and metaflow")
+                        help="default: %(default)s; also tutti-dags, prefect-default and metaflow")
     parser.add_argument("--workloads", default=",".join(SIZES), help="default: %(default)s")
     for name, size in SIZES.items():
         parser.add_argument(f"--{name.replace('_', '-')}", type=int, default=size, metavar="WORKFLOWS" if name == "mixed" else "STEPS",

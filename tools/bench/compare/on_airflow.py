@@ -32,6 +32,11 @@ SETTINGS = {
 }
 
 
+def write_dags(site: Site, workflows: list[Workflow]) -> None:
+    for workflow in workflows:
+        site.write(f"dags/{workflow.name}.py", f"{workflow.source(SYNTAX)}\n{workflow.name}()\n")
+
+
 class Airflow:
     def __init__(self, site: Site, workflows: list[Workflow]) -> None:
         airflow, port = install.python_environment("airflow").with_name("airflow"), free_port()
@@ -39,8 +44,7 @@ class Airflow:
         settings = SETTINGS | {"DATABASE__SQL_ALCHEMY_CONN": postgresql.start(site, "psycopg2"), "API__PORT": str(port),
                                "API__BASE_URL": self.url, "API_AUTH__JWT_SECRET": os.urandom(32).hex()}
         site.variables |= {"AIRFLOW_HOME": str(site.directory)} | {f"AIRFLOW__{name}": value for name, value in settings.items()}
-        for workflow in workflows:
-            site.write(f"dags/{workflow.name}.py", f"{workflow.source(SYNTAX)}\n{workflow.name}()\n")
+        write_dags(site, workflows)
         site.call(airflow, "db", "migrate")
         site.start(airflow, "api-server")
         site.start(airflow, "dag-processor")

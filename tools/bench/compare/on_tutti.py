@@ -8,24 +8,29 @@ import sys
 from processes import ROOT, read_line, request
 
 from . import install
+from .on_airflow import write_dags
 from .system import SLOTS, Site
 from .workloads import Syntax, Workflow
 
 
 class Tutti:
+    output = "value"
+
     def __init__(self, site: Site, workflows: list[Workflow], programs: pathlib.Path, *, reuse: bool = False, pandas: bool = True) -> None:
         """With `pandas`, even workflows that do not use pandas import it, because the cost of a fork grows with the size of the process."""
-        python = install.python_environment("python")
-        self.server = site.start(programs / "tuttid", "--data", site.directory / "data", "--http", "127.0.0.1:0",
-                                 "--process-slots", str(SLOTS), "--python", python, stdout=subprocess.PIPE)
-        self.url = "http://" + read_line(self.server).split()[1].removeprefix("http=")
-        self.runs: dict[str, str] = {}
-        site.variables |= {"TUTTI_SERVER": self.url, "TUTTI_PYTHON": str(python), "PYTHONPATH": str(ROOT / "sdk/python/src")}
+        self.start(site, programs, install.python_environment("python"))
         syntax = Syntax("import pandas\nimport tutti" if pandas else "import tutti", "@tutti.step(reuse=True)" if reuse else "@tutti.step",
                         "@tutti.workflow", "[{step}(item) for item in tutti.each({arguments})]")
         files = [site.write(f"{workflow.name}/{workflow.name}.py", workflow.source(syntax)) for workflow in workflows]
         with concurrent.futures.ThreadPoolExecutor(SLOTS) as pool:
             list(pool.map(lambda file: site.call(programs / "tutti", "push", file.name, cwd=file.parent), files))
+
+    def start(self, site: Site, programs: pathlib.Path, python: pathlib.Path) -> None:
+        self.server = site.start(programs / "tuttid", "--data", site.directory / "data", "--http", "127.0.0.1:0",
+                                 "--process-slots", str(SLOTS), "--python", python, stdout=subprocess.PIPE)
+        self.url = "http://" + read_line(self.server).split()[1].removeprefix("http=")
+        self.runs: dict[str, str] = {}
+        site.variables |= {"TUTTI_SERVER": self.url, "TUTTI_PYTHON": str(python), "PYTHONPATH": str(ROOT / "sdk/python/src")}
 
     def run(self, workflows: list[Workflow]) -> None:
         for workflow in workflows:
@@ -40,4 +45,17 @@ class Tutti:
                 sys.exit(f"{workflow.name} is {status}: {request(f'{url}/why')}")
 
     def result(self, workflow: Workflow) -> int:
-        return int(request(f"{self.runs[workflow.name]}/steps/result/attempts/latest")["params"]["value"]["evaluated_result"])
+        return int(request(f"{self.runs[workflow.name]}/steps/result/attempts/latest")["params"][self.output]["evaluated_result"])
+
+
+class DagsOnTutti(Tutti):
+    """Runs the DAG files of the system `airflow`, with the same packages and log level."""
+
+    output = "xcom_return_value"
+
+    def __init__(self, site: Site, workflows: list[Workflow], programs: pathlib.Path) -> None:
+        self.start(site, programs, install.python_environment("airflow"))
+        site.variables["PYTHONPATH"] += f":{ROOT / 'sdk/airflow/src'}"
+        write_dags(site, workflows)
+        site.write("tutti-airflow.toml", '[env]\nAIRFLOW__LOGGING__LOGGING_LEVEL = "WARNING"\nAIRFLOW__CORE__MAX_MAP_LENGTH = "1000000"\n')
+        site.call(programs / "tutti", "push", "dags")
