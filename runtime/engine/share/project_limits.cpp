@@ -19,7 +19,7 @@ std::string charged_project_name(const std::string& workflow_id, const std::stri
 
 result<std::shared_ptr<const model::project>> charged_project(const run_context& run,
                                                               const engine_options& options) {
-  const std::shared_ptr<const model::project> none;
+  std::shared_ptr<const model::project> none;
   const auto& properties = run.properties();
   if (!options.find_project || (!properties.trial && !model::project_of_owner(properties.owner)))
     return none;

@@ -4,6 +4,7 @@
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "tools/sim/features/feature.hpp"
+#include "tools/sim/handed_values.hpp"
 
 #include <fmt/format.h>
 
@@ -47,37 +48,54 @@ public:
     row = model::encode(use);
   }
 
-private:
-  bool is_complete() const override { return has_compared_; }
-
-  void act() override {
-    if (has_compared_ || !is_idle(limited_workflow))
-      return;
-    has_compared_ = true;
-    if (server().clocks_agree())
-      compare();
+  bool runs_jobs_of(const engine::entity_id& step) const override {
+    return step.workflow_id == limited_workflow;
   }
 
-  void compare() {
-    std::map<time_ms, std::int64_t> changes;
-    for (const auto& run : runs(limited_workflow))
-      for (int at = 0; at < limited_steps; ++at)
-        for (const auto& attempt : attempts(step_of(run.id, fmt::format("s{}", at))))
-          if (const auto& times = attempt.state; times.start_time && times.end_time) {
-            ++changes[*times.start_time];
-            --changes[*times.end_time];
-          }
-    std::int64_t running = 0;
-    for (const auto& change : changes) {
-      running += change.second;
-      if (running == project_slots)
-        count("all slots in use");
-      if (running > project_slots)
-        return violation("a project has run more steps than its max_slots");
+  void on_effect(const engine::entity_id& sender, const engine::effect& effect,
+                 time_ms /*node_time*/) override {
+    const auto* launch = std::get_if<engine::launch_job>(&effect);
+    if (launch == nullptr || !runs_jobs_of(sender)
+        || !jobs_.try_emplace(launch->step_uuid, limited_job{sender}).second)
+      return;
+    const auto running
+      = std::ranges::count_if(jobs_, [](const auto& entry) { return entry.second.is_running; });
+    if (running == project_slots)
+      count("all slots in use");
+    if (running > project_slots)
+      violation("a project has run more steps than its max_slots");
+  }
+
+private:
+  struct limited_job {
+    engine::entity_id step{};
+    bool is_running = true;
+  };
+
+  bool is_complete() const override { return is_finished_; }
+
+  /// A report may be lost, so it is repeated until the rows show it.
+  void act() override {
+    is_finished_ = is_finished_ || (!jobs_.empty() && is_idle(limited_workflow));
+    if (is_finished_)
+      return;
+    for (auto& [uuid, job] : jobs_) {
+      const auto stored = attempts(job.step);
+      if (stored.empty() || model::is_terminal(stored.back().state.status) || dice(2) == 0)
+        continue;
+      job.is_running = false;
+      engine::job_update update;
+      update.step_uuid = uuid;
+      update.outputs_json = outputs_of_job(uuid);
+      update.phase = engine::job_update::phase_type::ended;
+      update.time = server().now();
+      server().tell(job.step, engine::make_message(std::move(update)));
+      risk_fault();
     }
   }
 
-  bool has_compared_ = false;
+  std::map<std::string, limited_job> jobs_;
+  bool is_finished_ = false;
 };
 
 } // namespace
