@@ -20,7 +20,8 @@ JOBS = """
 @pytest.mark.parametrize(("name", "header"), [("rules-strict", "tutti: 1\n"), ("rules-maestro", "")])
 def test_rules_decide_steps_and_survive_conversion(node, name, header):
     path = node.file(f"{header}workflow:\n  id: {name}{JOBS}")
-    assert "ALL_SKIPPED is not met" in node.tutti("run", path, "-o", "text").stdout
+    node.tutti("run", path)
+    assert "ALL_SKIPPED is not met" in node.tutti("watch", name, 1, "-o", "text").stdout
     progress = node.get(f"/workflows/{name}/instances/1/runs/1/progress")
     assert progress["status"] == "SUCCEEDED"
     assert [step.get("reason", step["status"]) for step in progress["steps"]] == [

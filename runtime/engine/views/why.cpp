@@ -90,7 +90,8 @@ bool is_telling(const run_view& view, std::size_t at, const step_state& attempt)
     return false;
   if (attempt.loop && !(attempt.loop->failed.empty() && attempt.loop->with_errors.empty()))
     return true;
-  if (!duplicate_outputs_text(attempt).empty())
+  if (!duplicate_outputs_text(attempt).empty()
+      || (attempt.skip && attempt.state.status == model::step_status::unsatisfied))
     return true;
   auto succeeded = view.state.status == model::run_status::succeeded;
   if (attempt.attempt == 0)

@@ -181,7 +181,9 @@ private:
     }
     const auto& failed = view_.steps()[rules_->failed_ancestor(at)].id;
     out.code = {wait_reason::upstream_failed, {{"step_id", text(failed)}}};
-    out.message = "upstream step [" + failed + "] failed, and " + rules_->reason(at);
+    out.message = "upstream step [" + failed + "] failed";
+    if (rules_->verdict(at).cause != rules_->failed_ancestor(at))
+      out.message += ", and " + rules_->reason(at);
   }
 
   bool will_not_run(std::size_t at) const {
