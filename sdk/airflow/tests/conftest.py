@@ -20,6 +20,6 @@ pytest.register_assert_rewrite("airflow_harness")
 @pytest.fixture(scope="session")
 def node(tmp_path_factory):
     # Each slot imports Airflow once for each bundle.
-    started = Node(tmp_path_factory.mktemp("node"), "--process-slots", 2, "--shards", 2)
+    started = Node(tmp_path_factory.mktemp("node"), "--process-slots", 1, "--shards", 2)
     yield started
     started.stop()

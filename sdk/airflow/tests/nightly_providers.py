@@ -72,3 +72,12 @@ def test_a_task_in_another_interpreter_reads_variables_and_connections(node, tmp
         """) / "external.py", "--detach")
     assert results(node, "external") == {"read": ["north", "default", "sales"]}
     assert "password ***" in tutti(node, "logs", "external", 1, "read").stdout
+
+
+def test_an_xcom_backend_in_the_folder_is_used(node, tmp_path):
+    folder = make_folder(tmp_path, settings='[env]\nAIRFLOW__CORE__XCOM_BACKEND = "backend.Wrapping"\n',
+                         wrapped="with DAG('wrapped'): BashOperator(task_id='say', bash_command='echo hi')")
+    (folder / "backend.py").write_text("from airflow.sdk.bases.xcom import BaseXCom\n"
+                                       "class Wrapping(BaseXCom): serialize_value = staticmethod(lambda value, **_: [value])\n")
+    assert "cannot share warm parents" in tutti(node, "run", folder / "wrapped.py", "--detach").stderr
+    assert results(node, "wrapped") == {"say": ["hi"]}

@@ -50,6 +50,11 @@ def test_a_task_gets_params_plugins_policies_and_included_files(node):
     assert "less than the minimum" in errors(node, "layout", instance)
 
 
+def test_dags_share_a_warm_parent(node):
+    first, second = (results(node, dag, start(node, dag))["parent"] for dag in ("twin_a", "twin_b"))
+    assert first == second == [first[0], True]
+
+
 def test_loaded_variables_connections_and_pools_apply(node):
     assert results(node, "settings", start(node, "settings"))["read"] == ["1", {"value": [1]}, 5, "ro"]
     assert "password *** key ***" in tutti(node, "logs", "settings", 1, "read").stdout
@@ -74,6 +79,17 @@ def test_a_restart_repeats_only_what_has_failed(node, shared):
     assert results(node, "repair")["join"] == "firstab"
     names, run_ids = zip(*map(str.split, (shared / "repair").read_text().splitlines()), strict=True)
     assert (sorted(names), len(set(run_ids))) == (["a", "b", "b", "first"], 1)
+
+
+def test_a_restart_of_an_upstream_task_repeats_all_mapped_instances(node, shared):
+    (shared / "item").write_text("old")
+    assert finished(node, "refresh", start(node, "refresh"))["state"] == "failed"
+    (shared / "item").write_text("new")
+    node.ok("POST", "/workflows/refresh/instances/1/steps/items/actions/restart", {"restart_policy": "RESTART_FROM_INCOMPLETE"})
+    assert finished(node, "refresh")["state"] == "failed"
+    (shared / "refreshed").touch()
+    tutti(node, "restart", "refresh", 1)
+    assert results(node, "refresh")["join"] == "newlast"
 
 
 def test_each_failure_callback_runs_once_also_after_a_crash(node, shared):

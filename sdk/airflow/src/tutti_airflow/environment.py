@@ -44,15 +44,19 @@ def tested_version() -> str:
     return _minor(version)
 
 
-def prepare(home: str, dags: str) -> None:
-    """Airflow gets no configuration file and no database, and writes nothing into `home`."""
+def prepare() -> None:
+    """Airflow gets no configuration file and no database, and writes no logs. Call `locate` too."""
     for name, value in _DEFAULTS.items():
         os.environ.setdefault(name, value)
     os.environ.update(
-        AIRFLOW_HOME=home, AIRFLOW_CONFIG=os.devnull, AIRFLOW__CORE__DAGS_FOLDER=dags, AIRFLOW__CORE__LOAD_EXAMPLES="false",
-        AIRFLOW__CORE__PLUGINS_FOLDER=os.path.join(home, "plugins"), AIRFLOW__LOGGING__BASE_LOG_FOLDER="/",
+        AIRFLOW_CONFIG=os.devnull, AIRFLOW__CORE__LOAD_EXAMPLES="false", AIRFLOW__LOGGING__BASE_LOG_FOLDER="/",
         AIRFLOW__LOGGING__REMOTE_LOGGING="false", AIRFLOW__DATABASE__SQL_ALCHEMY_CONN="sqlite:////dev/null/airflow.db",
         PATH=os.pathsep.join([os.path.dirname(sys.executable), os.environ.get("PATH", os.defpath)]))
+
+
+def locate(home: str, dags: str) -> None:
+    plugins = os.path.join(home, "plugins")
+    os.environ.update(AIRFLOW_HOME=home, AIRFLOW__CORE__DAGS_FOLDER=dags, AIRFLOW__CORE__PLUGINS_FOLDER=plugins)
     # As in Airflow, a DAG file named like a library does not hide that library.
-    own = dict.fromkeys([dags, home])
+    own = dict.fromkeys([os.path.join(home, "config"), plugins, dags, home])
     sys.path[:] = [*(path for path in sys.path if os.path.abspath(path) not in own), *own]

@@ -9,6 +9,11 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 FOLDER_FILE = ".tutti/airflow.json"
+PARENT_FILE = "parent.json"  # In the bundled copy of this package.
+# A node unpacks a bundle once for each workflow, except the package `tutti`. Only code in there can be preloaded for all DAGs.
+ENTRY_PACKAGE = "tutti._dags"
+# An empty module in the bundle. Preloading it gives each DAG warm parents of its own, which can import from the folder.
+BUNDLE_MARKER = "tutti_airflow_bundle"
 
 
 @dataclass
@@ -39,9 +44,16 @@ class DagSpec:
 @dataclass
 class FolderSpec:
     dags: str  # Relative to the bundle.
+    assets: dict[str, dict[str, Any]]
+
+
+@dataclass
+class ParentSpec:
+    """Folders that agree in this share their warm parents."""
+
     airflow: str
     preload: list[str]
-    assets: dict[str, dict[str, Any]]
+    has_plugins: bool
 
 
 @functools.cache

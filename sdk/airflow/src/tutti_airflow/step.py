@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import gc
 import importlib
+import json
 import logging
 import os
 import sys
@@ -15,7 +16,11 @@ from tutti.errors import TuttiError
 from tutti_airflow import environment
 from tutti_airflow.errors import Rejected
 from tutti_airflow.server import is_outage
-from tutti_airflow.spec import bundled_folder
+from tutti_airflow.spec import PARENT_FILE, ParentSpec, bundled_folder
+
+# A lookup by name would make the variable an input of the warm parent, which no attempt could then use.
+_IS_WARM_PARENT = "TUTTI_OUTPUT" not in list(os.environ)
+_HAD_BUNDLE = "TUTTI_BUNDLE" in list(os.environ)
 
 
 def _preload(modules: list[str]) -> None:
@@ -24,24 +29,33 @@ def _preload(modules: list[str]) -> None:
             importlib.import_module(name)
 
 
+def _locate_folder() -> None:
+    bundle = os.environ["TUTTI_BUNDLE"]
+    environment.locate(bundle, os.path.normpath(os.path.join(bundle, bundled_folder().dags)))
+
+
 def _load_airflow() -> None:
-    folder, bundle = bundled_folder(), os.environ["TUTTI_BUNDLE"]
-    if (version := environment.tested_version()) != folder.airflow:
-        raise Rejected(f"the DAG was pushed with Airflow {folder.airflow}, but {sys.executable} has Airflow {version}. Push it again")
-    environment.prepare(bundle, os.path.normpath(os.path.join(bundle, folder.dags)))
+    with open(os.path.join(os.path.dirname(__file__), PARENT_FILE), "rb") as file:
+        spec = ParentSpec(**json.load(file))
+    if (version := environment.tested_version()) != spec.airflow:
+        raise Rejected(f"the DAG was pushed with Airflow {spec.airflow}, but {sys.executable} has Airflow {version}. Push it again")
+    environment.prepare()
+    if _HAD_BUNDLE:
+        _locate_folder()
+    else:
+        environment.locate(os.devnull, os.devnull)
     logging.root.setLevel(logging.WARNING)  # Until Airflow has configured its logging.
     # A warm parent traces its imports, and is replaced every five minutes if one reads the date. Airflow keeps no date that tasks use.
     tracer = sys.gettrace()
-    is_warm_parent = "TUTTI_OUTPUT" not in list(os.environ)  # A lookup would make the variable an input of the parent.
     sys.settrace(None)
     gc.disable()
     try:
         importlib.import_module("tutti_airflow.internals.runner")
-        if is_warm_parent:
-            _preload([name for name in folder.preload if name.startswith("airflow.")])
-            importlib.import_module("tutti_airflow.internals.warm_up").warm_up()
+        if _IS_WARM_PARENT:
+            _preload([name for name in spec.preload if name.startswith("airflow.")])
+            importlib.import_module("tutti_airflow.internals.warm_up").warm_up(spec.has_plugins)
             sys.settrace(tracer)
-            _preload(folder.preload)
+            _preload(spec.preload)
     finally:
         gc.freeze()
         gc.enable()
@@ -50,11 +64,14 @@ def _load_airflow() -> None:
 
 _load_airflow()
 
-from tutti_airflow.internals import runner  # noqa: E402
+from tutti_airflow.internals import parsing, runner  # noqa: E402
 from tutti_airflow.run.attempt import Attempt  # noqa: E402
 
 
 def _call(function: Callable[[Attempt], None], task: str) -> None:
+    if not _HAD_BUNDLE:
+        _locate_folder()
+        parsing.adopt_folder()
     try:
         function(Attempt(dict(tutti.current().params), task))
     except TuttiError as error:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import sys
 from pathlib import Path
 from typing import Any
 
-from airflow import settings
+from airflow import configuration, settings
 from airflow.dag_processing.dagbag import BundleDagBag
 from airflow.dag_processing.importers import python_importer
 from airflow.sdk import Connection
@@ -25,6 +26,14 @@ def _module_name(path: str) -> str:
 
 python_importer.get_unique_dag_module_name = file_utilities.get_unique_dag_module_name = _module_name
 block_orm_access()
+
+
+def adopt_folder() -> None:
+    """Repeats the part of Airflow's import that depends on the folder, which a shared warm parent does not have."""
+    settings.AIRFLOW_HOME = configuration.AIRFLOW_HOME = os.environ["AIRFLOW_HOME"]
+    settings.DAGS_FOLDER, settings.PLUGINS_FOLDER = os.environ["AIRFLOW__CORE__DAGS_FOLDER"], os.environ["AIRFLOW__CORE__PLUGINS_FOLDER"]
+    if "airflow_local_settings" not in sys.modules:
+        settings.import_local_settings()
 
 
 def new_bag() -> Any:

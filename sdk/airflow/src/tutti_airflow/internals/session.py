@@ -39,7 +39,6 @@ class _RunnerLog:
 
 
 log = _RunnerLog()
-_BUNDLE = LocalDagBundle(name="dags-folder", path=settings.DAGS_FOLDER)
 _prepare = task_runner._prepare
 
 
@@ -84,8 +83,8 @@ class Session:
         return task_runner.RuntimeTaskInstance.model_construct(
             id=uuid.uuid5(uuid.NAMESPACE_URL, identity), dag_id=task.dag_id, task_id=task.task_id, run_id=attempt.run.run_id,
             try_number=attempt.try_number, map_index=attempt.map_index, dag_version_id=uuid.UUID(attempt.spec.graph_digest * 2), queue=task.queue,
-            task=task, bundle_instance=_BUNDLE, _ti_context_from_server=context, max_tries=retries, start_date=from_ms(self.start_ms),
-            state=TaskInstanceState.RUNNING)
+            task=task, _ti_context_from_server=context, max_tries=retries, start_date=from_ms(self.start_ms),
+            state=TaskInstanceState.RUNNING, bundle_instance=LocalDagBundle(name="dags-folder", path=settings.DAGS_FOLDER))
 
     def _prepare(self, ti: Any, *arguments: Any) -> Any:
         """The runner has just installed a handler for SIGTERM that returns, after which the task would continue."""

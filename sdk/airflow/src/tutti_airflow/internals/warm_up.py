@@ -6,7 +6,6 @@ import atexit
 import contextlib
 import functools
 import importlib
-import os
 
 from airflow import settings
 from airflow.sdk import DAG, plugins_manager, task
@@ -43,7 +42,7 @@ def _rehearse() -> None:
     decode_arguments(_identity, {"value": ""}, Codec(), strict=True)
 
 
-def warm_up() -> None:
+def warm_up(has_plugins: bool) -> None:
     for name in _MODULES:
         with contextlib.suppress(ImportError):
             importlib.import_module(name)
@@ -53,6 +52,6 @@ def warm_up() -> None:
     for _ in range(_REHEARSALS):
         _rehearse()
     DagContext.autoregistered_dags.clear()
-    if not os.path.isdir(settings.PLUGINS_FOLDER):
+    if not has_plugins:
         get_listener_manager()
         plugins_manager.integrate_macros_plugins()

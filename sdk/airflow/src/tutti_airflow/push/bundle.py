@@ -1,4 +1,4 @@
-"""Packs a DAG folder. All its DAGs share one bundle, and therefore their warm parents."""
+"""Packs a DAG folder. All its DAGs share the bundle."""
 
 from __future__ import annotations
 
@@ -17,13 +17,18 @@ from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
 from tutti._project.layout import list_files
 from tutti._project.lock import LOCK_NAME, find_lock
 from tutti_airflow.push.folder import Folder
-from tutti_airflow.spec import FOLDER_FILE, FolderSpec
+from tutti_airflow.spec import BUNDLE_MARKER, ENTRY_PACKAGE, FOLDER_FILE, PARENT_FILE, FolderSpec, ParentSpec
 
 _AIRFLOW_FILES = re.compile(r"(airflow\.(cfg|db.*)|airflow_settings\.yaml|webserver_config\.py|.*passwords?\.(txt|json\.generated))")
 _CHANGES_STATE = re.compile(rb"Variable\.(set|update|delete)|asset_state_store")
 # A file that does this may rely on importing a library afterwards.
 _PREPARES_IMPORTS = re.compile(rb"environ\[[^\]]*\]\s*=[^=]|environ\.(update|setdefault)|putenv|load_dotenv|sys\.path\.insert")
-_WITH_EFFECTS = {"__future__", "__main__", "antigravity", "this", "tutti", "tutti_airflow"}
+_NEVER_PRELOADED = {"__future__", "__main__", "antigravity", "this", "tutti", "tutti_airflow"}
+_ENTRY_MODULES = {
+    "__init__.py": b"import sys\nsys.path.insert(0, __path__[0] + '/lib')\n",
+    "step.py": b"from tutti_airflow.step import expand, on_crash, on_result, run\n",
+    "asset_join.py": b"from tutti_airflow.run.asset_join import evaluate\n",
+}
 
 
 class Contents:
@@ -46,9 +51,12 @@ class Contents:
     def pack(self, version: str, assets: dict[str, dict[str, Any]]) -> Bundle:
         folder, package = self._folder, Path(tutti_airflow.__file__).parent
         preload = folder.settings["preload"] if "preload" in folder.settings else self._libraries()
-        spec = FolderSpec(str(folder.dags.relative_to(folder.home)), version, preload, assets)
-        generated = {f"{LIBRARY_DIRECTORY}/{file.relative_to(package.parent)}": file.read_bytes() for file in package.rglob("*.py")}
-        generated[FOLDER_FILE] = json.dumps(vars(spec), sort_keys=True).encode()
+        has_plugins = any(Path(file).is_relative_to(folder.home / "plugins") for file in self._files)
+        code = _ENTRY_MODULES | {f"lib/{file.relative_to(package.parent)}": file.read_bytes() for file in package.rglob("*.py")}
+        code[f"lib/{package.name}/{PARENT_FILE}"] = json.dumps(vars(ParentSpec(version, preload, has_plugins))).encode()
+        generated = {f"{LIBRARY_DIRECTORY}/{ENTRY_PACKAGE.replace('.', '/')}/{name}": content for name, content in code.items()}
+        generated[f"{LIBRARY_DIRECTORY}/{BUNDLE_MARKER}.py"] = b""
+        generated[FOLDER_FILE] = json.dumps(vars(FolderSpec(str(folder.dags.relative_to(folder.home)), assets)), sort_keys=True).encode()
         if self.lock:
             generated[LOCK_NAME] = self.lock.content
         return build_bundle(str(folder.home), self._files, generated, whole_project=False, left_out=self._left_out)
@@ -58,7 +66,7 @@ class Contents:
 
     def _imported_files(self) -> list[str]:
         files = [getattr(module, "__dict__", {}).get("__file__") for name, module in list(sys.modules.items())
-                 if name.partition(".")[0] not in _WITH_EFFECTS]
+                 if name.partition(".")[0] not in _NEVER_PRELOADED]
         return [file for file in files if isinstance(file, str) and self._is_own(file) and Path(file).is_file()]
 
     def _libraries(self) -> list[str]:
@@ -68,7 +76,7 @@ class Contents:
             wanted |= (found := _imports(source))
             if _PREPARES_IMPORTS.search(source):
                 prepared |= {name.partition(".")[0] for name in found} - {"airflow"}
-        packages = {name for name in {name.partition(".")[0] for name in wanted} - prepared - _WITH_EFFECTS if self._is_library(name)}
+        packages = {name for name in {name.partition(".")[0] for name in wanted} - prepared - _NEVER_PRELOADED if self._is_library(name)}
         # Decorators such as `@task.bash` import their providers on demand.
         wanted |= {name for name in sys.modules if re.fullmatch(r"airflow\.providers\..*\.decorators\..*", name)}
         return sorted(name for name in wanted if name.partition(".")[0] in packages and "example_dags" not in name)

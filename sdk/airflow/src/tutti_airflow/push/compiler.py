@@ -38,9 +38,11 @@ class Compilation:
         self.contents = Contents(self.folder, [one.file for one in self.parsed if os.path.isfile(one.file)], [*omitted, *files.values()])
         self.bundle = self.contents.pack(version, assets)
         self.findings.warnings += [f"{file} is packed although it may hold credentials. List it in .tuttiignore" for file in self.contents.reported]
+        if own_code := self.folder.options_with_own_code():
+            self.findings.warnings.append(f"{own_code[0]} names code of the folder, so its DAGs cannot share warm parents. Install it as a package")
         if dag_id:
             self._select(dag_id)
-        settings = self.folder.settings | {"bundle": f"blob:sha256:{self.bundle.sha256}",
+        settings = self.folder.settings | {"bundle": f"blob:sha256:{self.bundle.sha256}", "parent_needs_bundle": bool(own_code),
                                            "default_interpreter": None if self.contents.lock else sys.executable}
         self.definitions: dict[str, list[Json]] = {}
         for one in self.parsed:
@@ -56,7 +58,8 @@ class Compilation:
 
     def _parse(self, path: Path, candidates: list[str] | None) -> list[Parsed]:
         os.environ["AIRFLOW__LOGGING__LOGGING_LEVEL"] = "CRITICAL"
-        environment.prepare(str(self.folder.home), str(self.folder.dags))
+        environment.prepare()
+        environment.locate(str(self.folder.home), str(self.folder.dags))
         gc.disable()
         from tutti_airflow.internals import describe
 

@@ -49,6 +49,12 @@ class Folder:
         """Those that tasks get."""
         return [self.dags, *(self.home / name for name in _BESIDE_DAGS if self.home != self.dags and (self.home / name).is_dir())]
 
+    def options_with_own_code(self) -> list[str]:
+        """Airflow imports a class such as its XCom backend while it is itself imported."""
+        modules = {entry.stem for directory in (self.home, *self.directories()) for entry in directory.iterdir()}
+        return [name for name, value in self.settings.get("env", {}).items()
+                if name.startswith("AIRFLOW__") and "." in value and value.partition(".")[0] in modules - {"airflow"}]
+
     def apply_environment(self) -> list[str]:
         """Gives this process the Airflow settings that tasks will have, and returns warnings about the others."""
         own = self.settings.get("env", {})

@@ -12,6 +12,7 @@ from tutti_airflow.model import Dag, Findings, Task
 from tutti_airflow.push import graph
 from tutti_airflow.push.folder import STEP_SETTINGS
 from tutti_airflow.run.outputs import COUNT
+from tutti_airflow.spec import BUNDLE_MARKER, ENTRY_PACKAGE
 
 Json = dict[str, Any]
 
@@ -47,7 +48,7 @@ def _transition(step_ids: set[str]) -> Json:
 
 class StepWriter:
     def __init__(self, dag: Dag, prefix: str, settings: Json, findings: Findings) -> None:
-        """`settings` are those of the folder, with `bundle` and `default_interpreter`."""
+        """`settings` are those of the folder, with `bundle`, `parent_needs_bundle` and `default_interpreter`."""
         self._dag, self._prefix, self._settings, self._findings = dag, prefix, settings, findings
         self._nodes = graph.nodes_by_task(dag)
 
@@ -75,7 +76,7 @@ class StepWriter:
         return steps
 
     def asset_join(self, condition: str, signal: str) -> Json:
-        call = {"function": literal("tutti_airflow.run.asset_join:evaluate"),
+        call = {"function": literal(f"{ENTRY_PACKAGE}.asset_join:evaluate"),
                 "args": {"type": "MAP", "value": {"condition": literal(condition), "signal": literal(signal)}}}
         return {"id": "evaluate", "type": "Python", "params": self._process_params(call, None)}
 
@@ -141,7 +142,8 @@ class StepWriter:
                             "platform_retry_backoff_in_secs": _PLATFORM_RETRY_SECONDS}}
 
     def _python(self, step_id: str, function: str, task: Task) -> Json:
-        call = {"function": literal(f"tutti_airflow.step:{function}"), "preload": literal(["tutti_airflow.step"]),
+        preload = [f"{ENTRY_PACKAGE}.step", *([BUNDLE_MARKER] if self._settings["parent_needs_bundle"] else [])]
+        call = {"function": literal(f"{ENTRY_PACKAGE}.step:{function}"), "preload": literal(preload),
                 "args": {"type": "MAP", "value": {"task": literal(task.id)}}}
         secrets = {variable: {"secret": f"{self._prefix}{kind}*", "as": "file", "mask": False}
                    for variable, kind in ((names.VARIABLES_FILE, names.VARIABLES), (names.CONNECTIONS_FILE, names.CONNECTIONS))}

@@ -5,6 +5,7 @@ import datetime
 import os
 import pathlib
 import signal
+import sys
 import time
 
 from airflow.providers.standard.operators.bash import BashOperator
@@ -12,7 +13,7 @@ from airflow.providers.standard.operators.empty import EmptyOperator
 from airflow.providers.standard.operators.trigger_dagrun import TriggerDagRunOperator
 from airflow.providers.standard.sensors.external_task import ExternalTaskSensor
 from airflow.providers.standard.triggers.temporal import TimeDeltaTrigger
-from airflow.sdk import DAG, Asset, BaseOperator, Connection, CronDataIntervalTimetable, Param, Variable, task
+from airflow.sdk import DAG, Asset, BaseOperator, Connection, CronDataIntervalTimetable, Param, Variable, task, task_group
 from airflow.triggers.base import BaseTrigger, TriggerEvent
 
 SHARED = pathlib.Path(os.environ["SHARED"])
@@ -26,6 +27,10 @@ def record(name, line=""):
 with DAG("layout", params={"who": "world", "count": Param(1, type="integer", minimum=1)}):
     BashOperator(task_id="say__it", bash_command="echo {{ macros.greetings.greet(params.who) }} {{ params.count }} {{ task.owner }} "
                                                  "$(cat $AIRFLOW_HOME/include/note.txt) $(basename $(command -v airflow))")
+
+for name in ("twin_a", "twin_b"):
+    with DAG(name):
+        task(task_id="parent")(lambda: [os.getppid(), "tutti_airflow.internals.warm_up" in sys.modules])()
 
 with DAG("settings"):
     @task(pool="warehouse", pool_slots=2)
@@ -57,6 +62,22 @@ with DAG("repair"):
         return first + "".join(names)
 
     join(work("first"), work.expand(name=["a", "b"]))
+
+with DAG("refresh"):
+    @task
+    def items():
+        return [(SHARED / "item").read_text(), "last"]
+
+    @task
+    def copy(item, is_checked=False):
+        assert not is_checked or item != "last" or (SHARED / "refreshed").exists()
+        return item
+
+    @task_group
+    def each(item):
+        return copy(copy(item), True)
+
+    join("", each.expand(item=items()))
 
 
 def on_failure(context):
