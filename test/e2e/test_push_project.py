@@ -1,0 +1,164 @@
+"""`tutti push` and `tutti validate` of directories. The reference for a project is the push of each file alone."""
+
+import json
+import sys
+
+import pytest
+from harness import ROOT
+from login_harness import tutti_at
+
+FLOW = "import tutti\n\n@tutti.step\ndef one() -> int:\n    return 1\n\n@tutti.workflow(id='NAME')\ndef flow() -> int:\n    return one()\n"
+DAG = "from airflow.sdk import DAG\n"
+SCRIPT = "import tutti\nraise SystemExit('a script must not be executed, whatever workflow it starts')\n"
+TEMPLATE = """owner: ana
+status: stable
+support: ana
+definition: {job_type: kinds.say, step_type: Shell, description: Greets, params: {command: {type: STRING, value: echo hello}}}
+"""
+DBT = {"dbt/dbt_project.yml": "name: shop\n", "dbt/models/schema.yml": "sources: [{name: raw}]\n", "dbt/models/orders.sql": "select 1\n",
+       "dbt/profiles.yml": "shop: {{ env_var('X') }\n"}
+# Implements the CLI's side of the protocol without Airflow: each file is a DAG.
+AIRFLOW_PACKAGE = """import json, os, pathlib, sys
+if sys.argv[1] != "export":
+    print(json.dumps([os.environ["TUTTI_SERVER"], *sys.argv[1:]]))
+    sys.exit(1)
+request = json.load(open(sys.argv[6])) if sys.argv[5:] else {"files": [sys.argv[2]], "prefix": ""}
+steps = [{"step": {"id": "a", "type": "NoOp"}}]
+workflows = [{"file": file, "definition": {"properties": {}, "workflow": {"id": request["prefix"] + pathlib.Path(file).stem, "steps": steps}}}
+             for file in request["files"]]
+pathlib.Path(sys.argv[4], "manifest.json").write_text(json.dumps({"format": 1, "main": "", "workflows": workflows}))
+"""
+
+
+def workflow(name, job="type: noop", more=""):
+    return f"tutti: 1\nworkflow:\n  id: {name}\n  owner: ana\n  jobs:\n    - job: {{id: a, {job}}}\n{more}"
+
+
+class Directory:
+    def __init__(self, node, path):
+        self.node = node
+        self.path = path
+
+    def write(self, files):
+        for name, text in files.items():
+            (self.path / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.path / name).write_bytes(text if isinstance(text, bytes) else text.encode())
+
+    def tutti(self, *words, code=0):
+        return tutti_at(self.path, *words, code=code, TUTTI_SERVER=self.node.url, TUTTI_USER="ana", TUTTI_PYTHON=sys.executable,
+                        PYTHONPATH=f"{ROOT}/sdk/python/src:{self.path}/.packages")
+
+    def changes(self, *words):
+        return {change["name"]: change["action"] for change in json.loads(self.tutti("push", ".", *words).stdout)["changes"]}
+
+    def exists(self, name):
+        return self.node.call("GET", f"/workflows/{name}/versions/latest").status == 200
+
+
+@pytest.fixture
+def here(node, tmp_path):
+    return Directory(node, tmp_path)
+
+
+def test_a_project_has_all_kinds_and_an_edit_changes_only_its_users(here, start_node):
+    here.write(DBT | {
+        "tutti.yaml": "project: {name: kinds, exclude: [drafts/]}", ".tuttiignore": "/dbt/\n*.sh\n", "drafts/x.yaml": "workflow: 1",
+        "models.yaml": workflow("kinds.models", "type: shell, bundle: dbt, script: cat models/orders.sql"), "say.yaml": TEMPLATE,
+        "script.yaml": workflow("kinds.script", "type: shell, script: {file: run.sh}"), "run.sh": "true\n", "start.py": SCRIPT,
+        "greet.yaml": workflow("kinds.greet", "type: kinds.say"), "db.json": '{"connection": {"name": "kinds/db", "url": "sqlite:///:memory:"}}',
+        "rows.yaml": "source: {signal: kinds.rows, every: 1h, sql: {connection: kinds/db, query: 'select 1 as id'}}",
+        "a.py": FLOW.replace("NAME", "kinds.first"), "b.py": FLOW.replace("NAME", "kinds.second"),
+        "c.py": "import tutti, b\n@tutti.workflow(id='kinds.parent')\ndef parent() -> int:\n    return b.flow()\n"})
+    assert "dbt/dbt_project.yml, dbt/models/schema.yml, dbt/profiles.yml, start.py" in here.tutti("validate", ".").stderr
+    assert list(here.changes().values()) == ["CREATE"] * 9
+    alone = Directory(start_node(), here.path)
+    for name in ("models", "script"):
+        alone.tutti("push", f"{name}.yaml")
+        route = f"/workflows/kinds.{name}/versions/latest"
+        assert here.node.get(route)["workflow"] == alone.node.get(route)["workflow"]
+    here.write({"dbt/models/orders.sql": "select 2\n", "b.py": FLOW.replace("NAME", "kinds.second").replace("return 1", "return 2"),
+                "greet.yaml": workflow("kinds.greet", "type: kinds.say, timeout: 1h")})
+    assert here.changes() == dict.fromkeys(["kinds.models", "kinds.second", "kinds.parent", "kinds.greet"], "UPDATE")
+    for name, output in {"kinds.models": "select 2\n", "kinds.greet": "hello\n"}.items():
+        here.tutti("run", name)
+        assert here.tutti("logs", name, "1", "a").stdout == output
+    here.tutti("run", "kinds.parent")
+    assert here.node.get("/workflows/kinds.second/instances/1/runs/1")["workflow_version_id"] == 2
+
+
+def test_a_dry_run_shows_the_schedules_and_binds_the_push(here):
+    here.write({"tutti.yaml": "project: {name: plan}", "a.yaml": workflow("plan.a", more="  schedule: 0 6 1 1 *"), "b.yaml": workflow("plan.b")})
+    assert here.changes("--dry-run") == here.changes()
+    assert "plan is up to date" in here.tutti("push", f"{here.path}/", "-o", "text").stdout
+    (here.path / "a.yaml").unlink()
+    here.write({"b.yaml": workflow("plan.b", more="  schedule: 0 7 1 1 *")})
+    page = here.tutti("push", ".", "--prune", "--dry-run", "-o", "text").stdout
+    for text in ("Turns off: time trigger [0 6 1 1 *]", "Turns on: time trigger [0 7 1 1 *]", "--expected-deployment 1"):
+        assert text in page
+    assert here.changes("--prune=false", "--expected-deployment", "1") == {"plan.a": "KEEP", "plan.b": "UPDATE"}
+    here.tutti("push", ".", "--prune", "--expected-deployment", "1", code=4)
+
+
+@pytest.mark.parametrize(("name", "text", "message"), [
+    ("z.yaml", workflow("bad.z", "type: shel"), "z.yaml:6:"),
+    ("z.yaml", workflow("other.z"), "other.z"),
+    ("z.yaml", workflow("bad.a"), "also defines"),
+    ("z.yaml", workflow("bad.z", "type: shell, script: {file: gone.sh}"), "gone.sh"),
+    ("z.yaml", "# A conflict\n<<<<<<< HEAD\n" + workflow("bad.z"), "z.yaml:"),
+    ("z.yaml", "workfow: {id: bad.z, jobs: []}", "z.yaml:"),
+    ("z.yaml", workflow("bad.z").encode("utf-16"), "z.yaml: error: the file or its name is not UTF-8"),
+    ("z.json", '{"connection": {', "z.json:"),
+    ("z.py", FLOW + "(", "SyntaxError"),
+    ("tutti.yaml", "project: {name: bad, exlude: []}", "tutti.yaml:1:")], ids=range(10))
+def test_push_and_validate_reject_the_same_projects(here, name, text, message):
+    here.write({"tutti.yaml": "project: {name: bad}", "a.yaml": workflow("bad.a"), name: text})
+    for words in (["validate", "--strict"], ["validate", "--remote"], ["push", "--prune"]):
+        assert message in here.tutti(*words, ".", code=4).stderr
+    assert not here.exists("bad.a")
+
+
+def test_directories_that_are_not_searched_are_named(here):
+    here.write({"tutti.yaml": "project: {name: outer, exclude: ['!made/']}", ".gitignore": "build/\nmade/\n", "build/a.yaml": workflow("outer.a"),
+                "made/a.yaml": workflow("outer.a"), "inner/tutti.yaml": "project: {name: inner}", "inner/a.yaml": workflow("inner.a"),
+                "test_a.py": FLOW, "venv/pyvenv.cfg": "", "venv/a.py": FLOW})
+    (here.path / "loop").symlink_to(".")
+    response = json.loads(here.tutti("push", ".").stdout)
+    assert (response["ignored"], response["counts"]["created"]) == (["build/", "inner/", "loop/", "test_a.py"], 1)
+
+
+def test_a_large_manifest_is_uploaded_in_pieces(here):
+    here.write({"tutti.yaml": "project: {name: large}"} | {f"{n}.yaml": workflow(f"large.w{n}", more="#" * 300_000) for n in range(5)})
+    assert len(here.changes("--env", "dev")) == 5
+
+
+def test_without_a_project_file_only_yaml_and_json_are_pushed(here):
+    here.write({"tutti.yaml": workflow("plain"), "flow.py": FLOW, "dag.py": DAG, "start.py": SCRIPT})
+    for words in (["validate", "--strict"], ["push"]):
+        done = here.tutti(*words, ".")
+        assert [entry["file"] for entry in json.loads(done.stdout)] == ["./tutti.yaml"]
+        assert all(text in done.stderr for text in ("flow.py: warning: ignored", "dag.py: warning: ignored", "start.py"))
+    assert "requires a directory with the project file" in here.tutti("push", ".", "--prune", code=2).stderr
+
+
+def test_dags_reach_the_airflow_package(here):
+    here.write({"dags/nightly.py": DAG, "dags/settings.yaml": "source: s3"})
+    for words in (["push", "dags"], ["validate", "dags"], ["run", "dags/nightly.py"], ["airflow", "check"]):
+        assert "tutti-airflow) is not installed" in here.tutti(*words, code=2).stderr
+    here.write({".packages/tutti_airflow.py": AIRFLOW_PACKAGE})
+    here.tutti("validate", "dags")
+    assert [json.loads(here.tutti("push", "dags").stdout)[0]["unchanged"] for _ in range(2)] == [False, True]
+    here.tutti("run", "dags/nightly.py")
+    forwarded = here.tutti("airflow", "load", "--pools", "a b", "--dry-run", "--server", here.node.address, code=4)
+    assert json.loads(forwarded.stdout) == [here.node.url, "load", "--pools=a b", "--dry-run", "--json"]
+    here.write({"tutti.yaml": "project: {name: air, airflow: [dags/], exclude: [settings.yaml]}", "old.py": DAG, "a.yaml": workflow("air.a")})
+    assert here.changes() == {"air.a": "CREATE", "air.nightly": "CREATE"}
+
+
+def test_init_creates_a_valid_project_and_replaces_no_file(here):
+    here.write({"shop/README.md": "mine", "taken/pytest.ini": "mine"})
+    here.tutti("init", "shop/")
+    here.tutti("validate", "--strict", "shop")
+    assert (here.path / "shop/README.md").read_text() == "mine"
+    assert "pytest.ini already exists" in here.tutti("init", "taken", code=4).stderr
+    assert [path.name for path in (here.path / "taken").iterdir()] == ["pytest.ini"]
+    assert "--name" in here.tutti("init", "My Shop", code=2).stderr
