@@ -33,7 +33,8 @@ _ADVICE = {
 _EFFECTS = {"queue": "use node_labels", "pool_slots": "the job takes one permit", "fail_fast": "use failure_mode",
             "is_paused_upon_creation": "a push activates the schedule"}
 _REQUIRED_ARGUMENTS: dict[str, dict[str, Any]] = {
-    "DAG": {"dag_id": "default", "schedule": None}, "BashOperator": {"task_id": "default", "bash_command": ""}, "BaseOperator": {"task_id": "default"}}
+    "DAG": {"dag_id": "default", "schedule": None}, "BashOperator": {"task_id": "default", "bash_command": ""},
+    "BaseOperator": {"task_id": "default"}}
 
 
 @functools.cache
