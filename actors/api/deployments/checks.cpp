@@ -5,6 +5,7 @@
 #include "actors/api/projects/ownership.hpp"
 #include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/security/audit_notes.hpp"
+#include "actors/api/security/identity_routes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/sources/routes.hpp"
@@ -215,6 +216,7 @@ private:
     if (deps_.hook_warnings)
       std::ranges::move(deps_.hook_warnings(req_, body.workflow, owner_), out);
     std::ranges::move(approver_warnings(req_, body), out);
+    std::ranges::move(identity_warnings(deps_, body.workflow), out);
     std::ranges::move(risky_setting_hints(body), out);
   }
 
