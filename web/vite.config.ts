@@ -1,4 +1,5 @@
 /// <reference types="vitest/config" />
+import { readFileSync } from 'node:fs';
 import license, { type Dependency } from 'rollup-plugin-license';
 import { defineConfig, type Plugin } from 'vite';
 
@@ -17,7 +18,9 @@ function licenses(): Plugin[] {
     {
       name: 'licenses-file',
       generateBundle() {
-        const source = ['# Licenses', ...notices].join('\n\n') + '\n';
+        // The plugin sees only scripts.
+        const font = readFileSync('node_modules/@fontsource-variable/inter/LICENSE', 'utf8').trim();
+        const source = ['# Licenses', ...notices, '## Inter (OFL-1.1)', font].join('\n\n') + '\n';
         this.emitFile({ type: 'asset', fileName: 'licenses.txt', source });
       },
     },

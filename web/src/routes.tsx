@@ -9,12 +9,10 @@ import { lazyPage } from './frame/lazyPage';
 import { queryString } from './lib/links';
 import { browserHistory, segmentsOf } from './lib/url';
 import { Page } from './frame/Page';
-import ClusterPage from './pages/cluster/ClusterPage';
 import HomePage from './pages/home/HomePage';
 import ListPage from './pages/list/ListPage';
 import RunRoute, { readRunAhead } from './pages/run/RunRoute';
 import RunsPage from './pages/runs/RunsPage';
-import SignalsPage from './pages/signals/SignalsPage';
 import WorkflowPage from './pages/workflow/WorkflowPage';
 import { Empty, ErrorNote } from './ui/states';
 
@@ -43,7 +41,10 @@ export const router = createRouter({
     page('/w', ListPage),
     page('/w/$workflow', WorkflowPage),
     page('/w/$workflow/$instance/$', RunRoute, readRunAhead),
-    page('/s/$', SignalsPage),
+    page(
+      '/s/$',
+      lazyPage(() => import('./pages/signals/SignalsPage')),
+    ),
     // These three bring the editor and a YAML library.
     page(
       '/edit/$',
@@ -66,7 +67,10 @@ export const router = createRouter({
       lazyPage(() => import('./pages/secrets/SecretsPage')),
     ),
     page('/runs', RunsPage),
-    page('/cluster', ClusterPage),
+    page(
+      '/cluster',
+      lazyPage(() => import('./pages/cluster/ClusterPage')),
+    ),
     page(
       '/admin/$',
       lazyPage(() => import('./pages/admin/AdminPage')),

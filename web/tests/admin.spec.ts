@@ -53,11 +53,12 @@ test('an administrator sets up a team, whose member sees what the role forbids',
     await expect(row(page, 'user:bob')).toContainText('view');
     await expectAccessible(page);
 
+    await link(page, 'Connections').click();
     await link(page, 'Secrets').click();
     await button(page, 'New secret').click();
     await submit(page, 'Save', { Name: 'sales.password', Value: 'hunter2' });
     await expect(row(page, 'sales.password')).toBeVisible();
-    await link(page, 'Connections').click();
+    await link(page, 'Connections').first().click();
     await button(page, 'New connection').click();
     await submit(page, 'Save', { Name: 'sales.dwh', URL: 'sqlite:////srv/sales.db' });
     await expect(row(page, 'sales.dwh')).toBeVisible();
@@ -66,6 +67,8 @@ test('an administrator sets up a team, whose member sees what the role forbids',
     await button(page, 'New token').click();
     await submit(page, 'Create', { Purpose: '<b>laptop</b>', User: 'bob', Groups: 'sales' });
     const token = await page.getByLabel('Token', { exact: true }).inputValue();
+    // A click outside must not discard the token.
+    await page.mouse.click(5, 5);
     await button(page, 'Close').click();
     await expect(row(page, '<b>laptop</b>')).toContainText('group sales');
     await expectFitsPhone(page);
@@ -92,12 +95,16 @@ test('an administrator sets up a team, whose member sees what the role forbids',
     await press(page, '<b>laptop</b>', 'Revoke…');
     await submit(page, 'Revoke');
     await expect(row(page, '<b>laptop</b>')).toBeHidden();
+    await node.push('workflow: {id: audited, owner: ana, jobs: [job: {id: a, type: noop}]}');
     await openTab(page, 'Roles');
     await press(page, 'user:bob', 'Revoke…');
     await submit(page, 'Revoke');
     await expect(region(page, 'Grants').getByRole('row')).toHaveCount(4);
     await openTab(page, 'Audit log');
-    await expect(row(page, 'DELETE /api/v3/grants')).toContainText('ana');
+    await expect(row(page, 'Push workflow audited')).toContainText('ana');
+    await expect(row(page, 'DELETE /api/v3/grants')).toContainText(
+      /ana.*Revoke role view on cluster for user:bob/,
+    );
     await expectAccessible(page);
     await expectFitsPhone(page);
   } finally {
@@ -181,6 +188,7 @@ test('limits, breakpoints, sources, sinks, templates and backups can be managed'
       await submit(page, 'Save');
       await expect(page.getByRole('dialog')).toBeHidden();
       expect(await read()).toEqual(before);
+      await press(page, name, 'More actions');
       await press(page, name, 'Delete…');
       await submit(page, 'Delete');
       await expect(row(page, name)).toBeHidden();
@@ -236,8 +244,9 @@ test('a record can be deleted right after it was saved, however slow its list is
     await page.route(/\/sources\?first=/, (route) => released.then(() => route.continue()));
     await submit(page, 'Save');
     await expect(page.getByRole('dialog')).toBeHidden();
-    await expect(row(page, 'landed').getByRole('button', { name: 'Delete…' })).toBeDisabled();
+    await expect(row(page, 'landed').getByRole('button', { name: 'More actions' })).toBeDisabled();
     release();
+    await press(page, 'landed', 'More actions');
     await press(page, 'landed', 'Delete…');
     await submit(page, 'Delete');
     await expect(row(page, 'landed')).toBeHidden();

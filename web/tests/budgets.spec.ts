@@ -1,6 +1,6 @@
 import type { Page, Response } from '@playwright/test';
 import { gzipSync } from 'node:zlib';
-import { expect, region, test } from './support';
+import { button, expect, link, region, test } from './support';
 import { manySteps } from './support/workflows';
 
 /** What scripts, typed arrays and elements take. The benchmark measures the whole process. */
@@ -18,10 +18,11 @@ test('the first load is under 300 KB compressed, all of it from the node', async
   page.on('response', (response) => response.url().includes('/api/') || files.push(response));
   await page.goto('/');
   await expect(page.locator('h1')).toContainText(/attention|workflow/i);
+  await page.evaluate(() => document.fonts.ready);
   const sizes = await Promise.all(files.map(async (file) => gzipSync(await file.body()).length));
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(300_000);
   expect(files.map((file) => file.url()).filter((url) => !url.startsWith(node.url))).toEqual([]);
-  expect(await (await page.request.get('/licenses.txt')).text()).toMatch(/## elkjs.*## react /s);
+  expect(await (await page.request.get('/licenses.txt')).text()).toMatch(/## react .*## Inter /s);
 });
 
 test('a million iterations take under 200 MB, one stream, and few small events', async ({
@@ -53,15 +54,21 @@ test('a million iterations take under 200 MB, one stream, and few small events',
   await node.call('PUT', '/workflows/million/actions/stop');
 });
 
-test('a run of 1,000 steps has a whole graph and a list of at most 400 rows, also on a phone @nightly', async ({
+test('a run of 1,000 steps draws fewer than 400 boxes and rows, also on a phone @nightly', async ({
   page,
   node,
 }) => {
   await node.push(manySteps('thousand', 1000, { type: 'sleep', sleep_seconds: 900 }));
   await page.setViewportSize({ width: 390, height: 800 });
   await page.goto(`/w/thousand/${await node.start('thousand')}`);
-  await expect(page.locator('.node')).toHaveCount(1000, { timeout: 120_000 });
   await expect(page.locator('.node.n-run')).toBeInViewport();
+  expect(await page.locator('.node').count()).toBeLessThan(400);
+  await page.getByLabel('Find in graph').fill('table_999');
+  await expect(page.locator('.node[title=table_998]')).toBeInViewport();
+  await button(page, 'Fit').click();
+  await expect(page.locator('.node')).toHaveCount(1000);
+  await link(page, 'Timeline').click();
+  await page.locator('[data-row]').first().waitFor();
   expect(await page.locator('[data-row]').count()).toBeLessThan(400);
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
   expect(await memoryOf(page)).toBeLessThan(200e6);

@@ -1,4 +1,4 @@
-import { button, expect, expectAccessible, test } from './support';
+import { button, expect, expectAccessible, openMenu, test } from './support';
 
 const gated = (id: string) =>
   `workflow: {id: ${id}, owner: gate, jobs: [job: {id: load, type: noop, wait_for: {db/${id}: {day: "20261226"}}}]}`;
@@ -61,10 +61,7 @@ test('skipping a step that waits for a retry says what happens to the run', asyn
   await node.start('skipped');
   await page.goto('/w/skipped/1');
   await expect(button(page, 'Retry now')).toBeVisible();
-  await page
-    .getByRole('region', { name: 'Steps and timeline' })
-    .getByText('a', { exact: true })
-    .click();
+  await openMenu(page, 'More step actions');
   await button(page, 'Skip…').click();
   await expect(page.getByRole('dialog')).toContainText('Steps that are skipped');
   await button(page, 'Skip').click();
@@ -80,9 +77,9 @@ test('running a succeeded step again shows the downstream steps that run too', a
   );
   await node.run('repeated');
   await page.goto('/w/repeated/1/a');
-  await button(page, 'Run again…').click();
+  await button(page, 'Restart step…').click();
   await expect(page.getByRole('dialog')).toContainText('bIt follows step [a]');
-  await button(page, 'Run again').click();
+  await button(page, 'Restart').click();
   await expect
     .poll(() => node.get('/workflows/repeated/instances/1'))
     .toMatchObject({ workflow_run_id: 2 });

@@ -7,6 +7,7 @@ import {
   expectFitsPhone,
   link,
   Node,
+  openMenu,
   region,
   test,
 } from './support';
@@ -49,7 +50,7 @@ test('secrets and connections are created, changed and deleted', async ({ page, 
   await expectAccessible(page);
   await expectFitsPhone(page);
 
-  await link(page, 'Connections').click();
+  await link(page, 'Connections').first().click();
   await button(page, 'New connection').click();
   await typeFields(page, 'crm', 'postgresql://etl:plain@db.example/crm', '<b>Customers</b>', '4');
   await page.keyboard.press('Enter');
@@ -87,14 +88,22 @@ test('secrets and connections are created, changed and deleted', async ({ page, 
   const stored = await node.get<{ elements: { options: object }[] }>('/connections?prefix=crm');
   expect(stored.elements[0]?.options).toEqual(options);
 
+  await link(page, 'Secrets').click();
+  await expect(link(page, 'crm')).toBeVisible();
+  await openMenu(page, 'More actions for crm/password');
+  await button(page, 'Delete crm/password').click();
+  await expect(page.getByRole('dialog')).toContainText('Connections that use it: crm.');
+  await button(page, 'Cancel').click();
+
   for (const [section, name] of [
     ['Connections', 'crm'],
     ['Secrets', 'crm/password'],
   ] as const) {
-    await link(page, section).click();
+    await link(page, section).first().click();
+    await openMenu(page, `More actions for ${name}`);
     await button(page, `Delete ${name}`).click();
     await button(page, 'Delete').click();
-    await expect(button(page, `Delete ${name}`)).toBeHidden();
+    await expect(button(page, `More actions for ${name}`)).toBeHidden();
     expect(await node.get(`/${section.toLowerCase()}?prefix=crm`)).toMatchObject({ elements: [] });
   }
 });
@@ -124,14 +133,17 @@ test('controls that the role forbids are disabled and name the missing role', as
     await page.goto(`${node.url}/secrets`);
     await page.getByLabel('Token').fill(makeToken(node, 'bob'));
     await button(page, 'Sign in').click();
+    await openMenu(page, 'More actions for db/password');
     await expect(button(page, 'Delete db/password')).toBeDisabled();
     await expect(button(page, 'Replace db/password')).toHaveAccessibleDescription(
       'Requires the edit role on secret:db/password.',
     );
+    await page.keyboard.press('Escape');
+    await openMenu(page, 'More actions for shop/key');
     await expect(button(page, 'Delete shop/key')).toBeEnabled();
     await expectFitsPhone(page);
 
-    await link(page, 'Connections').click();
+    await link(page, 'Connections').first().click();
     await expect(button(page, 'Edit dwh')).toBeDisabled();
     await button(page, 'New connection').click();
     const save = button(page, 'Save');

@@ -1,4 +1,15 @@
-import { button, expect, expectAccessible, expectFitsPhone, link, region, test } from './support';
+import { writeFile } from 'node:fs/promises';
+import {
+  button,
+  dialogButton,
+  expect,
+  expectAccessible,
+  expectFitsPhone,
+  link,
+  openMenu,
+  region,
+  test,
+} from './support';
 import { manySteps } from './support/workflows';
 
 test('a large graph opens on its failure, and can be searched, focused and zoomed', async ({
@@ -13,7 +24,6 @@ test('a large graph opens on its failure, and can be searched, focused and zoome
   const selected = page.locator('.node[aria-current]');
   await expect(boxes).toHaveCount(150);
   await expect(page.locator('.node.n-fail')).toBeInViewport();
-  await expect(region(page, 'Steps and timeline').locator('a').first()).toContainText('table_130');
 
   const search = page.getByLabel('Find in graph');
   await search.fill('table_14');
@@ -21,11 +31,13 @@ test('a large graph opens on its failure, and can be searched, focused and zoome
   await expect(selected).toHaveAttribute('title', 'table_14');
   await expect(selected).toBeInViewport();
   await search.press('Enter');
+  await expect(region(page, 'Step table_14')).toBeVisible();
+  await search.press('Enter');
   await expect(selected).toHaveAttribute('title', /table_14\d/);
   await button(page, 'Next failure (1)').press('Enter');
   await expect(selected).toHaveAttribute('title', 'table_130');
 
-  await test.step('zoom, minimap and full screen', async () => {
+  await test.step('zoom and minimap', async () => {
     const root = page.locator('.node[title=table_0]');
     await page.getByRole('group', { name: 'Graph' }).press('0');
     for (const box of [root, selected]) await expect(box).toBeInViewport({ ratio: 0.9 });
@@ -34,31 +46,87 @@ test('a large graph opens on its failure, and can be searched, focused and zoome
     await expect(root).not.toBeInViewport();
     await page.locator('.minimap').click({ position: { x: 5, y: 55 } });
     await expect(root).toBeInViewport();
-    await button(page, 'Full screen').click();
-    await expect(page.getByRole('dialog').locator('.node[aria-current]')).toBeInViewport();
-    await expectFitsPhone(page);
-    await button(page, 'Exit full screen').press('Escape');
-    await expect(button(page, 'Full screen')).toBeFocused();
   });
 
   await page.getByLabel('Focus').selectOption('upstream');
   await expect(boxes).toHaveCount(6);
   await page.locator('.node[title=table_14]').click();
-  await expect(link(page, 'Open table_14')).toBeVisible();
+  await expect(region(page, 'Step table_14')).toBeVisible();
   await page.getByLabel('Focus').selectOption('downstream');
   await expect(boxes).toHaveCount(13);
   await page.reload();
   await expect(boxes).toHaveCount(13);
   await expectAccessible(page);
   await expectFitsPhone(page);
-  await selected.click();
+  await link(page, 'Open as a page').click();
   await expect(page).toHaveURL('/w/wide_graph/1/table_14');
+
+  await page.goto('/w/wide_graph/1?q=table');
+  await expect(region(page, 'Steps and timeline').locator('a').first()).toContainText('table_130');
 
   await page.goto('/w/wide_graph');
   const rows = page.locator('.run-grid .scroll .line');
   await expect(rows.first()).toHaveText('table_130');
   await page.getByLabel('Filter steps').fill('table_77');
   await expect(rows).toHaveText(['table_77']);
+  await button(page, 'Full screen').click();
+  await expect(page.getByRole('dialog').locator('.node[aria-current]')).toBeInViewport();
+  await expectFitsPhone(page);
+  await button(page, 'Exit full screen').press('Escape');
+  await expect(button(page, 'Full screen')).toBeFocused();
+});
+
+test('a failure in a group is read and restarted without leaving the graph', async ({
+  page,
+  node,
+}) => {
+  await node.push(`
+workflow:
+  id: grouped
+  owner: graph
+  jobs:
+    - job: {id: load.a, type: noop, transition: [load.b]}
+    - job:
+        id: load.b
+        type: shell
+        description: See the [runbook](https://wiki.example/b) for <img src=x>.
+        retry: {errors: 0}
+        region: north
+        script: test -e ${node.folder}/grouped || { printf '\\033[31m<b>no\\033[0m rows\\n' >&2; exit 1; }
+        transition: [publish, alert]
+    - job: {id: publish, type: noop, trigger_rule: all_success}
+    - job: {id: alert, type: noop, trigger_rule: one_failed}`);
+  await node.run('grouped');
+  await page.goto('/w/grouped/1');
+  const box = (id: string) => page.locator(`.node[title="${id}"]`);
+  await expect(box('load.b')).toContainText('<b>no rows');
+  await expect(box('publish')).toContainText('Upstream failed');
+  await expect(page.locator('.el')).toHaveText(['one failed']);
+  await button(page, 'load 2').click();
+  await expect(button(page, /^load 1 of 2 failed/)).toBeFocused();
+  await expect(box('load.b')).toBeHidden();
+
+  await page.keyboard.press('f');
+  const panel = region(page, 'Step load.b');
+  await expect(box('load.b')).toBeInViewport();
+  await expect(panel.locator('#log')).toContainText('<b>no rows');
+  await expect(link(page, 'runbook')).toHaveAttribute('href', 'https://wiki.example/b');
+  await expect(panel).toContainText('for <img src=x>.');
+  await openMenu(page, 'More step actions');
+  await expectAccessible(page);
+  await page.keyboard.press('Escape');
+  await expectFitsPhone(page);
+  await link(page, 'Values').click();
+  await expect(region(page, 'Inputs')).toContainText('regionnorth');
+
+  await writeFile(`${node.folder}/grouped`, '');
+  await button(page, 'Restart step').click();
+  await dialogButton(page, 'Restart').click();
+  await expect(panel.locator('.badge')).toHaveText('Succeeded');
+  await expect(box('alert')).toContainText('Skipped');
+  await page.keyboard.press('Escape');
+  await expect(page).toHaveURL('/w/grouped/1?open=load.*');
+  await expect(box('load.b')).toBeFocused();
 });
 
 test('lineage joins tables, signals and workflows, and lists the affected owners', async ({

@@ -39,7 +39,7 @@ test('a run has one log, its steps have trends, and versions keep their source',
       .poll(() => node.get('/workflows/authored/instances/1/runs/1/logs'))
       .toHaveProperty('match_count', 6);
     await page.goto('/w/authored/1');
-    await button(page, 'Show log').press('Enter');
+    await link(page, 'Run log').press('Enter');
     const lines = page.locator('.log-line');
     await expect(lines).toHaveCount(6);
     await expect(lines.first()).toHaveText(/^extract.*<i>first<\/i>$/);
@@ -73,7 +73,8 @@ test('a run has one log, its steps have trends, and versions keep their source',
   });
 
   await test.step('any two versions, and a rollback', async () => {
-    await page.goto('/w/authored?tab=versions');
+    await page.goto('/w/authored?tab=changes');
+    await expect(page.getByRole('region', { name: 'Change history' })).toContainText('ana');
     await expect(page.locator('ins')).toHaveText(['+# Reviewed']);
     await page.getByLabel('Compare version').selectOption('1');
     await expect(region(page, 'From version 1 to 3').locator('del')).toHaveText([/<i>first/]);

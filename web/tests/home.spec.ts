@@ -23,7 +23,7 @@ test('home says what needs a person, and its buttons end that', async ({ page, n
   await node.start('home_waits');
   await page.goto('/?owner=home');
   const attention = page.getByRole('region', { name: 'Needs attention' });
-  await expect(page.locator('h1')).toContainText('1 needs attention, 1 running');
+  await expect(page.locator('h1')).toContainText('1 workflow needs attention, 1 running');
   await expect(attention).toContainText('<b>no rates</b>');
   await expect(page.getByRole('region', { name: 'Running now' })).toContainText(
     'waiting for signal',
@@ -34,11 +34,11 @@ test('home says what needs a person, and its buttons end that', async ({ page, n
 
   await attention.hover();
   await node.call('PUT', '/workflows/home_waits/actions/pause');
-  await expect(page.locator('h1')).toContainText('2 need attention');
+  await expect(page.locator('h1')).toContainText('2 workflows need attention');
   await expect(attention.getByRole('listitem')).toHaveCount(1);
   await attention.getByRole('button', { name: 'Show 1 new' }).click();
   await attention.getByRole('button', { name: 'Resume' }).click();
-  await expect(page.locator('h1')).toContainText('1 needs attention');
+  await expect(page.locator('h1')).toContainText('1 workflow needs attention');
 });
 
 test('the list filters by its URL and pauses what it shows', async ({ page, node }) => {

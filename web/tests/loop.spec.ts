@@ -189,15 +189,15 @@ test('one cause is retried with the mended version, then the rest', async ({ pag
   await node.push(forecast('loop-mend', true));
   await page.reload();
   const toasts = await watchToasts(page);
-  await page.getByRole('button', { name: 'Retry 3' }).click();
+  await page.getByRole('button', { name: 'Restart 3' }).click();
   await expect(page.getByLabel('Use the active version 2')).toBeChecked();
   await expect(region(page, 'Plan')).toContainText('Runs 3 iterations');
-  await dialogButton(page, 'Retry').click();
+  await dialogButton(page, 'Restart').click();
   await expect.poll(toasts).toContain('3 iterations restarted');
   await expect(page.getByRole('button', { name: 'Succeeded 8' })).toBeVisible();
   await expect.poll(() => drawn(page)).toBe('... ... ..F');
   await page.keyboard.press('r');
-  await dialogButton(page, 'Retry').click();
+  await dialogButton(page, 'Restart').click();
   await expect(page.getByRole('button', { name: 'Succeeded 9' })).toBeVisible();
 });
 

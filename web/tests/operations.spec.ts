@@ -7,6 +7,7 @@ import {
   expectAccessible,
   expectFitsPhone,
   link,
+  openMenu,
   region,
   test,
 } from './support';
@@ -173,6 +174,7 @@ test('a workflow is retried, restarted with other params, deactivated and delete
   });
 
   await page.goto('/w/batches');
+  await openMenu(page);
   await button(page, 'Deactivate…').click();
   await button(page, 'Deactivate').click();
   await expect(page.locator('.title')).toContainText('No active version');
@@ -186,11 +188,12 @@ test('a workflow is retried, restarted with other params, deactivated and delete
     metadata: { ticket: 'DATA-7' },
   });
   await button(page, 'Activate version 2').click();
-  await expect(button(page, 'Deactivate…')).toBeVisible();
+  await expect(button(page, 'Activate version 2')).toBeHidden();
   await button(page, 'Remove…').click();
   await button(page, 'Remove').click();
   await expect(region(page, 'Next starts')).toContainText('has no schedule');
   expect(await node.get('/workflows/batches/versions/3')).toMatchObject({ is_active: true });
+  await openMenu(page);
   await button(page, 'Delete…').click();
   await button(page, 'Delete workflow').click();
   await expect(page).toHaveURL('/w');

@@ -73,8 +73,8 @@ test('a run shows reports, images, links and files, and runs none of their scrip
     script: `cp ${attachments}/* "$$TUTTI_ATTACHMENTS"; mkdir out; echo north,1200 > out/sales.csv
       until test -e ${node.folder}/finish; do sleep 0.1; done`,
   });
-  await page.goto(`/w/reporting/${await node.start('reporting')}`);
-  await expect(region(page, 'Steps and timeline')).toContainText('Running');
+  await page.goto(`/w/reporting/${await node.start('reporting')}?tab=results`);
+  await expect(page.locator('.title')).toContainText('Running');
   const results = region(page, 'Results');
   await expect(results).toBeHidden();
   await writeFile(`${node.folder}/finish`, '');
@@ -200,6 +200,8 @@ test('data steps show their rows and models, and a Python step its traceback', a
   await expect(region(page, 'Log')).toContainText('loading');
 
   await page.getByRole('navigation', { name: 'Where' }).getByRole('link', { name: '1' }).click();
+  await expect(page.locator('.node[title=stores]')).toContainText('25 rows');
+  await page.getByRole('link', { name: 'Results' }).click();
   const results = region(page, 'Results');
   await expect(results.getByRole('row', { name: '20 <b>store</b> NULL' })).toBeVisible();
   await expect(results).toContainText('First 20 of 25 rows');

@@ -8,6 +8,7 @@ import {
   expect,
   expectAccessible,
   link,
+  openMenu,
   pressAtOnce,
   region,
   test,
@@ -35,12 +36,15 @@ test('a run says why it waits, its buttons end each wait, and a stop asks first'
 
   await button(page, 'Raise the limit to 1…').click();
   await button(page, 'Raise the limit to 1').click();
+  await link(page, 'Timeline').click();
   await expect(region(page, 'Steps and timeline')).toContainText(/long.*Running/);
   await button(page, 'Stop…').click();
   await expect(page.getByRole('dialog')).toContainText('This stops 1 step');
   await button(page, 'Stop').click();
   await button(page, 'Restart the rest').click();
   await dialogButton(page, 'Restart').click();
+  await expect(page.locator('.node[title=gated]')).toContainText('From earlier run');
+  await link(page, 'Timeline').click();
   await expect(page.getByText('kept from an earlier run')).toBeVisible();
   await region(page, 'Steps and timeline').getByText('long').click();
   await button(page, 'Skip…').click();
@@ -87,13 +91,13 @@ workflow:
 
   await writeFile(`${node.folder}/mended`, '');
   await page.keyboard.press('r');
-  await dialogButton(page, 'Retry').click();
+  await dialogButton(page, 'Restart').click();
   await expect(region(page, 'Outputs')).toContainText('rows41');
 
   // An earlier run offers no action, which would hit the latest one.
   await page.goto('/w/talks/1.1/load?q=OSError&stream=stderr');
   await expect(link(page, 'Go to the latest run')).toBeVisible();
-  await expect(button(page, /Retry|Skip…/)).toHaveCount(0);
+  await expect(button(page, /Restart|Skip…/)).toHaveCount(0);
   await expect(page.locator('#log')).toBeVisible();
   const command = String(await button(page, 'Copy as CLI').getAttribute('title'));
   const env = { PATH: BIN, TUTTI_SERVER: node.server };
@@ -156,11 +160,12 @@ test('a step in a loop is followed, killed, and retried with the mended version'
   await writeFile(`${node.folder}/more`, '');
   await expect(log.getByText('part 300.')).toBeInViewport();
 
+  await openMenu(page, 'More step actions');
   await button(page, 'Kill…').click();
   await button(page, 'Kill').click();
   await push('echo mended');
-  await button(page, 'Retry with version 2').click();
-  await dialogButton(page, 'Retry').click();
+  await button(page, 'Restart step with version 2').click();
+  await dialogButton(page, 'Restart').click();
   await expect(log).toContainText('mended');
 });
 

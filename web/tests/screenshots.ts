@@ -1,13 +1,16 @@
 import { writeFile } from 'node:fs/promises';
 import { button, expect, Node, setTheme, test } from './support';
-import { freeAddress } from './support/node';
+import { freeAddress, installed } from './support/node';
 import { tellStory } from './support/story';
+import { pushWarehouse } from './support/warehouse';
 
 const PAGES = {
   home: '/',
   list: '/w',
   workflow: '/w/demand_forecast',
   instance: '/w/demand_forecast/20',
+  graph: '/w/warehouse_daily/1?direction=right',
+  panel: '/w/warehouse_daily/1?node=models.churn',
   loop: '/w/demand_forecast/20/fit',
   step: '/w/demand_forecast/20/fit/store=318,sku=1030/model?q=rows',
   runs: '/runs',
@@ -20,9 +23,11 @@ const PAGES = {
 
 test('the pictures of the guide', async ({ page }) => {
   const address = await freeAddress();
-  const node = await Node.launch('--listen', address);
+  const node = await Node.launch('--listen', address, '--python', installed('data', 'python'));
   const nodes = [node];
   try {
+    await pushWarehouse(node);
+    await node.run('warehouse_daily');
     const { token } = await node.call<{ token: string }>('POST', '/cluster/tokens?uses=2');
     while (nodes.length < 3)
       nodes.push(
@@ -38,7 +43,7 @@ test('the pictures of the guide', async ({ page }) => {
     const session = await page.context().newCDPSession(page);
     for (const [name, url] of Object.entries(PAGES)) {
       await page.goto(node.url + url);
-      await expect(page.locator('.panel').first()).toBeVisible();
+      await expect(page.locator('.panel, .node').first()).toBeVisible();
       if (name === 'editor') {
         await page.getByRole('textbox', { name: 'Definition in YAML' }).press('ControlOrMeta+End');
         await page.keyboard.insertText(

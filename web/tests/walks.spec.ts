@@ -1,6 +1,6 @@
 import type { Page } from '@playwright/test';
 import { writeFile } from 'node:fs/promises';
-import { button, dialogButton, expect, link, region, test } from './support';
+import { button, dialogButton, expect, link, openMenu, region, test } from './support';
 
 const loop = (id: string, condition: string) => `workflow:
   id: ${id}
@@ -45,10 +45,10 @@ test('the keyboard alone leads from home to the cause of a failure and to its re
   await expect(region(page, 'Inputs')).toContainText('store3loop param');
 
   await writeFile(`${node.folder}/prices`, '');
-  await tabTo(page, 'Retry 2');
+  await tabTo(page, 'Restart 2');
   await page.keyboard.press('Enter');
   await expect(region(page, 'Plan')).toBeVisible();
-  await tabTo(page, 'Retry');
+  await tabTo(page, 'Restart');
   await page.keyboard.press('Enter');
   await expect(page.locator('.title')).toContainText('Succeeded');
   expect(await node.ended('by_keys', 1)).toBe('SUCCEEDED');
@@ -67,7 +67,8 @@ test.describe('somebody who knows only the interface', () => {
       await button(page, 'Push').click();
     };
     await page.goto('/');
-    await link(page, 'Editor').click();
+    await link(page, 'New workflow').click();
+    await link(page, 'Write YAML').click();
     await push(loop('first_day', 'false'));
     await page.getByRole('textbox', { name: 'Your name' }).fill('Zoë 李');
     await button(page, 'Continue').click();
@@ -88,7 +89,8 @@ test.describe('somebody who knows only the interface', () => {
     await expect(page.locator('.title')).toContainText(/Failed.*by Zoë 李/);
     await expect(page.getByRole('note')).toContainText('KeyError: no prices');
 
-    await link(page, 'Edit').click();
+    await openMenu(page);
+    await link(page, 'Edit workflow').click();
     const { yaml } = await node.get<{ yaml: string }>('/workflows/first_day/versions/2/yaml');
     await push(yaml.replace('|| false', '|| true'));
     await dialogButton(page, 'Push').click();

@@ -1,4 +1,14 @@
-import { button, expect, expectAccessible, gate, link, region, renewal, test } from './support';
+import {
+  button,
+  expect,
+  expectAccessible,
+  gate,
+  link,
+  openMenu,
+  region,
+  renewal,
+  test,
+} from './support';
 
 test('the start form holds values to their types and validators', async ({ page, node }) => {
   const params = {
@@ -34,7 +44,9 @@ test('the start form holds values to their types and validators', async ({ page,
   await button(page, 'Start').click();
   await expect(page.getByRole('alert')).toHaveCount(0);
   await button(page, 'Start').click();
+  await link(page, 'Params').click();
   await expect(region(page, 'Params')).toContainText('[1,9007199254740993]');
+  await openMenu(page);
   await link(page, 'Compare with 1').click();
   await expect(page.getByRole('row', { name: 'param model ets naive' })).toBeVisible();
   const renewed = renewal(page);

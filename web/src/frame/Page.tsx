@@ -55,7 +55,7 @@ export function Page({ crumbs, cli, help, className = '', live = true, children 
         </nav>
         <div className="tools">
           {live && <LiveSwitch />}
-          <button className="btn quiet small" title={cli} onClick={() => void copy(cli)}>
+          <button className="btn quiet small copy-cli" title={cli} onClick={() => void copy(cli)}>
             Copy as CLI
           </button>
           <a className="btn quiet small" href={`/docs/${help ?? helpTopic()}`} target="_blank">

@@ -28,7 +28,7 @@ export function Palette() {
     event.preventDefault();
   };
   return (
-    <Dialog className="k" label="Command palette" onClose={close}>
+    <Dialog className="k" isDismissible label="Command palette" onClose={close}>
       <input
         role="combobox"
         aria-label="Search"

@@ -12,6 +12,9 @@ import { Icon } from './Icon';
 /** The sidebar is on every page, so it does not follow each event of a busy server. */
 const SLOWLY = { live: false, everyMs: 15_000 };
 
+/** The entries of the pages that have none of their own. */
+const PARENTS: Record<string, string> = { new: 'w', move: 'w', edit: 'w', secrets: 'connections' };
+
 export function Sidebar() {
   const section = useLocation({ select: ({ pathname }) => pathname.split('/')[1] });
   const seesCluster = useMayView('cluster');
@@ -28,10 +31,7 @@ export function Sidebar() {
   const item = (root: string) => ({
     className: 'i',
     href: `/${root}`,
-    'aria-current':
-      root === (section === 'new' || section === 'move' ? 'edit' : section)
-        ? ('page' as const)
-        : undefined,
+    'aria-current': root === (PARENTS[section ?? ''] ?? section) ? ('page' as const) : undefined,
   });
   return (
     <nav className="nav" aria-label="Main">
@@ -61,17 +61,9 @@ export function Sidebar() {
         <Icon name="signal" />
         Signals
       </a>
-      <a {...item('edit')}>
-        <Icon name="edit" />
-        Editor
-      </a>
       <a {...item('connections')}>
         <Icon name="database" />
         Connections
-      </a>
-      <a {...item('secrets')}>
-        <Icon name="lock" />
-        Secrets
       </a>
       {seesCluster && (
         <a {...item('cluster')}>

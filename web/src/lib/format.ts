@@ -66,3 +66,10 @@ export const sentence = (text: string) =>
   text
     .replace(/^[a-z]+ /, (word) => word.charAt(0).toUpperCase() + word.slice(1))
     .replace(/[^.?!]$/, '$&.');
+
+/**
+ * In the cause of a failure, the server has replaced the escape character of each color code with a
+ * space. The code that resets the color tells such a message from one with `[5m` in its text.
+ */
+export const withoutColors = (cause: string) =>
+  / \[(00?|39)m(?!\])/.test(cause) ? cause.replace(/(^| )\[\d[\d;]*m(?!\])/g, '') : cause;

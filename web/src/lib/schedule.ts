@@ -3,6 +3,20 @@ import type { TimeTrigger } from '../api/types';
 
 type Timing = Pick<TimeTrigger, 'cron' | 'expression' | 'interval'>;
 
+/** A step restarts with each hour or day, so one that does not divide it is no even interval. */
+function listUnevenSteps(cron: string) {
+  const fields = cron.trim().split(/\s+/);
+  const periods = fields.length < 6 ? [60, 24] : [60, 60, 24];
+  return fields
+    .map((field, i) => {
+      const [period = 0, step] = [periods[i], Number(/^[*0]\/(\d+)$/.exec(field)?.[1])];
+      return period % step
+        ? Array.from({ length: Math.ceil(period / step) }, (_, n) => n * step).join()
+        : field;
+    })
+    .join(' ');
+}
+
 /** A time trigger in words, or as it is written if there are none for it. */
 export function describeTrigger({ cron, expression, interval }: Timing) {
   if (interval) return `Every ${interval}`;
@@ -10,7 +24,10 @@ export function describeTrigger({ cron, expression, interval }: Timing) {
   try {
     // Expressions with seconds are those of Quartz, where Sunday is day 1.
     const dayOfWeekStartIndexZero = text.trim().split(/\s+/).length < 6;
-    const words = cronstrue.toString(text, { use24HourTimeFormat: true, dayOfWeekStartIndexZero });
+    const words = cronstrue.toString(listUnevenSteps(text), {
+      use24HourTimeFormat: true,
+      dayOfWeekStartIndexZero,
+    });
     return words.replace(/^At ([\d:]+)$/, 'Daily at $1');
   } catch {
     return text;

@@ -11,6 +11,7 @@ const STATUSES: Record<string, [Kind, string]> = {
   WAITING: ['wait', 'Waiting'],
   WAITING_FOR_SIGNALS: ['wait', 'Waiting for signal'],
   WAITING_FOR_PERMITS: ['wait', 'Waiting for permit'],
+  WAITING_FOR_APPROVAL: ['wait', 'Needs approval'],
   RETRYING: ['retry', 'Waiting for retry'],
   USER_FAILED: ['retry', 'Waiting for retry'],
   PLATFORM_FAILED: ['retry', 'Waiting for retry'],
@@ -45,8 +46,17 @@ export function statusOf(status: string, of: Subject = 'run'): { kind: Kind; wor
 export const shownStatus = ({ status, waiting }: { status: string; waiting?: boolean }) =>
   waiting && status === 'IN_PROGRESS' ? 'WAITING' : status;
 
-/** The API has no status for these outcomes, only a reason. */
-export function shownStepStatus({ status, reason }: { status: string; reason?: string }) {
+/** The API has no status for these states. */
+export function shownStepStatus({
+  status,
+  reason,
+  type,
+}: {
+  status: string;
+  reason?: string;
+  type?: string;
+}) {
+  if (type === 'Approval' && status === 'RUNNING') return 'WAITING_FOR_APPROVAL';
   if (reason === 'upstream_failed') return 'UPSTREAM_FAILED';
   return reason === 'skipped' ? 'SKIPPED' : status;
 }

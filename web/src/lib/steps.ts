@@ -1,4 +1,5 @@
 import type { Step, StepProgress } from '../api/types';
+import { withoutColors } from './format';
 
 /** The steps of a definition, each with a type. */
 export const unwrapSteps = (steps: Step[]) =>
@@ -15,7 +16,7 @@ export const edgesOf = (steps: Step[]) =>
 export function failureOf(step?: StepProgress) {
   const { cause, exit_code, signal } = step?.fields ?? {};
   return {
-    cause: typeof cause === 'string' ? cause : undefined,
+    cause: typeof cause === 'string' ? withoutColors(cause) : undefined,
     exit_code: Number(exit_code) || undefined,
     signal: Number(signal) || undefined,
   };
@@ -30,5 +31,8 @@ export const isLoop = (type: string) => /^(foreach|while)$/i.test(type);
 export const runsProcess = (type: string) =>
   /^(shell|notebook|kubernetes|jar|python|sql|spark|dbt|copy)$/i.test(type);
 
-export const typeWord = (type: string) =>
-  isLoop(type) ? 'Loop' : type.charAt(0).toUpperCase() + type.slice(1);
+export function typeWord(type: string) {
+  if (isLoop(type)) return 'Loop';
+  if (/^(sql|http|jar)$/i.test(type)) return type.toUpperCase();
+  return /^dbt$/i.test(type) ? 'dbt' : type.charAt(0).toUpperCase() + type.slice(1);
+}

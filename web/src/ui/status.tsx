@@ -53,37 +53,3 @@ export function ProgressBar({
     </div>
   );
 }
-
-export function Ring({ shares, label }: { shares: Shares; label: string }) {
-  // One failure in a million still gets an arc that can be seen.
-  let end = 0;
-  const arcs = fractions(shares).map(({ kind, size }) => ({
-    kind,
-    from: end,
-    to: (end += Math.max(3, size * 100)),
-  }));
-  const gap = arcs.length > 1 ? 1.2 : 0;
-  return (
-    <svg className="ring" width="60" height="60" aria-hidden="true">
-      {arcs.map(({ kind, from, to }) => (
-        <circle
-          key={kind}
-          className={kind}
-          cx="30"
-          cy="30"
-          r="25"
-          transform="rotate(-90 30 30)"
-          fill="none"
-          stroke="var(--c)"
-          strokeWidth="7"
-          pathLength={end}
-          strokeDasharray={`${to - from - gap} ${end}`}
-          strokeDashoffset={-from}
-        />
-      ))}
-      <text x="30" y="30">
-        {label}
-      </text>
-    </svg>
-  );
-}

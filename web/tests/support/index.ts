@@ -116,3 +116,5 @@ export const region = byRole('region');
 
 export const dialogButton = (page: Page, name: string) =>
   page.getByRole('dialog').getByRole('button', { name, exact: true });
+
+export const openMenu = (page: Page, name = 'More actions') => button(page, name).click();

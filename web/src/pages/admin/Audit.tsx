@@ -4,6 +4,7 @@ import { keyIn, setQuery, useUrlQuery } from '../../lib/url';
 import { useSearchPage } from '../../ui/Pager';
 import { SearchField } from '../../ui/SearchField';
 import { Time } from '../../ui/Time';
+import { auditAction } from './auditAction';
 import { Intro, RecordList, State } from './parts';
 
 const OUTCOMES = {
@@ -13,6 +14,18 @@ const OUTCOMES = {
 } as const;
 
 const dateAndTime = (time: number) => `${date(time)}, ${clockSeconds(time)}`;
+
+function Action({ entry }: { entry: AuditEntry }) {
+  const { action, object } = auditAction(entry);
+  return (
+    <>
+      {action} <b className="strong">{object}</b>
+      <p className="note">
+        {entry.method} {entry.path} {entry.detail}
+      </p>
+    </>
+  );
+}
 
 export function Audit() {
   const { by, q, outcome = '', after } = useUrlQuery();
@@ -51,14 +64,7 @@ export function Audit() {
               <p className="note">{[via && `via ${via}`, from].filter(Boolean).join(', ')}</p>
             </>
           ),
-          Request: ({ method, path, detail }) => (
-            <>
-              <span className="mono">
-                {method} {path}
-              </span>
-              {detail && <p className="note">{detail}</p>}
-            </>
-          ),
+          Action: (entry) => <Action entry={entry} />,
           Outcome: ({ outcome, status, right }) => (
             <>
               <State kind={OUTCOMES[outcome][0]}>

@@ -5,6 +5,7 @@ import { useIsRenewing } from '../../api/queries';
 import type { Paged } from '../../api/types';
 import type { Kind } from '../../lib/status';
 import { ActionButton } from '../../ui/actions';
+import { Menu } from '../../ui/Menu';
 import { Pager } from '../../ui/Pager';
 import { Empty, Loaded } from '../../ui/states';
 
@@ -88,8 +89,9 @@ interface RemoveProps {
   remove: () => Promise<unknown>;
 }
 
+/** Delete is in a menu, because it discards a definition. */
 export function RemoveButton({ verb, subject, effect, requires, remove }: RemoveProps) {
-  return (
+  const button = (
     <ActionButton
       label={`${verb}…`}
       className="small danger"
@@ -98,6 +100,7 @@ export function RemoveButton({ verb, subject, effect, requires, remove }: Remove
       run={() => remove().then(() => `${verb}d ${subject}`)}
     />
   );
+  return verb === 'Delete' ? <Menu className="small">{button}</Menu> : button;
 }
 
 export function State({ kind, children }: { kind: Kind; children: ReactNode }) {

@@ -29,7 +29,7 @@ export function AddNode({ cluster }: { cluster: Cluster }) {
         run={run}
       />
       {command && (
-        <Dialog label="Add a node" onClose={() => setCommand('')}>
+        <Dialog isDismissible={false} label="Add a node" onClose={() => setCommand('')}>
           <div className="form">
             <h2>Add a node</h2>
             <p>

@@ -13,6 +13,7 @@ import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { ConnectionForm } from './ConnectionForm';
 import { ConnectionTest } from './ConnectionTest';
+import { CredentialTabs } from './CredentialTabs';
 import { toRows } from './options';
 
 function Row({ connection, onEdit }: { connection: Connection; onEdit: () => void }) {
@@ -69,6 +70,7 @@ export default function ConnectionsPage() {
           </button>
         </div>
       </div>
+      <CredentialTabs current="Connections" />
       <SearchField name="prefix" label="Name starts with" />
       <section className="panel" aria-label="Connections">
         <Loaded query={query}>

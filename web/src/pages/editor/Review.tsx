@@ -1,11 +1,13 @@
 import type { Finding, Workflow } from '../../api/types';
 import { plural } from '../../lib/format';
+import { outlineOf } from '../../lib/outline';
 import { describeTrigger } from '../../lib/schedule';
-import { edgesOf, typeWord, unwrapSteps } from '../../lib/steps';
+import { typeWord, unwrapSteps } from '../../lib/steps';
 import { Diff } from '../../ui/Diff';
 import { Graph } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
+import { TypeIcon } from '../../ui/TypeIcon';
 import { findingsOf, fixOf, plainMessage, type CheckedText } from './validation';
 
 interface FindingsProps {
@@ -62,22 +64,17 @@ export function Findings({ validation, current, onShow, onFix }: FindingsProps) 
 }
 
 export function Preview({ workflow, stale }: { workflow?: Workflow; stale: boolean }) {
-  const steps = workflow?.steps ?? [];
-  const nodes = unwrapSteps(steps).map((step) => {
+  const { steps, edges } = outlineOf(unwrapSteps(workflow?.steps ?? []));
+  const nodes = steps.map((step) => {
     const kind = step.steps
       ? `Loop, ${plural(step.steps.length, 'step')}`
       : (step.sub_type ?? typeWord(step.type));
-    const detail = step.runs_on ? `on ${step.runs_on.toLowerCase()}` : kind;
-    return {
-      id: step.id,
-      detail,
-      width: Math.min(240, 40 + 7 * Math.max(step.id.length, detail.length)),
-    };
+    return { id: step.id, tag: step.tag, icon: <TypeIcon type={step.type} />, detail: kind };
   });
   return (
     <Panel title="Graph" aside={stale ? 'last valid version' : 'updates as you type'}>
       {nodes.length ? (
-        <Graph label="Steps" nodes={nodes} edges={edgesOf(steps)} />
+        <Graph label="Steps" nodes={nodes} edges={edges} grouped />
       ) : (
         <Empty title="No steps to draw yet" />
       )}

@@ -76,10 +76,24 @@ export function settingsOf(schema: TypeCatalog, stepType = '') {
   ];
 }
 
+const COMMON_TYPES = [
+  'Python',
+  'Sql',
+  'Notebook',
+  'Shell',
+  'Copy',
+  'Dbt',
+  'Spark',
+  'Http',
+  'Approval',
+];
+const rankOf = ({ name }: StepType) => [...COMMON_TYPES, name].indexOf(name);
+
 /** The step types that have something to set, in the shape of job templates. */
 export const builtInTemplates = (schema?: TypeCatalog) =>
   typesIn(schema)
     .filter(({ params }) => params.length)
+    .sort((a, b) => rankOf(a) - rankOf(b))
     .map(({ name, summary, accepts_pod, params }) => {
       const own = paramsOf(params);
       return {

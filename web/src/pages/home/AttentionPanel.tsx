@@ -2,6 +2,7 @@ import type { UseQueryResult } from '@tanstack/react-query';
 import { Fragment, type ReactNode } from 'react';
 import { useApi } from '../../api/queries';
 import type { Attention, AttentionEntry } from '../../api/types';
+import { plural } from '../../lib/format';
 import { queryString } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
@@ -60,6 +61,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
     })),
   ];
   const { shown, area, notice } = useSteadyRows(rows, (row) => row.key);
+  const failedRuns = causes.data?.causes.flatMap(({ runs }) => runs).length;
   const hasMore =
     others.length > first ||
     (counts?.attention ?? 0) > elements.length ||
@@ -67,7 +69,13 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
     approvals?.page_info.has_next_page;
   return (
     <div {...(query.isPlaceholderData ? {} : area)}>
-      <Panel title="Needs attention" aside={notice || 'failures grouped by cause'}>
+      <Panel
+        title="Needs attention"
+        aside={
+          notice ||
+          (failedRuns ? `${plural(failedRuns, 'failed run')}, grouped by cause` : undefined)
+        }
+      >
         <Loaded query={query}>
           {({ incomplete }) => (
             <>

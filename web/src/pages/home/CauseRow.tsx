@@ -3,11 +3,12 @@ import { request } from '../../api/client';
 import { useDenial, type Permission } from '../../api/permissions';
 import { runPath } from '../../api/routes';
 import type { AttentionEntry, FailedRun, RunFailureCause } from '../../api/types';
-import { plural, relative } from '../../lib/format';
+import { plural, relative, withoutColors } from '../../lib/format';
 import { runHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
 import { ActionButton } from '../../ui/actions';
+import { Menu } from '../../ui/Menu';
 import { Time } from '../../ui/Time';
 import { reviewBulk } from '../bulk/reviewBulk';
 import { NoteText } from '../runs/RunNote';
@@ -33,6 +34,7 @@ export function CauseRow({ cause, failures, gone }: Props) {
   if (!newest) return null;
   const only = runs.length === 1 ? newest : undefined;
   const step = newest.failed_step;
+  const logHref = step && runHref(step, undefined, { node: step.step_id });
   const loop = failures.find(
     ({ workflow_id, workflow_instance_id, step_type = '' }) =>
       isLoop(step_type) &&
@@ -51,33 +53,13 @@ export function CauseRow({ cause, failures, gone }: Props) {
           ? runName(only)
           : `${plural(runs.length, 'run')} of ${workflows.length > 1 ? plural(workflows.length, 'workflow') : newest.workflow_id}`
       }
-      href={only && runHref(only)}
+      href={only ? runHref(only) : logHref}
       runDate={only?.run_date}
       verdict={['fail', statusOf(newest.status).word]}
       when={<Time at={cause.last_time} format={relative} />}
       gone={gone}
       actions={
         <>
-          {loop && (
-            <a className="btn small" href={runHref(newest, loop.step_id)}>
-              See causes
-            </a>
-          )}
-          {step && (
-            <a
-              className="btn small"
-              href={runHref(step, step.step_id)}
-              data-row={!only || undefined}
-            >
-              Open log
-            </a>
-          )}
-          <ActionButton
-            className="small"
-            label={only ? 'Acknowledge' : 'Acknowledge…'}
-            disabled={!!denial}
-            run={acknowledge}
-          />
           {restartable.length > 0 && (
             <ActionButton
               className="small"
@@ -86,6 +68,23 @@ export function CauseRow({ cause, failures, gone }: Props) {
               run={() => reviewBulk({ action: 'RESTART', runs: restartable })}
             />
           )}
+          <Menu className="small">
+            {loop && (
+              <a className="btn" href={runHref(newest, loop.step_id)}>
+                See causes
+              </a>
+            )}
+            {logHref && (
+              <a className="btn" href={logHref}>
+                Open log
+              </a>
+            )}
+            <ActionButton
+              label={only ? 'Acknowledge' : 'Acknowledge…'}
+              disabled={!!denial}
+              run={acknowledge}
+            />
+          </Menu>{' '}
         </>
       }
     >
@@ -95,10 +94,13 @@ export function CauseRow({ cause, failures, gone }: Props) {
         <p className="cause" title={cause.message}>
           {only && step && (
             <>
-              <code>{step.step_id}</code>:{' '}
+              <a className="mono" href={logHref} title="Open log">
+                {step.step_id}
+              </a>
+              :{' '}
             </>
           )}
-          {cause.message}
+          {withoutColors(cause.message)}
         </p>
       )}
       {only ? <NoteText run={only} /> : <RunList runs={runs} />}
@@ -111,7 +113,7 @@ export function CauseRow({ cause, failures, gone }: Props) {
 function Messages({ cause: { messages, message_count } }: { cause: RunFailureCause }) {
   const lines = messages.map(({ message, count }) => (
     <p key={message} className="cause" title={message}>
-      {message} <span className="note nowrap">{plural(count, 'run')}</span>
+      {withoutColors(message)} <span className="note nowrap">{plural(count, 'run')}</span>
     </p>
   ));
   return (

@@ -1,5 +1,5 @@
 import type { AttentionEntry } from '../../api/types';
-import { duration, plural, relative } from '../../lib/format';
+import { duration, plural, relative, withoutColors } from '../../lib/format';
 import { queryString, runHref, signalHref, workflowHref } from '../../lib/links';
 import type { Kind } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
@@ -135,7 +135,7 @@ export function ConcernRow({ concern, gone }: { concern: AttentionEntry; gone: b
             <code>{step_id}</code>:{' '}
           </>
         )}
-        {concern.forecast_time ? message : (concern.summary ?? message)}
+        {withoutColors((concern.forecast_time ? message : (concern.summary ?? message)) ?? '')}
       </p>
     </AttentionRow>
   );

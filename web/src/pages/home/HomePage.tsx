@@ -16,10 +16,13 @@ import './home.css';
 import { RunningPanel } from './RunningPanel';
 import { StartsPanel } from './StartsPanel';
 
-function headline({ counts }: Attention, soon?: PlannedStarts) {
+function headline({ counts, elements }: Attention, soon?: PlannedStarts) {
+  // All failed runs of a workflow count as one entry.
+  const workflows = new Set(elements.map(({ workflow_id }) => workflow_id).filter(Boolean));
+  const unit = workflows.size === counts.attention ? 'workflow' : 'problem';
   return [
     counts.attention
-      ? plural(counts.attention, 'needs attention', 'need attention')
+      ? plural(counts.attention, `${unit} needs attention`, `${unit}s need attention`)
       : 'Nothing needs attention',
     counts.running ? plural(counts.running, 'running', 'running') : 'nothing running',
     soon?.count &&

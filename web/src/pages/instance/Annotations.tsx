@@ -4,15 +4,14 @@ import type { RunSummary } from '../../api/types';
 import { ActionButton } from '../../ui/actions';
 import { Time } from '../../ui/Time';
 import { isOpenFailure } from '../runs/selection';
-import { NoteButton, NoteText } from '../runs/RunNote';
+import { NoteButton } from '../runs/RunNote';
 
-/** The note of a run, and who has acknowledged its failure. */
+/** The buttons that add a note to a run and acknowledge its failure. */
 export function Annotations({ run }: { run: RunSummary }) {
   const { acknowledged } = run;
   const action = acknowledged ? 'unacknowledge' : 'acknowledge';
   return (
-    <div className="row wrap">
-      <NoteText run={run} />
+    <div className="row wrap annotations">
       <NoteButton run={run} />
       {acknowledged && (
         <span className="note">

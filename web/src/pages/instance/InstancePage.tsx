@@ -1,7 +1,7 @@
 import './instance.css';
 import { useApi, useLastRead } from '../../api/queries';
 import { runPath, workflowPath } from '../../api/routes';
-import type { Reason } from '../../api/types';
+import type { Progress, Reason, StepProgress } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { useCommands } from '../../lib/commands';
@@ -9,8 +9,8 @@ import { count } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
 import { below, placeCrumbs, placeHref, placeName, placeWords } from '../../lib/links';
 import { hasEnded, shownStatus, statusOf } from '../../lib/status';
-import { edgesOf } from '../../lib/steps';
-import { navigate, useUrlQuery } from '../../lib/url';
+import { edgesOf, isLoop } from '../../lib/steps';
+import { hrefWith, keyIn, navigate, useUrlQuery, type UrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Loaded } from '../../ui/states';
 import { Status } from '../../ui/status';
@@ -21,19 +21,38 @@ import { useDetails } from '../run/queries';
 import type { RunView } from '../run/resolve';
 import { RunWarnings } from '../run/RunWarnings';
 import { Why } from '../run/Why';
+import { NoteText } from '../runs/RunNote';
+import { panelQuery, StepPanel } from '../step/StepPanel';
 import { mediansOf } from '../workflow/medians';
 import { Annotations } from './Annotations';
 import { Comparison } from './Comparison';
-import { estimate, hasFailures } from './estimate';
+import { blocksSuccessors, estimate, hasFailures } from './estimate';
 import { Origin, Summary } from './header';
 import { RunActions } from './RunActions';
 import { RunGraph } from './RunGraph';
 import { RunLog } from './RunLog';
 import { Timeline } from './Timeline';
 
+const TABS = {
+  graph: 'Graph',
+  timeline: 'Timeline',
+  log: 'Run log',
+  results: 'Results',
+  params: 'Params',
+};
+const REASONS_MAX = 3;
+
+/** An address without a tab can have the filters of the log or the timeline. */
+function tabOf({ tab, log, q, node }: UrlQuery, run: Progress) {
+  const filtersSteps = q && !node && run.steps.length > 1;
+  return keyIn(TABS, tab) ?? (log ? 'log' : filtersSteps ? 'timeline' : 'graph');
+}
+
 export default function InstancePage(view: RunView) {
   const { place, run, loop } = view;
-  const { compare } = useUrlQuery();
+  const url = useUrlQuery();
+  const { compare } = url;
+  const tab = tabOf(url, run);
   const ended = hasEnded(run.status);
   const details = useDetails(view);
   const grid = useApi(!loop && `${workflowPath(place.workflow)}/grid`, {
@@ -58,20 +77,33 @@ export default function InstancePage(view: RunView) {
     mediansOf(grid),
     now,
   );
-  const failed = run.steps.find(hasFailures);
+  const isSingle = run.steps.length === 1;
+  const selected =
+    tab === 'graph' ? run.steps.find((step) => isSingle || step.step_id === url.node) : undefined;
+  const failures = run.steps.filter(hasFailures).sort((a, b) => severityOf(b) - severityOf(a));
+  const failed = failures[failures.findIndex((step) => step === selected) + 1] ?? failures[0];
   const telling =
     failed ??
     run.steps.find((step) => step.status === 'RUNNING') ??
     run.steps.findLast((step) => step.start_time);
-  const open = (step: string) => navigate(placeHref(below(place, step)));
+  // The causes of a loop's failures are on its own page.
+  const hrefOf = ({ step_id, type }: StepProgress) =>
+    tab === 'graph' && !isLoop(type)
+      ? hrefWith(panelQuery(step_id))
+      : placeHref(below(place, step_id));
+  const focused = () =>
+    run.steps.find(({ step_id }) => step_id === document.activeElement?.getAttribute('data-row'));
   useCommands([
-    failed && { label: 'Open the first failure', key: 'f', run: () => open(failed.step_id) },
-    telling && {
-      label: 'Open the log',
-      key: 'l',
-      run: () => open(document.activeElement?.getAttribute('data-row') ?? telling.step_id),
-    },
+    failed && { label: 'Open the next failure', key: 'f', run: () => navigate(hrefOf(failed)) },
+    !selected &&
+      telling && {
+        label: 'Open the log',
+        key: 'l',
+        run: () => navigate(hrefOf(focused() ?? telling)),
+      },
   ]);
+  const lines = explanationsOf(run, reasons);
+  const shownLines = lines.slice(0, REASONS_MAX);
   return (
     <Page
       className="p-instance tight"
@@ -91,22 +123,62 @@ export default function InstancePage(view: RunView) {
         end={waiting ? undefined : forecast.end}
         runDate={summary?.run_date}
       />
-      {summary && <Annotations run={summary} />}
+      {summary && <NoteText run={summary} />}
       <RunWarnings {...view} />
       {!ended && <RunApprovals workflow={place.workflow} run={run} />}
-      <Reasons {...view} reasons={reasons} />
+      {shownLines.map(({ step, ...line }, i) => (
+        <Why key={i} place={place} run={run} href={step && hrefOf(step)} {...line} />
+      ))}
+      {lines.length > REASONS_MAX && (
+        <p className="note">
+          And {count(lines.length - REASONS_MAX)} more. Select a step to see why it failed or waits.
+        </p>
+      )}
       {compare && <Comparison run={run} other={Number(compare)} />}
-      <div className="panel">
-        <Loaded query={details}>
-          {({ runtime_workflow }) => (
-            <RunGraph run={run} base={placeHref(place)} workflow={runtime_workflow} />
-          )}
-        </Loaded>
+      <div className="tab-bar">
+        <nav className="tabs" aria-label="Parts">
+          {Object.entries(TABS).map(([name, label]) => (
+            <a
+              key={name}
+              href={placeHref(place, { tab: name === 'graph' ? null : name, compare })}
+              aria-current={name === tab ? 'page' : undefined}
+            >
+              {label}
+            </a>
+          ))}
+        </nav>
+        {summary && <Annotations run={summary} />}
       </div>
-      <Timeline {...view} reasons={reasons} now={now} spans={forecast.spans} />
-      <RunLog {...view} />
-      <RunResults {...view} />
-      {details.data?.params && (
+      {tab === 'graph' && (
+        <div className={`canvas ${isSingle ? 'single' : ''}`}>
+          <Loaded query={details}>
+            {({ runtime_workflow }) => (
+              <RunGraph run={run} base={placeHref(place)} workflow={runtime_workflow} />
+            )}
+          </Loaded>
+          {selected && (
+            <StepPanel
+              key={selected.step_id}
+              view={{
+                ...view,
+                place: below(place, selected.step_id),
+                step: selected,
+                inPanel: true,
+              }}
+              isExplained={
+                isSingle || !!selected.foreach || shownLines.some(({ step }) => step === selected)
+              }
+              canClose={!isSingle}
+            />
+          )}
+        </div>
+      )}
+      {tab === 'timeline' && (
+        <Timeline {...view} reasons={reasons} now={now} spans={forecast.spans} />
+      )}
+      {tab === 'log' && <RunLog {...view} />}
+      {tab === 'results' && <RunResults {...view} />}
+      {tab === 'params' && (
         <Panel title="Params" aside="value and source">
           <ParamList params={paramsOf(details.data)} />
         </Panel>
@@ -115,14 +187,22 @@ export default function InstancePage(view: RunView) {
   );
 }
 
-const REASONS_MAX = 4;
+/** A failure that stops the run comes before one that is ignored. */
+const severityOf = (step?: StepProgress) =>
+  step && hasFailures(step) ? 1 + Number(blocksSuccessors(step)) : 0;
+
+interface Explanation {
+  reason: Reason;
+  step?: StepProgress;
+  failed: boolean;
+}
 
 /** What failed, then what waits. Steps that merely run, or follow others, need no explanation. */
-function Reasons({ place, run, reasons }: RunView & { reasons: Reason[] }) {
+function explanationsOf(run: Progress, reasons: Reason[]) {
   const steps = new Map(run.steps.map((step) => [step.step_id, step]));
-  const lines = reasons
+  return reasons
     .filter((reason) => reason.waits_for !== 'approval')
-    .flatMap((reason) => {
+    .flatMap<Explanation>((reason) => {
       const step = steps.get(reason.step_id ?? '');
       const { kind } = statusOf(step?.status ?? run.status, step ? 'step' : 'run');
       if (!step)
@@ -134,19 +214,7 @@ function Reasons({ place, run, reasons }: RunView & { reasons: Reason[] }) {
         !hasEnded(step.status) &&
         kind !== 'idle' &&
         (step.status !== 'RUNNING' || reason.action || reason.until);
-      return failed || waits ? { reason, failed } : [];
+      return failed || waits ? { reason, step, failed } : [];
     })
-    .sort((a, b) => Number(b.failed) - Number(a.failed));
-  return (
-    <>
-      {lines.slice(0, REASONS_MAX).map((line, i) => (
-        <Why key={i} place={place} run={run} {...line} />
-      ))}
-      {lines.length > REASONS_MAX && (
-        <p className="note">
-          And {count(lines.length - REASONS_MAX)} more: open a step to see why it is waiting.
-        </p>
-      )}
-    </>
-  );
+    .sort((a, b) => Number(b.failed) - Number(a.failed) || severityOf(b.step) - severityOf(a.step));
 }

@@ -3,6 +3,7 @@ import { editorHref, placeWords } from '../../lib/links';
 import { hasEnded } from '../../lib/status';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
+import { Menu } from '../../ui/Menu';
 import { reviewAction } from '../../ui/plan/RunActionDialog';
 import { restartAction, stopRunAction, type RestartOptions } from '../run/actions';
 import { LatestRun } from '../run/LatestRun';
@@ -13,18 +14,53 @@ import { RestartWithParams } from '../run/RestartWithParams';
 import { blocksSuccessors } from './estimate';
 
 export function RunActions(view: RunView) {
+  const { place, run, loop, superseded } = view;
   const { compare } = useUrlQuery();
-  const former = view.place.instance - 1;
-  const Actions = hasEnded(view.run.status) ? Restarts : Stop;
+  const former = place.instance - 1;
+  const Actions = hasEnded(run.status) ? Restarts : Stop;
   return (
     <div className="acts">
-      {!view.loop && former > 0 && (
-        <a className="btn quiet" href={hrefWith({ compare: compare ? null : former })}>
-          {compare ? 'End comparison' : `Compare with ${former}`}
+      {superseded ? <LatestRun place={place} /> : <Actions {...view} />}
+      <Menu>
+        {!superseded && hasEnded(run.status) && !isComplete(view) && <RestartAll {...view} />}
+        {!loop && former > 0 && (
+          <a className="btn" href={hrefWith({ compare: compare ? null : former })}>
+            {compare ? 'End comparison' : `Compare with ${former}`}
+          </a>
+        )}
+        <a className="btn" href={editorHref(place.workflow)}>
+          Edit workflow
         </a>
-      )}
-      {view.superseded ? <LatestRun place={view.place} /> : <Actions {...view} />}
+      </Menu>
     </div>
+  );
+}
+
+/** With `result_from: leaves`, a run can succeed although a step has failed. */
+const isComplete = ({ run }: RunView) =>
+  run.status === 'SUCCEEDED' && !run.steps.some(blocksSuccessors);
+
+function RestartAll(view: RunView) {
+  const version = useNewerVersion(view);
+  const options: RestartOptions = {
+    verb: 'Restart all',
+    restart_policy: 'RESTART_FROM_BEGINNING',
+    version,
+  };
+  return (
+    <ActionButton
+      requires={['run', `workflow:${view.place.workflow}`]}
+      label="Restart all…"
+      shortcut
+      cli={cli(
+        'restart',
+        ...placeWords(view.place),
+        '--from-beginning',
+        version && '--version',
+        version,
+      )}
+      run={() => reviewAction(restartAction(view, options))}
+    />
   );
 }
 
@@ -48,28 +84,17 @@ function Restarts(view: RunView) {
   const words = ['restart', ...placeWords(place)];
   const newer = version ? ['--version', version] : [];
   const label = run.status === 'STOPPED' ? 'Restart the rest' : 'Restart failures';
-  const all = (
-    <>
-      {!view.loop && <RestartWithParams view={view} params={paramsOf(details)} />}
-      <ActionButton
-        requires={['run', `workflow:${place.workflow}`]}
-        label="Restart all…"
-        shortcut
-        cli={cli(...words, '--from-beginning', ...newer)}
-        run={() =>
-          restart({ verb: 'Restart all', restart_policy: 'RESTART_FROM_BEGINNING', version })
-        }
-      />
-    </>
-  );
-  // With `result_from: leaves`, a run can succeed although a step has failed.
-  if (run.status === 'SUCCEEDED' && !run.steps.some(blocksSuccessors)) return all;
+  const withParams = !view.loop && <RestartWithParams view={view} params={paramsOf(details)} />;
+  if (isComplete(view))
+    return (
+      <>
+        {withParams}
+        <RestartAll {...view} />
+      </>
+    );
   return (
     <>
-      <a className="btn quiet" href={editorHref(place.workflow)}>
-        Edit
-      </a>
-      {all}
+      {withParams}
       <ActionButton
         requires={['run', `workflow:${place.workflow}`]}
         label={label}

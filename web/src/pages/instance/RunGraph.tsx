@@ -1,65 +1,86 @@
 import { memo } from 'react';
-import type { Progress, StepProgress, Workflow } from '../../api/types';
-import { count, duration, percent, plural } from '../../lib/format';
+import type { Progress, Workflow } from '../../api/types';
+import { useCommands } from '../../lib/commands';
+import { plural } from '../../lib/format';
+import { isGenerated, outlineOf } from '../../lib/outline';
 import { shownStepStatus, statusOf } from '../../lib/status';
-import { edgesOf } from '../../lib/steps';
-import { Graph, type GraphNode } from '../../ui/Graph';
-import { Glyph, Ring } from '../../ui/status';
-import { endedOf, hasFailures, loopShares } from './estimate';
+import { unwrapSteps } from '../../lib/steps';
+import { currentQuery, setQuery, useUrlQuery } from '../../lib/url';
+import { Graph, GraphOption, type GraphNode } from '../../ui/Graph';
+import { TypeIcon } from '../../ui/TypeIcon';
+import { panelQuery } from '../step/StepPanel';
+import { hasFailures } from './estimate';
+import { StepFact } from './StepFact';
 
-function nodeOf(step: StepProgress): GraphNode {
-  const { step_id: id, start_time, end_time, foreach } = step;
-  const status = shownStepStatus(step);
-  const { kind, word } = statusOf(status, 'step');
-  const state =
-    kind === 'ok' && start_time && end_time
-      ? duration(end_time - start_time)
-      : word.replace('Waiting ', '');
-  // A foreach has its size before it begins, so that the layout holds for the whole run.
-  const node = {
-    id,
-    className: hasFailures(step) ? 'n-fail' : `n-${kind}`,
-    ...(step.type === 'foreach' && { width: 240, height: 84 }),
-  };
-  if (!foreach) return { ...node, icon: <Glyph status={status} of="step" />, detail: state };
-  const shares = loopShares(foreach);
-  return {
-    ...node,
-    icon: <Ring shares={shares} label={percent(endedOf(shares), foreach.total).replace(' ', '')} />,
-    detail: (
-      <>
-        {plural(foreach.total, 'iteration')}
-        <br />
-        {shares.fail ? <span className="st fail">{count(shares.fail)} failed</span> : state}
-      </>
-    ),
-  };
-}
+/** Each row count takes a request. */
+const DATA_FACTS_MAX = 40;
 
-/** `base` is the address of the run. The graph is not drawn again when only the clock ticks. */
-export const RunGraph = memo(function RunGraph({
-  run,
-  base,
-  workflow,
-}: {
+interface Props {
   run: Progress;
+  /** The address of the run. */
   base: string;
   workflow: Workflow;
-}) {
-  const done = new Set(
-    run.steps.filter((step) => step.status === 'SUCCEEDED').map((step) => step.step_id),
+}
+
+/** The graph is not drawn again when only the clock ticks. */
+export const RunGraph = memo(function RunGraph({ run, base, workflow }: Props) {
+  const { node, generated } = useUrlQuery();
+  const progress = new Map(run.steps.map((step) => [step.step_id, step]));
+  const kindOf = (id: string) => {
+    const step = progress.get(id);
+    if (!step) return 'idle';
+    return hasFailures(step) ? 'fail' : statusOf(shownStepStatus(step), 'step').kind;
+  };
+  const all = unwrapSteps(workflow.steps).filter(({ id }) => progress.has(id));
+  // A generated step appears if it holds up the run.
+  const isQuiet = (id: string) => id !== node && ['ok', 'run', 'skip', 'idle'].includes(kindOf(id));
+  const { steps, edges } = outlineOf(
+    all,
+    (step) => !generated && isGenerated(step) && isQuiet(step.id),
   );
+  const withData = run.steps
+    .filter(({ type, status }) => status === 'SUCCEEDED' && /^(sql|copy|spark|dbt)$/i.test(type))
+    .slice(0, DATA_FACTS_MAX);
+  const nodes = steps.map(({ id, type, tag }): GraphNode => {
+    const step = progress.get(id);
+    return {
+      id,
+      tag,
+      kind: kindOf(id),
+      href: `${base}/${encodeURIComponent(id)}`,
+      icon: <TypeIcon type={type} />,
+      detail: step && <StepFact run={run} step={step} readsData={withData.includes(step)} />,
+      ...(type === 'foreach' && { height: 64, className: 'stack' }),
+    };
+  });
+  const move = (by: number) => {
+    const current = currentQuery().node;
+    const next = steps[steps.findIndex(({ id }) => id === current) + by];
+    if (next) setQuery(panelQuery(next.id), { replace: !!current });
+  };
+  useCommands([
+    { label: 'Select the next step', key: 'j', run: () => move(1) },
+    { label: 'Select the previous step', key: 'k', run: () => move(-1) },
+  ]);
+  const generatedCount = all.filter(isGenerated).length;
   return (
     <Graph
       label="Graph"
-      nodes={run.steps.map((step) => ({
-        ...nodeOf(step),
-        href: `${base}/${encodeURIComponent(step.step_id)}`,
-      }))}
-      edges={edgesOf(workflow.steps).map((edge) => ({
+      grouped
+      selection={panelQuery}
+      nodes={nodes}
+      edges={edges.map((edge) => ({
         ...edge,
-        className: done.has(edge.from) ? 'done' : undefined,
+        className: [edge.from, edge.to].map(kindOf).includes('skip') ? 'untaken' : undefined,
       }))}
+      options={
+        generatedCount > 0 && (
+          <GraphOption
+            label={`${generated ? 'Hide' : 'Show'} ${plural(generatedCount, 'generated step')}`}
+            query={{ generated: generated ? null : 1 }}
+          />
+        )
+      }
     />
   );
 });

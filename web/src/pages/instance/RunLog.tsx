@@ -17,26 +17,14 @@ import { plain } from '../step/logWindow';
 
 const LINES_MAX = 5000;
 
-/** The output of all steps of a run in the order of time. It is read only while it is open. */
+/** The output of all steps of a run in the order of time. */
 export function RunLog(view: RunView) {
   const { log } = useUrlQuery();
-  if (!view.run.steps.some((step) => step.attempt && runsProcess(step.type))) return null;
+  if (!view.run.steps.some((step) => step.attempt && runsProcess(step.type)))
+    return <Empty title="No step has a log" />;
   return (
-    <Panel
-      title="Run log"
-      className="run-log"
-      hint="all steps, merged by time"
-      aside={
-        <button
-          className="btn small"
-          aria-expanded={!!log}
-          onClick={() => setQuery({ log: log ? '' : 'all' })}
-        >
-          {log ? 'Hide log' : 'Show log'}
-        </button>
-      }
-    >
-      {log && <Lines {...view} errors={log === 'errors'} />}
+    <Panel title="Run log" className="run-log" hint="all steps, merged by time">
+      <Lines {...view} errors={log === 'errors'} />
     </Panel>
   );
 }

@@ -7,7 +7,7 @@ import { nameOf } from '../../lib/users';
 import { ProgressBar } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import type { RunView } from '../run/resolve';
-import { endedOf, loopShares, runShares } from './estimate';
+import { endedOf, runShares } from './estimate';
 
 function StartedBy({ type, user, signal_id_map = {}, ancestors }: Initiator) {
   const [signal] = Object.entries(signal_id_map);
@@ -91,24 +91,18 @@ export function Summary({
   const { steps, start_time, end_time } = run;
   const shares = runShares(run);
   const done = `${percent(endedOf(shares) + 1e-9, steps.length)} ${run.status === 'FAILED' ? 'has run' : 'done'}`;
-  const loop = steps.find((step) => step.foreach && !hasEnded(step.status));
   const due = grid?.runs.find(
     (each) => each.workflow_instance_id === run.workflow_instance_id,
   )?.due_time;
   const spare = (due ?? 0) - (end_time ?? end ?? now);
   return (
-    <section className="panel summary" aria-label="Progress">
-      <div className="grow">
-        <p>
-          <b>{done}</b>{' '}
-          <span className="dim">
-            {count(steps.filter(({ status }) => hasEnded(status) && status !== 'STOPPED').length)}{' '}
-            of {plural(steps.length, 'step')}
-            {loop?.foreach &&
-              `, and ${count(endedOf(loopShares(loop.foreach)))} of ${plural(loop.foreach.total, 'iteration')} of ${loop.step_id}`}
-          </span>
-        </p>
+    <section className="summary" aria-label="Progress">
+      <div className="row">
         <ProgressBar shares={shares} label={done} />
+        <span className="nowrap">
+          {count(steps.filter(({ status }) => hasEnded(status) && status !== 'STOPPED').length)} of{' '}
+          {plural(steps.length, 'step')}
+        </span>
       </div>
       <dl className="facts">
         {runDate && <Fact name="Run date">{runDate}</Fact>}

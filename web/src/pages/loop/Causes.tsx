@@ -1,7 +1,7 @@
 import type { StepPath } from '../../api/routes';
 import type { FailureGroup, LoopFailures } from '../../api/types';
 import { cli } from '../../lib/cli';
-import { count, moment, plural } from '../../lib/format';
+import { count, moment, plural, withoutColors } from '../../lib/format';
 import { placeHref, placeWords, type Place } from '../../lib/links';
 import { hrefWith, navigate, useUrlQuery } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
@@ -32,7 +32,7 @@ export function RetryButton({
     });
   return (
     <ActionButton
-      label={`Retry ${cause ? '' : 'all '}${count(failed)}`}
+      label={`Restart ${cause ? '' : 'all '}${count(failed)}`}
       className={cause ? 'small' : 'primary'}
       disabled={superseded}
       shortcut={!cause && 'r'}
@@ -80,7 +80,7 @@ export function Causes({ failures: { failed, groups }, onHover, ...target }: Pro
               aria-current={cause.id === chosen}
               href={hrefWith({ cause: cause.id === chosen ? '' : cause.id, status: '', sort: '' })}
             >
-              {cause.example || 'No message'}
+              {withoutColors(cause.example ?? '') || 'No message'}
             </a>
             <RetryButton {...target} cause={cause} failed={cause.count} />
             <Facts cause={cause} place={target.place} />

@@ -5,7 +5,7 @@ import { FRESH_MS, paused } from '../../api/queries';
 import type { QueryOf, StepPath } from '../../api/routes';
 import type { Iteration } from '../../api/types';
 import { useCommands } from '../../lib/commands';
-import { count, duration } from '../../lib/format';
+import { count, duration, withoutColors } from '../../lib/format';
 import { useDebounced, useSize } from '../../lib/hooks';
 import type { Place } from '../../lib/links';
 import { useStore } from '../../lib/store';
@@ -182,7 +182,7 @@ function Columns(it: Iteration) {
       <span className="num nowrap">{it.duration_ms !== undefined && duration(it.duration_ms)}</span>
       <span className="soft">{it.node ? `n${it.node}` : ''}</span>
       <span className="cut soft" title={it.message}>
-        {it.message}
+        {withoutColors(it.message ?? '')}
       </span>
     </>
   );

@@ -6,6 +6,9 @@ import { TemplatePicker } from '../editor/TemplatePicker';
 import { useJobType } from '../editor/templates';
 import { NewForm } from './NewForm';
 
+/** These are steps of larger workflows, which the editor adds. */
+const NOT_OFFERED = ['Sleep', 'Jar', 'Kubernetes'];
+
 export default function NewPage() {
   const [name = 'notebook'] = useSegments();
   const template = name === 'notebook' ? 'Notebook' : name;
@@ -24,6 +27,9 @@ export default function NewPage() {
             : `Start or schedule ${template}`}
         </h1>
         <div className="acts">
+          <a className="btn" href="/edit">
+            Write YAML
+          </a>
           <a className="btn" href="/move">
             Move data
           </a>
@@ -33,6 +39,7 @@ export default function NewPage() {
         <div className="form">
           <TemplatePicker
             chosen={template}
+            without={NOT_OFFERED}
             onChoose={(chosen) =>
               navigate(chosen === 'Copy' ? '/move' : `/new/${encodeURIComponent(chosen)}`)
             }

@@ -91,10 +91,11 @@ interface Props {
   tables: View[];
   /** Given if the results are of several steps. */
   stepHref?: StepHref;
+  /** Shown if there are no results. */
+  empty?: ReactNode;
 }
 
-/** Renders nothing if there are no results. */
-export function Results({ query, tables, stepHref }: Props) {
+export function Results({ query, tables, stepHref, empty }: Props) {
   const limit = useLimit(20);
   const files = query.data?.files ?? [];
   const links = files.filter(({ link = '' }) => /^https?:\/\//i.test(link));
@@ -111,7 +112,8 @@ export function Results({ query, tables, stepHref }: Props) {
     }));
   const views = [...documents, ...tables];
   // The order depends on the files, and a section decides when it first appears whether it is open.
-  if (query.isLoading || (!views.length && !files.length && !query.error)) return null;
+  if (query.isLoading) return null;
+  if (!views.length && !files.length && !query.error) return empty;
   return (
     <Panel title="Results" className="results">
       {query.error && (

@@ -3,7 +3,7 @@ import type { Progress, StepProgress } from '../../api/types';
 import { below, placeHref } from '../../lib/links';
 import { hasEnded } from '../../lib/status';
 import { runsProcess } from '../../lib/steps';
-import { Loaded } from '../../ui/states';
+import { Empty, Loaded } from '../../ui/states';
 import { lastAttemptPath, useAtState } from '../run/queries';
 import type { RunView } from '../run/resolve';
 import { readDataReport } from './dataReport';
@@ -38,6 +38,15 @@ export function RunResults({ place, run }: RunView) {
     content: <StepTables run={run} step={step} />,
   }));
   return (
-    <Results query={files} tables={tables} stepHref={(step) => placeHref(below(place, step))} />
+    <Results
+      query={files}
+      tables={tables}
+      empty={
+        <Empty title="No results">
+          Tables, reports and files appear here when a step produces them.
+        </Empty>
+      }
+      stepHref={(step) => placeHref(below(place, step))}
+    />
   );
 }

@@ -5,16 +5,28 @@ import { readDataReport } from './dataReport';
 import { DataTables } from './DataTables';
 import { Results } from './Results';
 
+export function useStepResults(attempt?: StepInstance) {
+  const files = useAtState(
+    !!attempt?.runtime_state.end_time && `${stepPath(attempt, attempt.step_id)}/files`,
+    attempt?.runtime_state.status ?? '',
+    { attempt: String(attempt?.step_attempt_id) },
+  );
+  const report = readDataReport(attempt?.artifacts?.tutti_data);
+  const hasTable = !!(report.preview ?? report.models);
+  return {
+    files,
+    report,
+    hasTable,
+    hasResults: hasTable || !!files.data?.files.length || files.isError,
+  };
+}
+
 export function StepResults({ attempt }: { attempt: StepInstance }) {
-  const { step_id: step, step_attempt_id: number, runtime_state: state } = attempt;
-  const files = useAtState(!!state.end_time && `${stepPath(attempt, step)}/files`, state.status, {
-    attempt: String(number),
-  });
-  const report = readDataReport(attempt.artifacts?.tutti_data);
+  const { files, report, hasTable } = useStepResults(attempt);
   const table = {
-    step,
+    step: attempt.step_id,
     title: report.models ? 'dbt results' : 'Preview',
     content: <DataTables report={report} />,
   };
-  return <Results query={files} tables={(report.preview ?? report.models) ? [table] : []} />;
+  return <Results query={files} tables={hasTable ? [table] : []} />;
 }

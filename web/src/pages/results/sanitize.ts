@@ -66,3 +66,12 @@ export function sanitize(html: string, resolve: ResolveUrl) {
   for (const header of fragment.querySelectorAll('th:empty')) replaceTag(header, 'td');
   return fragment;
 }
+
+const withoutHtml = new Marked({ tokenizer: { html: () => undefined, tag: () => undefined } });
+
+/** In a description, `<table>` is a placeholder, so HTML stays text. */
+export function renderDescription(text: string) {
+  const fragment = sanitize(withoutHtml.parse(text, { async: false }), () => undefined);
+  for (const heading of fragment.querySelectorAll('h3, h4, h5, h6')) replaceTag(heading, 'h2');
+  return fragment;
+}

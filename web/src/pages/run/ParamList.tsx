@@ -29,7 +29,9 @@ export function paramsOf(run?: WorkflowInstance): Params {
 }
 
 export const isBuiltIn = ([name, { source }]: [string, Param]) =>
-  !!source?.startsWith('SYSTEM') || name.startsWith('maestro_') || name === 'loop_index';
+  !!source?.startsWith('SYSTEM') ||
+  /^(maestro_|tutti_(context|fingerprint|run)$)/.test(name) ||
+  name === 'loop_index';
 
 /** Values and where they came from. Those that every run has are folded away. */
 export function ParamList({ params }: { params: Params }) {

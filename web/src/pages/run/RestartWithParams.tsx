@@ -131,9 +131,7 @@ function RestartForm({ view, params, stepParams, onClose }: Props) {
             onChange={setTexts}
           />
           {isStep ? (
-            <p className="note">
-              Overrides apply to this restart only. Retry and other restarts drop them.
-            </p>
+            <p className="note">Overrides apply to this restart only. Later restarts drop them.</p>
           ) : (
             <CheckField
               label="Also repeat the successful steps"

@@ -1,5 +1,5 @@
 import type { Progress, Reason } from '../../api/types';
-import { clockSeconds, count } from '../../lib/format';
+import { clockSeconds, count, withoutColors } from '../../lib/format';
 import { below, placeHref, placeName, runHref, type Place } from '../../lib/links';
 import { CommandLine } from '../../ui/actions';
 import { RemedyButton } from '../../ui/RemedyButton';
@@ -12,10 +12,12 @@ interface Props {
   /** That of the run. */
   place: Place;
   failed?: boolean;
+  /** Where the step is shown, if not on its page. */
+  href?: string;
 }
 
 /** One reason, with the command and the button that end it. */
-export function Why({ reason, run, place, failed }: Props) {
+export function Why({ reason, run, place, failed, href }: Props) {
   const { step_id, until, position, command, signal } = reason;
   const subject = step_id ? below(place, step_id) : place;
   const ahead = reason.ahead?.[0];
@@ -25,7 +27,7 @@ export function Why({ reason, run, place, failed }: Props) {
       <i className={`g ${kind}`} />
       <p className="grow">
         {step_id ? (
-          <a className="strong" href={placeHref(subject)}>
+          <a className="strong" href={href ?? placeHref(subject)}>
             {step_id}
           </a>
         ) : (
@@ -55,7 +57,7 @@ export function Why({ reason, run, place, failed }: Props) {
         </span>
       </p>
       {failed && step_id ? (
-        <a className="btn small" href={placeHref(subject)}>
+        <a className="btn small" href={href ?? placeHref(subject)}>
           See why
         </a>
       ) : (
@@ -80,7 +82,7 @@ function withoutRepeats({ message, summary, waits_for, ahead, command }: Reason,
 
 /** The server puts names between brackets; here they are set as code. */
 function Message({ text }: { text: string }) {
-  return text
+  return withoutColors(text)
     .replace(/\.?$/, '.')
     .split(/(?<=^|\s)\[([a-z][\w./-]*)\]/i)
     .map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part));

@@ -4,11 +4,11 @@ import { instancePath, latestStepPath, stepPath } from '../../api/routes';
 import type { IterationRestartResponse, Params, RunPolicy } from '../../api/types';
 import { plural } from '../../lib/format';
 import { placeHref, placeName } from '../../lib/links';
-import { navigate } from '../../lib/url';
+import { currentQuery, navigate } from '../../lib/url';
 import type { RunAction, Shown } from '../../ui/plan/RunActionDialog';
-import type { RunView, StepView } from './resolve';
+import type { StepView } from './resolve';
 
-type Target = Pick<RunView, 'place' | 'run'>;
+type Target = Pick<StepView, 'place' | 'run' | 'inPanel'>;
 type StepTarget = Pick<StepView, 'place' | 'run' | 'step'>;
 
 const shownBy = (target: Target | StepTarget): Shown => ({
@@ -16,7 +16,14 @@ const shownBy = (target: Target | StepTarget): Shown => ({
   expected_attempt_id: ('step' in target && target.step.attempt) || undefined,
 });
 
-const latestHref = ({ place }: Target) => placeHref({ ...place, run: undefined });
+export function latestHref({ place, inPanel }: Target) {
+  const latest = { ...place, run: undefined };
+  if (!inPanel) return placeHref(latest);
+  return placeHref(
+    { ...latest, path: place.path.slice(0, -1) },
+    { ...currentQuery(), attempt: null, from: null },
+  );
+}
 
 export interface RestartOptions {
   verb?: string;
@@ -60,8 +67,8 @@ export function retryIterationsAction(
 ): RunAction {
   const { run, step } = loop;
   return {
-    title: `Retry failed iterations of ${placeName(loop.place)}?`,
-    verb: 'Retry',
+    title: `Restart failed iterations of ${placeName(loop.place)}?`,
+    verb: 'Restart',
     version,
     shown: shownBy(loop),
     send(options, restart) {

@@ -1,6 +1,6 @@
 import { skipToken, useQuery } from '@tanstack/react-query';
 import { get } from '../../api/client';
-import { useApi } from '../../api/queries';
+import { askEarly, useApi } from '../../api/queries';
 import {
   attemptPath,
   latestStepPath,
@@ -20,9 +20,14 @@ export function useAtState<R extends Route>(
   state: string,
   query?: NoInfer<QueryOf<R>>,
 ) {
+  const queryKey = [route, state, query];
+  const queryFn = route
+    ? ({ signal }: { signal: AbortSignal }) => get(route, query, signal)
+    : undefined;
+  if (queryFn) void askEarly({ queryKey, queryFn });
   return useQuery<Result<R>>({
-    queryKey: [route, state, query],
-    queryFn: route ? ({ signal }) => get(route, query, signal) : skipToken,
+    queryKey,
+    queryFn: queryFn ?? skipToken,
     placeholderData: (data, previous) => (previous?.queryKey[0] === route ? data : undefined),
   });
 }

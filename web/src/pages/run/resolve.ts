@@ -16,6 +16,8 @@ export interface RunView {
 
 export interface StepView extends RunView {
   step: StepProgress;
+  /** The step is shown beside the graph. Its actions stay there, and the keys belong to the run. */
+  inPanel?: boolean;
 }
 
 export const isInline = ({ workflow }: Place) => /^maestro_(foreach|while)_/.test(workflow);

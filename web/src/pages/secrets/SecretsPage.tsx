@@ -2,20 +2,25 @@ import { useState } from 'react';
 import type { Secret } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli, operand } from '../../lib/cli';
+import { queryString } from '../../lib/links';
 import { useUrlQuery } from '../../lib/url';
 import { Pager, useSearchPage } from '../../ui/Pager';
 import { RecordActions } from '../../ui/RecordActions';
 import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
+import { CredentialTabs } from '../connections/CredentialTabs';
 import { SecretForm } from './SecretForm';
+import { useSecretUsers } from './useSecretUsers';
 
 function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (secret: Secret) => void }) {
+  const { usersOf, isComplete } = useSecretUsers();
   return (
     <table className="records">
       <thead>
         <tr>
           <th>Name</th>
+          <th>Used by connections</th>
           <th>Last change</th>
           <th className="num">Actions</th>
         </tr>
@@ -30,11 +35,20 @@ function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (secret: 
               )}
             </td>
             <td className="soft">
+              {usersOf(secret.name).map((name) => (
+                <p key={name}>
+                  <a href={`/connections${queryString({ prefix: name })}`}>{name}</a>
+                </p>
+              ))}
+              {!usersOf(secret.name).length && (isComplete ? 'None that you can view' : 'Unknown')}
+            </td>
+            <td className="soft">
               Version {secret.version}, <Time at={secret.modify_time} /> by {secret.modified_by}
             </td>
             <RecordActions
               kind="secret"
               record={secret}
+              usedBy={usersOf(secret.name)}
               editLabel="Replace"
               onEdit={() => onEdit(secret)}
             />
@@ -60,6 +74,7 @@ export default function SecretsPage() {
           </button>
         </div>
       </div>
+      <CredentialTabs current="Secrets" />
       <SearchField name="prefix" label="Name starts with" />
       <section className="panel" aria-label="Secrets">
         <Loaded query={query}>

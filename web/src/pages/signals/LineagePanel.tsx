@@ -42,7 +42,8 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   const { status, words } = standing(node, edges);
   return {
     ...shared,
-    className: `n-${statusOf(status).kind} ${me}`,
+    kind: statusOf(status).kind,
+    className: me,
     href: workflowHref(name),
     icon: <Glyph status={status} />,
     detail: [node.owner, words].filter(Boolean).join(', '),

@@ -13,7 +13,7 @@ import { navigate } from '../../lib/url';
 import { ActionButton } from '../../ui/actions';
 import { reviewAction } from '../../ui/plan/RunActionDialog';
 import { hasFailures } from '../instance/estimate';
-import { retryIterationsAction } from '../run/actions';
+import { latestHref, retryIterationsAction } from '../run/actions';
 import { useNewerVersion } from '../run/queries';
 import type { StepView } from '../run/resolve';
 import { ChildFailure } from './ChildFailure';
@@ -59,7 +59,7 @@ export function Failure(view: StepView) {
     meta: { live: place.workflow },
   }).data;
   useCommands([
-    {
+    !view.inPanel && {
       label: 'Go to the next failure',
       key: 'f',
       run: () =>
@@ -79,7 +79,7 @@ export function Failure(view: StepView) {
   const common = Object.entries(cause?.common_params ?? {})
     .map(([name, value]) => `${name}=${valueText(value)}`)
     .join(', ');
-  const onDone = () => navigate(placeHref({ ...place, run: undefined }));
+  const onDone = () => navigate(latestHref(view));
   return (
     <section className="panel reason" aria-label="Reason">
       <div className="grow">
@@ -113,7 +113,7 @@ export function Failure(view: StepView) {
           <ActionButton
             className="small"
             disabled={view.superseded}
-            label={`Retry ${count(cause.count)}${version ? ` with version ${version}` : ''}`}
+            label={`Restart ${count(cause.count)}${version ? ` with version ${version}` : ''}`}
             cli={cli(
               'restart',
               ...placeWords(around),

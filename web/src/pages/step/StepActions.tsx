@@ -4,6 +4,7 @@ import { download } from '../../lib/feedback';
 import { editorHref, placeWords } from '../../lib/links';
 import { hasEnded, statusOf } from '../../lib/status';
 import { ActionButton } from '../../ui/actions';
+import { Menu } from '../../ui/Menu';
 import { reviewAction } from '../../ui/plan/RunActionDialog';
 import { StepApproval } from '../approvals/RunApprovals';
 import { blocksSuccessors } from '../instance/estimate';
@@ -15,7 +16,7 @@ import { RestartWithParams } from '../run/RestartWithParams';
 import { localScript } from './localScript';
 
 export function StepActions({ params, ...view }: StepView & { params: Params }) {
-  const { place, run, step } = view;
+  const { place, run, step, inPanel } = view;
   const id = step.step_id;
   const version = useNewerVersion(view);
   if (view.superseded)
@@ -34,49 +35,54 @@ export function StepActions({ params, ...view }: StepView & { params: Params }) 
     <ActionButton
       requires={['run', `workflow:${place.workflow}`]}
       label={`${verb}…`}
-      shortcut
+      shortcut={!inPanel}
       cli={cli(STEP_ENDINGS[verb], run.workflow_id, run.workflow_instance_id, id)}
       run={() => reviewAction(endStepAction(view, verb))}
     />
   );
   const again = (chosen?: number) => {
-    const main = failed && chosen === version;
-    const verb = failed ? 'Retry' : 'Run again';
+    const main = failed && chosen === version && !inPanel;
     return (
       <ActionButton
         requires={['run', `workflow:${place.workflow}`]}
-        label={verb + (chosen ? ` with version ${chosen}` : '') + (failed ? '' : '…')}
+        label={'Restart step' + (chosen ? ` with version ${chosen}` : '') + (failed ? '' : '…')}
         className={main ? 'primary' : ''}
-        shortcut={!main || 'r'}
+        shortcut={!inPanel && (!main || 'r')}
         cli={cli('restart', ...placeWords(place), chosen && '--version', chosen)}
-        run={() => reviewAction(restartAction(view, { verb, version: chosen }))}
+        run={() => reviewAction(restartAction(view, { version: chosen }))}
       />
     );
   };
+  const common = (
+    <>
+      {(open || blocksSuccessors(step)) && end('Skip')}
+      {open && end('Stop')}
+      {restartable && <RestartWithParams view={view} params={params} />}
+      {restartable && version && again()}
+    </>
+  );
   return (
     <div className="acts">
-      {failed && (
-        <a className="btn quiet" href={editorHref(place.workflow)}>
-          Edit
-        </a>
-      )}
-      {!!runnable && (
-        <button
-          className="btn"
-          onClick={() => download(`${id}-${place.instance}.sh`, localScript(params))}
-        >
-          Download as script
-        </button>
-      )}
-      {(open || blocksSuccessors(step)) && end('Skip')}
-      {open && end('Kill')}
-      {open && end('Stop')}
-      {step.status === 'RUNNING' && step.type === 'Approval' && (
+      {!inPanel && common}
+      {!inPanel && step.status === 'RUNNING' && step.type === 'Approval' && (
         <StepApproval workflow={place.workflow} run={run} step={id} />
       )}
-      {restartable && <RestartWithParams view={view} params={params} />}
-      {restartable && again()}
-      {version && again(version)}
+      {(restartable || version) && again(version)}
+      <Menu label="More step actions">
+        {inPanel && common}
+        {open && end('Kill')}
+        {!!runnable && (
+          <button
+            className="btn"
+            onClick={() => download(`${id}-${place.instance}.sh`, localScript(params))}
+          >
+            Download as script
+          </button>
+        )}
+        <a className="btn" href={editorHref(place.workflow)}>
+          Edit workflow
+        </a>
+      </Menu>
     </div>
   );
 }

@@ -2,15 +2,18 @@ import { useApi } from '../../api/queries';
 import { attemptPath } from '../../api/routes';
 import type { Params, ProcessUsage, StepInstance } from '../../api/types';
 import { bytes, clockSeconds, duration } from '../../lib/format';
+import { isRecord } from '../../lib/json';
 import { hrefWith } from '../../lib/url';
+import { Code } from '../../ui/Code';
 import { Panel } from '../../ui/Panel';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { ParamList } from '../run/ParamList';
+import { Log } from './Log';
 import { WorkerJob } from './WorkerJob';
 
 /** Tabs for the first and the last attempt, and for those around the one that is shown. */
-export function Attempts({ shown, last }: { shown: StepInstance; last: StepInstance }) {
+function Attempts({ shown, last }: { shown: StepInstance; last: StepInstance }) {
   const [at, total] = [shown.step_attempt_id, last.step_attempt_id];
   const numbers = [...new Set([1, at - 1, at, at + 1, total])].filter((n) => n >= 1 && n <= total);
   return (
@@ -47,16 +50,46 @@ function Tab({ number, last, current }: { number: number; last: StepInstance; cu
   );
 }
 
-export function Events({ attempt }: { attempt: StepInstance }) {
+const inWords = (status = '') =>
+  status.charAt(0) + status.slice(1).toLowerCase().replaceAll('_', ' ');
+
+function Events({ attempt }: { attempt: StepInstance }) {
   return (
     <ol className="events">
       {attempt.timeline?.map(({ timestamp, text, status, level }, i) => (
         <li key={i}>
           <Time at={timestamp} format={clockSeconds} />
-          <span className={level === 'ERROR' ? 'error' : undefined}>{text ?? status}</span>
+          <span className={level === 'ERROR' ? 'error' : undefined}>{text ?? inWords(status)}</span>
         </li>
       ))}
     </ol>
+  );
+}
+
+/** The log of an attempt, or its events if it has none. */
+export function Output(props: { attempt: StepInstance; last?: StepInstance; hasLog: boolean }) {
+  const { attempt, last = attempt, hasLog } = props;
+  return (
+    <section className="panel output" aria-label="Log">
+      <Attempts shown={attempt} last={last} />
+      {hasLog && attempt.runtime_state.start_time ? (
+        <Log key={attempt.runtime_state.create_time} attempt={attempt} />
+      ) : (
+        <Events attempt={attempt} />
+      )}
+    </section>
+  );
+}
+
+function Query({ params }: { params: Params }) {
+  const settings = params.sql?.evaluated_result;
+  if (!isRecord(settings) || typeof settings.query !== 'string') return null;
+  return (
+    <Panel title="Query">
+      <pre className="source">
+        <Code language="sql" text={settings.query} />
+      </pre>
+    </Panel>
   );
 }
 
@@ -91,6 +124,7 @@ export function Facts({
   const outputs = part(true);
   return (
     <div>
+      <Query params={params} />
       <Panel title="Inputs" aside="value and source">
         <ParamList params={part(false)} />
       </Panel>

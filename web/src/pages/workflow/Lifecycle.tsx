@@ -5,6 +5,7 @@ import type { WorkflowOverviewResponse } from '../../api/types';
 import { navigate } from '../../lib/url';
 import { nameOf } from '../../lib/users';
 import { ActionButton } from '../../ui/actions';
+import { Menu } from '../../ui/Menu';
 
 /** The buttons that deactivate, reactivate and delete a workflow. */
 export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) {
@@ -14,38 +15,7 @@ export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) 
   const isOwner = account.get()?.user === nameOf(overview.properties_snapshot.owner);
   return (
     <>
-      <ActionButton
-        className="quiet"
-        label="Delete…"
-        requires={isOwner ? undefined : ['admin', `workflow:${id}`]}
-        confirm={{
-          title: `Delete ${id}?`,
-          text: 'All its versions, runs and logs are deleted permanently. Stop any queued or running runs first.',
-          verb: 'Delete workflow',
-        }}
-        run={async () => {
-          await request('DELETE', route, { query: ifWorkflowUnchanged(overview, latest) });
-          navigate('/w');
-          return `Deleted ${id}`;
-        }}
-      />
-      {overview.active_version_id ? (
-        <ActionButton
-          className="quiet"
-          label="Deactivate…"
-          requires={['edit', `workflow:${id}`]}
-          confirm={{
-            title: `Deactivate ${id}?`,
-            text: 'Its schedules and signals start no runs until you activate or push a version. Missed times are skipped, not queued.',
-            verb: 'Deactivate',
-          }}
-          run={() =>
-            request('PUT', `${route}/actions/deactivate`, ifSameActive).then(
-              () => `Deactivated ${id}`,
-            )
-          }
-        />
-      ) : (
+      {!overview.active_version_id && (
         <ActionButton
           label={`Activate version ${latest}`}
           requires={['edit', `workflow:${id}`]}
@@ -55,6 +25,39 @@ export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) 
           }}
         />
       )}
+      <Menu>
+        {!!overview.active_version_id && (
+          <ActionButton
+            label="Deactivate…"
+            requires={['edit', `workflow:${id}`]}
+            confirm={{
+              title: `Deactivate ${id}?`,
+              text: 'Its schedules and signals start no runs until you activate or push a version. Missed times are skipped, not queued.',
+              verb: 'Deactivate',
+            }}
+            run={() =>
+              request('PUT', `${route}/actions/deactivate`, ifSameActive).then(
+                () => `Deactivated ${id}`,
+              )
+            }
+          />
+        )}
+        <ActionButton
+          className="danger"
+          label="Delete…"
+          requires={isOwner ? undefined : ['admin', `workflow:${id}`]}
+          confirm={{
+            title: `Delete ${id}?`,
+            text: 'All its versions, runs and logs are deleted permanently. Stop any queued or running runs first.',
+            verb: 'Delete workflow',
+          }}
+          run={async () => {
+            await request('DELETE', route, { query: ifWorkflowUnchanged(overview, latest) });
+            navigate('/w');
+            return `Deleted ${id}`;
+          }}
+        />
+      </Menu>
     </>
   );
 }

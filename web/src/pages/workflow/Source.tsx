@@ -1,5 +1,6 @@
 import type { VersionSource } from '../../api/types';
 import { download } from '../../lib/feedback';
+import { Code } from '../../ui/Code';
 import { Panel } from '../../ui/Panel';
 
 export function Source({ source }: { source: VersionSource }) {
@@ -15,7 +16,9 @@ export function Source({ source }: { source: VersionSource }) {
         </button>
       }
     >
-      <pre className="source">{text}</pre>
+      <pre className="source">
+        <Code text={text} language={language} />
+      </pre>
     </Panel>
   );
 }

@@ -98,6 +98,9 @@ export function StartForm({
     ...Object.entries(values).flatMap(([name, { value }]) => ['-p', `${name}=${valueText(value)}`]),
   );
   const denial = useDenial(['run', `workflow:${id}`]);
+  const hasReference = Object.values(draft.texts).some((text) =>
+    /\$[{a-z_]/i.test(text.replaceAll('$$', '')),
+  );
   const note = denial ?? outlook(overview);
   return (
     <Panel
@@ -130,6 +133,12 @@ export function StartForm({
           onChange={(date) => setDraft({ ...draft, date, requestId: newRequestId() })}
         />
         {!!problems.refusal && <ErrorNote error={problems.refusal} />}
+        {!!problems.refusal && hasReference && (
+          <p className="note">
+            <code>$name</code> in a value refers to a param. Write <code>$$</code> for a dollar
+            sign.
+          </p>
+        )}
         <div className="row">
           <button
             className="btn primary grow"

@@ -12,6 +12,7 @@ import { useStore } from '../../lib/store';
 import { useSegments, useUrlQuery } from '../../lib/url';
 import { nameOf } from '../../lib/users';
 import { ActionButton } from '../../ui/actions';
+import { Description } from '../../ui/Description';
 import { reviewAction } from '../../ui/plan/RunActionDialog';
 import { ResumeButton } from '../../ui/Resume';
 import { Loaded } from '../../ui/states';
@@ -21,7 +22,7 @@ import { CalendarTab } from '../calendar/CalendarTab';
 import { DefinitionGraph } from './DefinitionGraph';
 import { DeployedFrom } from './DeployedFrom';
 import { Durations } from './Durations';
-import { Changes, Definition, Versions } from './history';
+import { Definition, Versions } from './history';
 import { Lifecycle } from './Lifecycle';
 import { NextStarts } from './NextStarts';
 import { RunGrid } from './RunGrid';
@@ -29,7 +30,8 @@ import { StartForm } from './StartForm';
 
 export default function WorkflowPage() {
   const [id = ''] = useSegments();
-  const { tab = 'runs', version: shown } = useUrlQuery();
+  const { tab: named = 'runs', version: shown } = useUrlQuery();
+  const tab = named === 'changes' ? 'versions' : named;
   const overview = useApi(`${workflowPath(id)}/overview`);
   const number = overview.data?.default_version_id;
   const version = useApi(!!number && versionPath(id, number), {
@@ -57,7 +59,7 @@ export default function WorkflowPage() {
           <Summary overview={overview.data} version={version.data} />
         )}
       </div>
-      {about && about !== id && <p className="soft about">{about}</p>}
+      {about && about !== id && <Description text={about} />}
       {version.data?.deployment && <DeployedFrom deployment={version.data.deployment} />}
       <nav className="tabs" aria-label="Parts">
         <a {...tabLink('runs')}>Runs</a>
@@ -66,7 +68,6 @@ export default function WorkflowPage() {
         <a {...tabLink('definition')}>Definition</a>
         <a {...tabLink('versions')}>Versions</a>
         <a href={`/s${queryString({ workflow: id })}`}>Lineage</a>
-        <a {...tabLink('changes')}>Changes</a>
       </nav>
       <Loaded query={overview}>
         {(overview) => {
@@ -75,7 +76,6 @@ export default function WorkflowPage() {
             return <Definition id={id} version={shown ?? overview.default_version_id} />;
           if (tab === 'versions') return <Versions overview={overview} />;
           if (tab === 'durations') return <Durations id={id} />;
-          if (tab === 'changes') return <Changes id={id} />;
           return (
             <Loaded query={version}>
               {(version) => <Runs overview={overview} version={version} />}
@@ -136,7 +136,6 @@ function Summary({ overview, version: { metadata, deployment } }: Props) {
         <button className="btn quiet" onClick={() => togglePin(id)}>
           {pinned ? 'Unpin' : 'Pin'}
         </button>
-        <Lifecycle overview={overview} />
         {running + queued > 1 && (
           <ActionButton
             label="Stop all…"
@@ -160,6 +159,7 @@ function Summary({ overview, version: { metadata, deployment } }: Props) {
         <a className="btn" href={editorHref(id)}>
           {deployment ? 'Source' : 'Edit'}
         </a>
+        <Lifecycle overview={overview} />
       </div>
     </>
   );

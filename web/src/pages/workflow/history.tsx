@@ -125,6 +125,7 @@ export function Versions({ overview }: { overview: WorkflowOverviewResponse }) {
         ) : (
           <Definition id={id} version={version} />
         )}
+        <Changes id={id} />
       </div>
       <Panel
         title="Versions"
@@ -177,7 +178,7 @@ export function Versions({ overview }: { overview: WorkflowOverviewResponse }) {
   );
 }
 
-export function Changes({ id }: { id: string }) {
+function Changes({ id }: { id: string }) {
   const timeline = useApi(`${workflowPath(id)}/timeline`);
   return (
     <Panel title="Change history" aside="newest first">

@@ -1,10 +1,8 @@
 import { count } from '../../lib/format';
+import type { Query } from '../../lib/links';
 import { currentQuery, setQuery, useUrlQuery } from '../../lib/url';
-import type { GraphNode } from '../Graph';
 import { SearchField } from '../SearchField';
-
-export const hasClass = (node: GraphNode, name: string) =>
-  !!node.className?.split(' ').includes(name);
+import type { GraphNode } from './types';
 
 /** The nodes whose titles contain the text, with an exact match first. */
 export function matchesOf(nodes: GraphNode[], text: string) {
@@ -15,15 +13,21 @@ export function matchesOf(nodes: GraphNode[], text: string) {
     .sort((a, b) => Number(titleOf(b) === wanted) - Number(titleOf(a) === wanted));
 }
 
+interface Props {
+  nodes: GraphNode[];
+  selected?: GraphNode;
+  select: (id?: string) => Query;
+}
+
 /** Selects a node by name or by failure, and narrows the graph to what is connected to it. */
-export function Finder({ nodes, selected }: { nodes: GraphNode[]; selected?: GraphNode }) {
+export function Finder({ nodes, selected, select }: Props) {
   const { find = '', only = '' } = useUrlQuery();
   const matches = matchesOf(nodes, find);
-  const failed = nodes.filter((node) => hasClass(node, 'n-fail'));
+  const failed = nodes.filter((node) => node.kind === 'fail');
   const selectNext = (candidates: GraphNode[]) => {
-    const current = currentQuery().node ?? selected?.id;
+    const current = currentQuery().node;
     const index = candidates.findIndex(({ id }) => id === current);
-    setQuery({ node: (candidates[index + 1] ?? candidates[0])?.id }, { replace: true });
+    setQuery(select((candidates[index + 1] ?? candidates[0])?.id), { replace: true });
   };
   return (
     <>
@@ -42,23 +46,18 @@ export function Finder({ nodes, selected }: { nodes: GraphNode[]; selected?: Gra
           Next failure ({count(failed.length)})
         </button>
       )}
-      <select
-        className="btn small"
-        aria-label="Focus"
-        disabled={!selected}
-        title={selected ? undefined : 'Select a box first'}
-        value={only}
-        onChange={({ target }) => setQuery({ only: target.value, node: selected?.id })}
-      >
-        <option value="">Whole graph</option>
-        <option value="upstream">Upstream only</option>
-        <option value="downstream">Downstream only</option>
-        <option value="both">Upstream and downstream</option>
-      </select>
-      {selected?.href && (
-        <a className="link cut" href={selected.href}>
-          Open {selected.title ?? selected.id}
-        </a>
+      {selected && (
+        <select
+          className="btn small"
+          aria-label="Focus"
+          value={only}
+          onChange={({ target }) => setQuery({ only: target.value, node: selected?.id })}
+        >
+          <option value="">Whole graph</option>
+          <option value="upstream">Upstream only</option>
+          <option value="downstream">Downstream only</option>
+          <option value="both">Upstream and downstream</option>
+        </select>
       )}
     </>
   );

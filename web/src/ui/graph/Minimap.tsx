@@ -1,17 +1,17 @@
 import { useEffect, useMemo, useState, type PointerEvent } from 'react';
-import type { GraphNode } from '../Graph';
-import type { Layout } from '../graphLayout';
+import type { Layout } from './layout';
+import type { GraphItem } from './types';
 import { centerOn } from './useViewport';
 
 interface Props {
   view: HTMLElement;
   scale: number;
   layout: Layout;
-  nodes: GraphNode[];
+  items: GraphItem[];
 }
 
 /** The whole graph with the visible part marked. Clicking or dragging in it scrolls the graph. */
-export function Minimap({ view, scale, layout, nodes }: Props) {
+export function Minimap({ view, scale, layout, items }: Props) {
   const [scroll, setScroll] = useState({ x: view.scrollLeft, y: view.scrollTop });
   useEffect(() => {
     const update = () => setScroll({ x: view.scrollLeft, y: view.scrollTop });
@@ -19,14 +19,17 @@ export function Minimap({ view, scale, layout, nodes }: Props) {
     return () => view.removeEventListener('scroll', update);
   }, [view]);
   const shapes = useMemo(() => {
-    const paths = { '': '', 'n-run': '', 'n-wait': '', 'n-fail': '' };
-    for (const { id, className = '' } of nodes) {
+    const paths: Record<string, string> = {};
+    for (const { id, kind = 'idle', isOpen } of items) {
       const box = layout.boxes.get(id);
-      const kind = (/n-(run|wait|fail)/.exec(className)?.[0] ?? '') as keyof typeof paths;
-      if (box) paths[kind] += `M${box.left} ${box.top}h${box.width}v${box.height}h${-box.width}z`;
+      if (box && !isOpen)
+        paths[kind] =
+          `${paths[kind] ?? ''}M${box.left} ${box.top}h${box.width}v${box.height}h${-box.width}z`;
     }
-    return Object.entries(paths).map(([kind, d]) => <path key={kind} className={kind} d={d} />);
-  }, [layout, nodes]);
+    return Object.entries(paths).map(([kind, d]) => (
+      <path key={kind} className={`n-${kind}`} d={d} />
+    ));
+  }, [layout, items]);
 
   function move({ buttons, currentTarget, clientX, clientY }: PointerEvent) {
     if (!buttons) return;

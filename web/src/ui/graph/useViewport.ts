@@ -1,7 +1,8 @@
 import { useEffect, useState, type PointerEvent } from 'react';
 import { flushSync } from 'react-dom';
 import { useSize } from '../../lib/hooks';
-import type { Box, Layout } from '../graphLayout';
+import type { Layout } from './layout';
+import type { Box } from './types';
 
 /** Without zooming, a graph shrinks to fit down to this scale, and scrolls beyond it. */
 const READABLE_SCALE = 0.75;
@@ -16,13 +17,13 @@ export function centerOn(view: HTMLElement, scale: number, { left, top, width, h
 }
 
 /** The zoom of a graph in a scrolling element. Ctrl-wheel zooms, and dragging scrolls. */
-export function useViewport(view: HTMLElement | null, layout: Layout) {
+export function useViewport(view: HTMLElement | null, layout: Layout, hasFixedHeight: boolean) {
   const [observe, size] = useSize();
   useEffect(() => observe(view), [observe, view]);
   const [chosen, setChosen] = useState<number>();
   const fitWidth = Math.min(1, size.width / (layout.width + 1));
   const fit = Math.max(0.001, Math.min(fitWidth, size.height / (layout.height + 1)));
-  const scale = chosen ?? Math.max(READABLE_SCALE, fitWidth);
+  const scale = chosen ?? Math.max(READABLE_SCALE, hasFixedHeight ? fit : fitWidth);
 
   /** Keeps the given point of the view in place; by default its middle. */
   function zoomTo(wanted: number, point?: { x: number; y: number }) {
@@ -49,7 +50,7 @@ export function useViewport(view: HTMLElement | null, layout: Layout) {
 
   const dragHandlers = {
     onPointerDown({ target, pointerType, pointerId, currentTarget }: PointerEvent) {
-      const onBackground = target !== currentTarget && !(target as Element).closest('a');
+      const onBackground = target !== currentTarget && !(target as Element).closest('a, button');
       if (pointerType === 'mouse' && onBackground) currentTarget.setPointerCapture(pointerId);
     },
     onPointerMove({ pointerId, currentTarget, movementX, movementY }: PointerEvent) {
@@ -61,7 +62,7 @@ export function useViewport(view: HTMLElement | null, layout: Layout) {
     scale,
     size,
     dragHandlers,
-    overflows: scale > fit * 1.01,
+    overflows: scale > fit * 1.5,
     zoomIn: () => zoomTo(scale * 1.5),
     zoomOut: () => zoomTo(scale / 1.5),
     zoomToFit: () => zoomTo(fit),

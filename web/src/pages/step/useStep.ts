@@ -1,0 +1,46 @@
+import { useApi, useLastRead } from '../../api/queries';
+import { attemptPath, stepPath } from '../../api/routes';
+import { hasEnded, statusOf } from '../../lib/status';
+import { runsProcess, unwrapSteps } from '../../lib/steps';
+import { useUrlQuery } from '../../lib/url';
+import { paramsOf } from '../run/ParamList';
+import { lastAttemptPath, useAtState, useDetails } from '../run/queries';
+import type { StepView } from '../run/resolve';
+
+/** The last attempt and the one that the URL chooses. A restart may have kept them from before. */
+function useAttempts({ run, step }: StepView) {
+  const { attempt: number } = useUrlQuery();
+  const route = lastAttemptPath(run, step);
+  const last = useAtState(step.status !== 'NOT_CREATED' && route, step.status);
+  const chosen = useAtState(
+    !!number && !!last.data && attemptPath(last.data, step.step_id, number),
+    step.status,
+  );
+  return { last: last.data, shown: number && last.data ? chosen : last };
+}
+
+/** What the page and the panel of a step show. */
+export function useStep(view: StepView) {
+  const { place, run, step } = view;
+  const { last, shown } = useAttempts(view);
+  const details = useDetails(view).data;
+  const { kind } = statusOf(step.status, 'step');
+  const hasLog = runsProcess(step.type) || /^worker$/i.test(step.type) || !!last?.process;
+  const explained = kind !== 'ok' && kind !== 'fail' && !(hasLog && step.status === 'RUNNING');
+  const why = useApi(explained && `${stepPath(run, step.step_id)}/why`, {
+    live: place.workflow,
+    everyMs: !hasEnded(run.status) && 5000,
+  });
+  useLastRead(`${stepPath(run, step.step_id)}/why`, hasEnded(run.status));
+  const steps = unwrapSteps(details?.runtime_workflow.steps ?? []);
+  return {
+    last,
+    shown,
+    hasLog,
+    steps,
+    failed: kind === 'fail',
+    params: { ...paramsOf(details), ...shown.data?.params },
+    reasons: why.data?.reasons ?? [],
+    description: steps.find(({ id }) => id === step.step_id)?.description,
+  };
+}
