@@ -93,6 +93,13 @@ def waiting(node, dag, instance=1):
     return [one["step_id"] for one in node.get(f"/workflows/{dag}/instances/{instance}/runs/latest/why")["reasons"] if one["reason"] == "rescheduled"]
 
 
+def _canonical(task):
+    if isinstance(task, dict):
+        for task_ids in task["xcom"].get("skipmixin_key", {}).values():
+            task_ids.sort()  # They have the order of a set.
+    return json.dumps(task, sort_keys=True)
+
+
 def differences(expected, run):
     """{subject: (Airflow's, Tutti's)}"""
     assert expected["tasks"], "Airflow has created no task instances, so there is nothing to compare"
@@ -104,7 +111,7 @@ def differences(expected, run):
         indexed = [other for other in theirs if other.startswith(name.removesuffix("-1]"))] if name not in theirs else []
         if indexed and task["state"] in ("skipped", "upstream_failed"):
             ours |= dict.fromkeys(indexed, ours.pop(name))
-    pairs = {name: tuple(json.dumps(side.get(name), sort_keys=True) for side in (theirs, ours)) for name in theirs | ours}
+    pairs = {name: tuple(_canonical(side.get(name)) for side in (theirs, ours)) for name in theirs | ours}
     return {name: pair for name, pair in pairs.items() if pair[0] != pair[1]}
 
 

@@ -29,6 +29,7 @@ _FIXED = {
     r"TriggerDagRunOperator\(": "TriggerDagRunOperator(trigger_run_id='fixed',",
     r'bash_command="date"': 'bash_command="date -u -d @0 +%F"',
     r'dag_folder="\$AIRFLOW_HOME/dags"': 'dag_folder=/dev/null',
+    r'\["stat", ': '["stat", "--format=%s", ',
     r"sleep [2-5]\b": "sleep 0",
 }
 
