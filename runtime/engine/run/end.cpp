@@ -118,7 +118,7 @@ void run_processor::end_run(run_status own) {
   // A request with a precondition may still be repeated.
   std::erase_if(state.again, [](const auto& again) { return again.request_id.empty(); });
   state.events.clear();
-  state.started_by_rules = {};
+  state.started_by_rules.reset();
   if (state.timeout_due != 0)
     disarm(timer_kind::run_timeout, state.timeout_due);
   state.timeout_due = 0;

@@ -22,7 +22,8 @@ void run_processor::start_by_rules() {
     const auto& verdict = rules.verdict(at);
     if (verdict.decision != rule_decision::run && verdict.decision != rule_decision::skip)
       continue;
-    mem_.state.started_by_rules.add(static_cast<std::int64_t>(at) + 1);
+    auto& started = mem_.state.started_by_rules;
+    (started ? *started : started.emplace()).add(static_cast<std::int64_t>(at) + 1);
     changed_ = true;
     if (verdict.decision == rule_decision::run && verdict.needs_transition) {
       start_ready(at);

@@ -162,7 +162,8 @@ status read_progress(instance_memory& mem, const row_reader& reader) {
     return ok;
   for (std::size_t i = 0; i < steps.size(); ++i)
     if ((latest[i].attempt != 0 || is_to_begin_again(mem, steps[i].id, 0)
-         || mem.state.started_by_rules.contains(static_cast<std::int64_t>(i) + 1))
+         || (mem.state.started_by_rules
+             && mem.state.started_by_rules->contains(static_cast<std::int64_t>(i) + 1)))
         && !is_copied_step(spec, steps[i].id))
       take_progress(mem, i, latest[i]);
   return unit{};

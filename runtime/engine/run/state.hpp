@@ -61,7 +61,7 @@ struct run_state {
   std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
   /// The positions, from 1, of the steps that a `rule_evaluation` has started; until the run ends.
   /// A restarted step or iteration can undo the cause before such a step has a row.
-  interval_set started_by_rules{};
+  std::optional<interval_set> started_by_rules{};
 
   bool operator==(const run_state&) const;
 
