@@ -82,8 +82,18 @@ result<arguments> parse_arguments(const std::vector<flag>& flags,
         return unknown_flag(x, flags);
       found.words.push_back(x);
     }
-    for (const auto& x : given.arguments())
-      found.flags[x.key()].push_back(x.value());
+    for (const auto& x : given.arguments()) {
+      const auto* known = find_flag(flags, "--" + x.key());
+      if (!known || !known->value.empty()) {
+        found.flags[x.key()].push_back(x.value());
+      } else if (x.as<bool>()) {
+        found.flags[x.key()].emplace_back("true");
+        found.switched_off.erase(x.key());
+      } else {
+        found.flags.erase(x.key());
+        found.switched_off.insert(x.key());
+      }
+    }
   } catch (const std::exception& what) {
     // cxxopts reports by exception; it ends here.
     return error{ec::bad_request, what.what()};

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,8 +24,10 @@ struct flag {
 /// A parsed command line, without the verb.
 struct arguments {
   std::vector<std::string> words;
-  /// Values in order; a switch has one empty value each time.
+  /// Values in order; a switch has the value `true` each time.
   std::map<std::string, std::vector<std::string>, std::less<>> flags;
+  /// Switches that were last written like `--prune=false`. They are not in `flags`.
+  std::set<std::string, std::less<>> switched_off{};
 
   bool has(std::string_view name) const;
   /// The last value, or empty text.

@@ -57,3 +57,16 @@ TEST_CASE("flags before the verb belong to it") {
   CHECK(split_command(flags, {"-a"}).verb.empty());
   CHECK(split_command(flags, {}).verb.empty());
 }
+
+TEST_CASE("a switch has its last value") {
+  for (const auto* off : {"--all=false", "--all=False", "--all=0"}) {
+    const auto given = parse_arguments(flags, {"-a", off}).value();
+    CHECK_FALSE(given.has("all"));
+    CHECK(given.switched_off.contains("all"));
+  }
+  const auto given = parse_arguments(flags, {"--all=false", "--all=1", "--server=false"}).value();
+  CHECK(given.text("all") == "true");
+  CHECK(given.text("server") == "false");
+  CHECK(given.switched_off.empty());
+  CHECK_FALSE(parse_arguments(flags, {"--all=maybe"}).has_value());
+}

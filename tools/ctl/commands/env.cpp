@@ -71,7 +71,7 @@ exit_code run_env_set(const invocation& call) {
   boost::json::object settings;
   if (given.has("ttl"))
     settings["ttl"] = given.text("ttl");
-  if (given.has("triggers") || given.has("no-triggers"))
+  if (given.has("triggers") || given.has("no-triggers") || given.switched_off.contains("triggers"))
     settings["triggers"] = given.has("triggers");
   auto& params = settings["params"].emplace_object();
   for (const auto& name : given.all("unset"))

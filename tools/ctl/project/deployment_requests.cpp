@@ -48,7 +48,8 @@ result<deployment_target> deployment_target_of(const std::string& project,
 
 std::string deployment_options(const arguments& given) {
   std::string query = given.has("dry-run") ? "&dry_run=true" : "";
-  // A switch has the value true, unless it is written like `--prune=false`.
+  if (given.switched_off.contains("triggers"))
+    query += "&triggers=false";
   for (const auto& [option, name] : {std::pair{"prune", "prune"},
                                      {"triggers", "triggers"},
                                      {"ttl", "ttl"},
