@@ -3,6 +3,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
 #include "tools/ctl/child_process.hpp"
+#include "tools/ctl/project/enclosing_project.hpp"
 #include "tools/ctl/python_kind.hpp"
 
 #include <sys/stat.h>
@@ -68,7 +69,7 @@ struct export_call {
   python_package package;
   std::string python;
   std::string argument;
-  json_value request{}; ///< null unless the argument is a directory
+  json_value request{}; ///< may be null; has `files` if the argument is a directory
 };
 
 error export_failure(const export_call& what, const result<int>& code) {
@@ -95,7 +96,8 @@ result<std::string> read_exported_file(const std::filesystem::path& path) {
 /// @param bundles those that were read before, by digest
 result<definition_file> exported_definition(const json_value& workflow, const export_call& what,
                                             bundle_cache& bundles) {
-  definition_file file{.name = what.request.is_null() ? what.argument : text_of(workflow, "file"),
+  definition_file file{.name = member(what.request, "files").is_null() ? what.argument
+                                                                       : text_of(workflow, "file"),
                        .text = compact(member(workflow, "definition")),
                        .json = true,
                        .traced = true};
@@ -226,8 +228,17 @@ result<definition_set> export_python_workflows(const invocation& call,
     return bad_request("file '" + file + "' does not exist");
   const auto source = read_definition_text(file);
   const auto has_dags = source && python_kind_of(source->text) == python_kind::dags;
-  auto exported = run_export(call, {has_dags ? airflow_package : sdk_package,
-                                    python_interpreter(call.around, file), argument});
+  export_call what{has_dags ? airflow_package : sdk_package, python_interpreter(call.around, file),
+                   argument};
+  if (has_dags) {
+    const auto project = project_around(file);
+    if (!project)
+      return project.error();
+    if (*project)
+      what.request = boost::json::object{{"project", (*project)->settings.name},
+                                         {"prefix", (*project)->settings.name + "."}};
+  }
+  auto exported = run_export(call, what);
   if (exported && exported->files.empty())
     return error{ec::unprocessable, argument + " defines no workflow or DAG"};
   return exported;

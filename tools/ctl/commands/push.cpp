@@ -9,6 +9,7 @@
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/plan_pages.hpp"
 #include "tools/ctl/project/directory_scan.hpp"
+#include "tools/ctl/project/enclosing_project.hpp"
 #include "tools/ctl/project/push_project.hpp"
 
 namespace tutti::ctl {
@@ -59,9 +60,29 @@ exit_code print_push_plans(const invocation& call, const definition_set& definit
   return exit_code::ok;
 }
 
+/// A push of a part of a project does not apply the rules of its project file.
+status check_part_of_project(const invocation& call, const std::string& name) {
+  const auto project = project_around(name);
+  if (!project || !*project)
+    return project ? status{unit{}} : project.error();
+  const auto& [directory, settings, path] = **project;
+  if (is_folder(name))
+    return bad_request("'" + name + "' is a part of the project " + settings.name
+                       + "; push a single file, or deploy the project with: tutti push "
+                       + shell_operand(directory.string()));
+  if (call.environment.empty() && !settings.environment_connections.empty()
+      && path.starts_with(settings.environment_connections))
+    return bad_request("'" + name
+                       + "' is for environments, and would replace the connection of "
+                         "production; add --env NAME");
+  return unit{};
+}
+
 exit_code handle_push(const invocation& call) {
   if (is_project_directory(call.given.words.front()))
     return push_project(call, call.given.words.front());
+  if (const auto ok = check_part_of_project(call, call.given.words.front()); !ok)
+    return report_usage(call, ok.error().message);
   for (const std::string name : {"prune", "ttl", "triggers", "expected-deployment"})
     if (call.given.has(name))
       return report_usage(call,

@@ -12,6 +12,7 @@
 #include "tools/ctl/kept_folders.hpp"
 #include "tools/ctl/output/pages.hpp"
 #include "tools/ctl/output/statuses.hpp"
+#include "tools/ctl/project/enclosing_project.hpp"
 #include "tools/ctl/python_export.hpp"
 #include "tools/ctl/run_param.hpp"
 
@@ -31,16 +32,13 @@ struct run_order {
   std::string version;
   boost::json::object params;
   std::string data_folder;
+  bool is_trial = false;
 
   /// The workflow to run; null if it is on the server.
   const definition_file* file() const {
     return definitions.files.empty() ? nullptr : &definitions.files.back();
   }
 };
-
-bool is_trial(const invocation& call) {
-  return call.given.has("trial") || call.given.has("only");
-}
 
 result<run_order> read_order(const invocation& call) {
   run_order order;
@@ -55,6 +53,7 @@ result<run_order> read_order(const invocation& call) {
   }
   order.version = call.given.text("version");
   order.data_folder = call.given.text("data");
+  order.is_trial = call.given.has("trial") || call.given.has("only");
   const auto given = call.given.all("param");
   if (auto ok = check_param_texts(given); !ok)
     return ok.error();
@@ -71,7 +70,7 @@ result<run_order> read_order(const invocation& call) {
     return wrong("--download needs a directory, and cannot be combined with --detach");
   if (call.given.has("only") != call.given.has("from"))
     return wrong("--only STEP and --from INSTANCE must be specified together");
-  if (is_trial(call) && (!order.file() || call.given.has("version")))
+  if (order.is_trial && (!order.file() || call.given.has("version")))
     return wrong("--trial and --only need a file, and cannot be combined with --version");
   if (call.given.has("watch") + call.given.has("wait") + call.given.has("detach") > 1)
     return wrong("specify only one of --watch, --wait and --detach");
@@ -107,6 +106,23 @@ result<bool> needs_node(const invocation& call, const run_order& order) {
         + "' is not a file, and no server that could have a workflow with that id responds at "
         + call.server};
   return true;
+}
+
+/// Trying out a file of a project must not replace the version that production runs.
+status protect_production(const invocation& call, run_order& order) {
+  if (!order.file() || order.is_trial || !call.environment.empty())
+    return unit{};
+  const auto& argument = call.given.words.front();
+  const auto project = project_around(python_file_of(argument).value_or(argument));
+  if (!project || !*project)
+    return project ? status{unit{}} : project.error();
+  const auto rule = argument + " is in the project " + (*project)->settings.name
+                    + ", so it runs as a trial";
+  if (call.given.has("version") || call.given.switched_off.contains("trial"))
+    return bad_request(rule + "; to run a deployed version, name the workflow's ID");
+  call.err() << "tutti: " << one_line(rule) << ", which deploys nothing and sends no signals\n";
+  order.is_trial = true;
+  return unit{};
 }
 
 /// Gives Python steps the user's interpreter, and the uv that is installed with it.
@@ -157,7 +173,7 @@ version_name version_to_start(const invocation& call, const run_order& order,
   if (pushed.empty())
     return {order.workflow_id, order.version.empty() ? "default" : order.version};
   auto made = pushed_version(pushed.back());
-  if (is_trial(call)) {
+  if (order.is_trial) {
     call.err() << "tutti: this trial runs as the workflow " << one_line(made.workflow_id) << "\n";
     return made;
   }
@@ -259,9 +275,9 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
 /// Sets `may_have_run` unless it is certain that no run was made.
 exit_code start_and_wait(const invocation& call, run_order& order, const server_link& link,
                          embedded_node* node, bool& may_have_run) {
-  if (const auto ok = is_trial(call) ? require_plan_support(link, "trials") : unit{}; !ok)
+  if (const auto ok = order.is_trial ? require_plan_support(link, "trials") : unit{}; !ok)
     return report(call, ok.error());
-  const auto pushed = is_trial(call) ? push_trials(call, link, order.definitions)
+  const auto pushed = order.is_trial ? push_trials(call, link, order.definitions)
                                      : push_definitions(call, link, order.definitions, true);
   if (pushed.failure) {
     call.around.interrupts.clear();
@@ -326,6 +342,8 @@ exit_code handle_run(const invocation& call) {
     return report(call, own_node.error());
   auto may_have_run = false;
   if (!*own_node) {
+    if (const auto ok = protect_production(call, *order); !ok)
+      return report_usage(call, ok.error().message);
     const auto code = start_and_wait(call, *order, call.link(), nullptr, may_have_run);
     call.around.interrupts.clear();
     return code;
@@ -374,7 +392,8 @@ command run_command() {
       "  argument that is not a file is the id of a workflow on the server. On a terminal the\n"
       "  command shows live progress. Ctrl-C stops waiting; the run continues.\n"
       "  A trial leaves the workflow and its active version unchanged. It runs as ID.trial-USER,\n"
-      "  as do its subworkflows, and is deleted after seven days.\n"
+      "  as do its subworkflows, and is deleted after seven days. A FILE below a project file\n"
+      "  tutti.yaml runs on a server as a trial, unless --env selects an environment.\n"
       "  A VALUE takes the type of its param in the definition; write lists and maps as JSON.\n"
       "  For other names, an integer is LONG, a decimal is DOUBLE, and true and false are\n"
       "  BOOLEAN. Everything else is STRING, including 007, 3.10 and values in \"quotes\". $name\n"
