@@ -3,6 +3,7 @@
 #include "runtime/access/step_rights.hpp"
 #include "runtime/base/md5.hpp"
 #include "runtime/engine/deployment/workflow_rules.hpp"
+#include "runtime/engine/plan/deployment_capacity.hpp"
 #include "runtime/engine/record/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -227,7 +228,7 @@ status compare_objects(const shard_reader& from, const deployment_target& target
                        std::vector<project_object>& objects) {
   object_comparison comparison{from, target};
   for (auto& object : objects) {
-    if (object.action == object_action::skip)
+    if (object.action == object_action::skip || object.action == object_action::unchanged)
       continue;
     if (auto ok = object.kind == object_kind::workflow ? comparison.compare_workflow(object)
                                                        : comparison.compare_other(object);
@@ -235,7 +236,7 @@ status compare_objects(const shard_reader& from, const deployment_target& target
       return ok;
   }
   warn_about_retired_uses(objects);
-  return unit{};
+  return check_deployment_capacity(from, objects);
 }
 
 std::vector<std::string> literal_subworkflows(const model::workflow& definition) {

@@ -59,7 +59,8 @@ struct project_object {
   }
 };
 
-/// Sets the action of each object. Fails only if rows cannot be read.
+/// Sets the action of each object that is not known to be unchanged. Fails only if rows cannot be
+/// read.
 status compare_objects(const shard_reader& from, const deployment_target& target,
                        std::vector<project_object>& objects);
 

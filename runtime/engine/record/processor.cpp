@@ -35,7 +35,7 @@ status check_record_changes(const std::vector<record_change>& changes) {
 
 /// Counts a change in `head`, or says why it cannot be made.
 status count_record_change(records_memory& head, const record_change& x,
-                           const std::optional<record>& old) {
+                           const std::optional<record>& old, bool is_limited) {
   if (x.expected && *x.expected != (old ? old->version : 0))
     return error{ec::conflict, record_name(x) + " was changed concurrently; try again"};
   const auto* known = head.tables.find(x.table);
@@ -45,7 +45,8 @@ status count_record_change(records_memory& head, const record_change& x,
   table.bytes += x.value ? std::ssize(x.key) + std::ssize(*x.value) : 0;
   table.bytes -= old ? std::ssize(x.key) + std::ssize(old->value) : 0;
   invariant(table.count >= 0 && table.bytes >= 0, "the head of a table counts its records");
-  if (table.count > table_records_max || table.bytes > table_bytes_max)
+  const auto grows = table.bytes > (known ? known->bytes : 0);
+  if (is_limited && grows && (table.count > table_records_max || table.bytes > table_bytes_max))
     return error{ec::too_large, "cannot store more " + x.table + ": the limit is "
                                   + std::to_string(table_records_max) + " with "
                                   + std::to_string(table_bytes_max) + " bytes; remove some"};
@@ -70,7 +71,8 @@ public:
       const auto old = read_row<record>(rows::record_key(x.table, x.key));
       if (!old)
         return old.error();
-      if (auto ok = count_record_change(next, x, *old); !ok)
+      // Only a deployment has no client. Its plan has checked the limit, and it must complete.
+      if (auto ok = count_record_change(next, x, *old, ctx_.client != 0); !ok)
         return refuse(ok.error());
     }
     mem_ = std::move(next);

@@ -26,7 +26,6 @@ namespace tutti::engine {
 
 namespace {
 
-constexpr std::int64_t sources_per_shard_max = 2000;
 constexpr std::int64_t source_backoff_first_ms = 10'000;
 constexpr std::int64_t source_backoff_max_ms = 300'000;
 
@@ -178,7 +177,9 @@ status change_source(const std::string& signal, const put_source& request, const
   const auto& before = *stored;
   std::int64_t count = 0;
   const auto count_one = [&](const source_state&) { return ++count < sources_per_shard_max; };
-  if (auto counted = before ? unit{} : scan_sources(*ctx.rows, "", count_one); !counted)
+  // Only a deployment has no client. Its plan has checked the limit, and it must complete.
+  if (auto counted = before || ctx.client == 0 ? unit{} : scan_sources(*ctx.rows, "", count_one);
+      !counted)
     return counted;
   if (count == sources_per_shard_max) {
     out.refusal = error{ec::conflict,

@@ -7,6 +7,8 @@
 /// How the entity of a signal handles requests about its source.
 namespace tutti::engine {
 
+inline constexpr std::int64_t sources_per_shard_max = 2000;
+
 status change_source(const std::string& signal, const put_source& request, const surroundings& ctx,
                      outcome& out);
 

@@ -4,6 +4,8 @@
 #include "runtime/engine/blob/reasons.hpp"
 #include "runtime/engine/deployment/reasons.hpp"
 #include "runtime/engine/plan/deployment_plan.hpp"
+#include "runtime/engine/record/state.hpp"
+#include "runtime/engine/source/rules.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/workflow/bundles.hpp"
 #include "test/scenario/support/world.hpp"
@@ -214,4 +216,56 @@ TEST_CASE("a project keeps a bundle until the last workflow that uses it is dele
   REQUIRE(w.ask(workflow_entity("p.b"), delete_workflow{"ana"}));
   CHECK_FALSE(w.has_blob("code"));
   w.pass(day_s);
+}
+
+TEST_CASE("the limit of connections rejects a plan, but not an accepted deployment") {
+  project_world w;
+  const auto connection = [](const std::string& name, std::size_t size) {
+    model::connection value;
+    value.name = name;
+    value.description.assign(size, 'x');
+    return project_object{.kind = object_kind::connection, .name = name, .definition = value};
+  };
+  const auto is_rejected = [&](std::size_t size) {
+    std::vector objects{connection("p/other", size)};
+    REQUIRE(compare_objects(w.reader(), w.target, objects));
+    return objects[0].refusal.has_value();
+  };
+  const auto put = [&](int key, const std::optional<std::string>& value) {
+    return w
+      .ask(records_entity(),
+           change_records{
+             {{.table = model::connections_table, .key = std::to_string(key), .value = value}}})
+      .has_value();
+  };
+  constexpr std::size_t size = 200'000;
+  CHECK(is_rejected(record_value_max));
+  CHECK_FALSE(is_rejected(size));
+  const auto accepted = w.prepare({connection("p/a", size), connection("p/b", size)});
+  for (auto key = 0; put(key, std::string(size, 'x')); ++key)
+    REQUIRE(key < 200);
+  CHECK(is_rejected(size));
+  w.complete(accepted);
+  CHECK(put(0, std::nullopt));
+}
+
+TEST_CASE("the limit of sources rejects a plan, but not an accepted deployment") {
+  project_world w;
+  std::vector<project_object> sources;
+  for (auto i = 0; std::ssize(sources) < sources_per_shard_max + 2; ++i) {
+    model::source value;
+    value.signal = "p.s" + std::to_string(i);
+    value.type = "webhook";
+    if (shard_of(signal_entity(value.signal), w.reader().shards) == 0)
+      sources.push_back({.kind = object_kind::source, .name = value.signal, .definition = value});
+  }
+  std::vector last{sources.back()};
+  sources.pop_back();
+  const auto racing = std::get<model::source>(sources.back().definition);
+  sources.pop_back();
+  const auto accepted = w.prepare(sources);
+  REQUIRE(w.ask(signal_entity(racing.signal), put_source{racing}));
+  w.complete(accepted);
+  REQUIRE(compare_objects(w.reader(), w.target, last));
+  CHECK(last[0].refusal.has_value());
 }
