@@ -67,8 +67,17 @@ public:
       auto& document = draft_.manifest.documents[index];
       if (object.refusal)
         draft_.reject(index, *object.refusal);
-      if (object.kind == engine::object_kind::workflow
-          && (object.is_written() || (object.action == unchanged && changes_templates)))
+      if (object.action == retire && is_ignored(document.path))
+        draft_.reject(
+          index,
+          bad_request(fmt::format(
+            "this file was skipped or has no definitions, so the {} [{}] would be retired; to "
+            "retire it, delete the file or add it to [exclude] in the project file",
+            to_string(object.kind), document.name)));
+      const auto* push = std::get_if<engine::push_definition>(&object.definition);
+      if (push)
+        document.deployed_digest = push->deployed->mark.digest;
+      if (push && (object.is_written() || (object.action == unchanged && changes_templates)))
         judge_deployed_workflow(draft_, index, *deps_.language, deps_.now(),
                                 deps_.default_params.get());
       document.action = object.action;
@@ -86,6 +95,14 @@ public:
   }
 
 private:
+  bool is_ignored(const std::string& path) const {
+    const auto& ignored = draft_.manifest.ignored;
+    for (auto end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1))
+      if (std::ranges::binary_search(ignored, path.substr(0, end + 1)))
+        return true;
+    return std::ranges::binary_search(ignored, path);
+  }
+
   /// A workflow or source that was moved into the project has kept its name.
   status check_name(const manifest_document& document) const {
     const auto& name = document.name;

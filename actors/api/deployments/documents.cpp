@@ -2,6 +2,7 @@
 
 #include "actors/api/api_parts.hpp"
 #include "actors/api/deployments/source_link.hpp"
+#include "actors/api/deployments/unchanged_documents.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/editor.hpp"
 #include "actors/api/workflows/template_body.hpp"
@@ -14,6 +15,7 @@
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/engine/environment/definition.hpp"
 #include "runtime/engine/workflow/bundles.hpp"
+#include "runtime/model/stored.hpp"
 #include "runtime/model/trials/ids.hpp"
 
 #include <fmt/format.h>
@@ -84,17 +86,19 @@ public:
       else
         draft_.reject(index, kind.error());
     }
+    const unchanged_documents unchanged{draft_, previous};
     for (const auto takes_templates : {true, false}) {
       const auto is_due = [&](const manifest_document& document) {
         return (document.kind == engine::object_kind::job_template) == takes_templates;
       };
       for (std::size_t index = 0; index < count; ++index)
         if (is_due(documents_[index]) && draft_.objects[index].is_written())
-          read_at(index);
+          read_at(index, unchanged);
       for (const auto& document : previous.documents)
         if (is_due(document))
           add_leftover(document, previous, prunes);
     }
+    read_possible_users_of_retired();
     for (const auto& entry : draft_.templates)
       if (auto* own = std::get_if<model::job_template>(&draft_.objects[entry.second].definition))
         model::place_in_environment(draft_.environment.name, *own->definition, own_templates());
@@ -113,10 +117,30 @@ private:
     };
   }
 
-  void read_at(std::size_t index) {
+  /// The plan warns if an unchanged workflow uses what is retired.
+  void read_possible_users_of_retired() {
+    using enum engine::object_action;
+    if (std::ranges::count(draft_.objects, retire, &engine::project_object::action) == 0)
+      return;
+    for (std::size_t index = 0; index < documents_.size(); ++index)
+      if (auto& object = draft_.objects[index]; object.action == unchanged) {
+        object.action = create;
+        if (const auto ok = read_workflow(documents_[index], object); !ok)
+          draft_.reject(index, ok.error());
+      }
+  }
+
+  void read_at(std::size_t index, const unchanged_documents& unchanged) {
     auto& document = documents_[index];
     auto& object = draft_.objects[index];
     object.action = document.action;
+    document.deployed_digest.clear();
+    if (const auto* before = unchanged.find(document)) {
+      document.name = before->name;
+      document.bundles = before->bundles;
+      document.deployed_digest = before->deployed_digest;
+      object.action = engine::object_action::unchanged;
+    }
     if (auto ok = object.is_written() ? read_object(document, object) : unit{}; !ok)
       return draft_.reject(index, ok.error());
     object.name = draft_.stored_name(document.name);
@@ -267,9 +291,14 @@ private:
 
   status read_workflow(manifest_document& document, engine::project_object& object) const {
     std::vector<dsl::mistake> hints;
-    auto body = document.is_json
-                  ? read_json_request(document, object, hints)
-                  : read_yaml_with_templates(document.text, draft_.template_reader(), hints);
+    const auto templates = [&](std::string_view job_type, std::string_view version) {
+      auto found = draft_.template_reader()(job_type, version);
+      if (!found || *found || !model::parse_step_type(job_type))
+        document.uses_templates = true;
+      return found;
+    };
+    auto body = document.is_json ? read_json_request(document, object, hints)
+                                 : read_yaml_with_templates(document.text, templates, hints);
     auto source = body ? take_version_source(document.is_json ? std::string_view{} : document.text,
                                              std::nullopt, *body)
                        : body.error();
@@ -339,6 +368,8 @@ void read_documents(deployment_draft& draft, const deployment_manifest& previous
         "environment_connections names [{}], which has no definitions; correct or remove the key",
         directory)));
   draft.project_file = std::move(*file);
+  draft.manifest.environment_settings = model::encode(
+    model::project{.params = draft.environment.params, .triggers = draft.environment.triggers});
   manifest_reader{draft}.read(previous, prunes);
 }
 

@@ -18,6 +18,7 @@ struct deployment_draft {
   model::project environment{}; ///< has no base for production
   model::limits limits{};
   engine::template_reader stored_templates{}; ///< null without a server
+  const engine::shard_reader* rows = nullptr; ///< null without a server
   deployment_manifest manifest{};
   dsl::project_file project_file{};
   std::vector<engine::project_object> objects{};

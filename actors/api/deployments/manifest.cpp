@@ -134,6 +134,7 @@ result<deployment_manifest> read_manifest(const boost::json::value& body) {
                                       {{"project_file", kind::string, true},
                                        {"documents", kind::array, true},
                                        {"git", kind::object},
+                                       {"ignored", kind::array},
                                        {"sources", kind::object}});
       !ok)
     return ok.error();
@@ -158,6 +159,13 @@ result<deployment_manifest> read_manifest(const boost::json::value& body) {
       return git.error();
     manifest.git = std::move(*git);
   }
+  if (const auto* paths = body.get_object().if_contains("ignored"))
+    for (const auto& path : paths->get_array()) {
+      if (!path.is_string())
+        return bad_request("manifest.ignored must be a list of paths");
+      manifest.ignored.emplace_back(path.get_string());
+    }
+  std::ranges::sort(manifest.ignored);
   if (const auto* sources = body.get_object().if_contains("sources"))
     if (auto ok = read_manifest_sources(sources->get_object(), manifest); !ok)
       return ok.error();
@@ -203,6 +211,8 @@ void reopen_manifest(deployment_manifest& manifest, engine::deployment_action ac
     return action == engine::deployment_action::rollback ? is_removed_leftover(document)
                                                          : document.is_leftover;
   });
+  if (action == engine::deployment_action::rollback)
+    manifest.ignored.clear();
   // The subworkflows that a leftover was pinned to may have changed before that deployment.
   for (auto& document : manifest.documents)
     document.action = document.is_leftover && !document.pins.empty()

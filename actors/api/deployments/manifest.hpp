@@ -26,6 +26,8 @@ struct manifest_document {
   engine::object_action action = engine::object_action::create;
   bool is_leftover = false; ///< it is from an earlier deployment, and its file is gone
   std::vector<std::string> bundles{};
+  bool uses_templates = false;
+  std::string deployed_digest{}; ///< that of the workflow's `deployment_mark`
 
   template <class Self = manifest_document>
   static constexpr auto fields() {
@@ -36,7 +38,9 @@ struct manifest_document {
                       field(6, "kind", &Self::kind), field(7, "name", &Self::name),
                       field(8, "action", &Self::action),
                       field(9, "is_leftover", &Self::is_leftover),
-                      field(10, "bundles", &Self::bundles));
+                      field(10, "bundles", &Self::bundles),
+                      field(11, "uses_templates", &Self::uses_templates),
+                      field(12, "deployed_digest", &Self::deployed_digest));
   }
 };
 
@@ -45,12 +49,17 @@ struct deployment_manifest {
   std::optional<model::git_info> git{};
   std::vector<manifest_document> documents{};
   ordered_map<std::string> sources{}; ///< files as they were written, by digest
+  /// Paths that exist but gave no definitions, sorted. That of a directory ends with a slash.
+  std::vector<std::string> ignored{};
+  std::string environment_settings{}; ///< those that the documents were read with, encoded
 
   template <class Self = deployment_manifest>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "project_file", &Self::project_file), field(2, "git", &Self::git),
-                      field(3, "documents", &Self::documents), field(4, "sources", &Self::sources));
+                      field(3, "documents", &Self::documents), field(4, "sources", &Self::sources),
+                      field(5, "ignored", &Self::ignored),
+                      field(6, "environment_settings", &Self::environment_settings));
   }
 };
 

@@ -9,6 +9,8 @@
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/deployment/reasons.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <fmt/format.h>
@@ -35,7 +37,8 @@ public:
       rows_(deps.rows.of(engine::deployments_entity(project_))),
       draft_{.target = options.target,
              .limits = deps.limits,
-             .stored_templates = engine::views::templates_of(deps.rows)},
+             .stored_templates = engine::views::templates_of(deps.rows),
+             .rows = &deps.rows},
       entry_{.environment = options.target.environment,
              .number = base.number + 1,
              .uuid = deps.make_uuid(),
@@ -80,6 +83,7 @@ private:
     if (!previous)
       return previous.error();
     draft_.manifest = std::move(*manifest);
+    ignores_the_same_ = draft_.manifest.ignored == previous->ignored;
     read_documents(draft_, *previous, options_.prunes);
     if (draft_.objects.size() > 2 * manifest_documents_max)
       return error{
@@ -125,11 +129,39 @@ private:
     const auto origin = options_.action == engine::deployment_action::rollback ? rollback_origin()
                                                                                : promotion_origin();
     auto manifest = origin ? read_stored_manifest(rows_, project_, *origin) : origin.error();
-    if (manifest) {
-      entry_.from_number = origin->number;
-      reopen_manifest(*manifest, options_.action);
-    }
+    if (!manifest)
+      return manifest;
+    entry_.from_number = origin->number;
+    reopen_manifest(*manifest, options_.action);
+    if (options_.action == engine::deployment_action::promote && options_.from_number == 0)
+      if (const auto ok = require_tested_versions(*manifest); !ok)
+        return ok.error();
     return manifest;
+  }
+
+  /// The runs of the environment say nothing about a deployed version that it no longer uses.
+  status require_tested_versions(const deployment_manifest& manifest) const {
+    const auto from = engine::deployment_target{project_, options_.from_environment}.full_name();
+    for (const auto& document : manifest.documents) {
+      if (document.kind != engine::object_kind::workflow)
+        continue;
+      const auto row
+        = engine::views::read_workflow(deps_.rows, model::name_in_environment(from, document.name));
+      if (!row)
+        return row.error();
+      if (!*row || !(*row)->deployed)
+        continue;
+      const auto& state = **row;
+      const auto used = state.active_version != 0 ? state.active_version : state.latest_version;
+      if (used != state.deployed->version)
+        return error{
+          ec::conflict,
+          fmt::format(
+            "[{0}] runs version {1} of workflow [{2}], but its deployment has version {3}; deploy "
+            "the tested files there, or activate version {3}, before the promotion",
+            from, used, document.name, state.deployed->version)};
+    }
+    return unit{};
   }
 
   result<engine::deployment> rollback_origin() const {
@@ -194,7 +226,7 @@ private:
   /// An environment also records a commit that changes nothing, so that it can be promoted.
   bool repeats_base() const {
     return entry_.files_digest == base_.files_digest && base_.failures.empty()
-           && (entry_.environment.empty() || entry_.git == base_.git);
+           && (entry_.environment.empty() || (entry_.git == base_.git && ignores_the_same_));
   }
 
   status store(prepared_deployment& prepared) {
@@ -235,6 +267,7 @@ private:
   const engine::row_reader& rows_;
   deployment_draft draft_;
   engine::deployment entry_;
+  bool ignores_the_same_ = true;
 };
 
 } // namespace

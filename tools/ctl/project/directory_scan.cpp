@@ -56,6 +56,21 @@ bool is_python_test(const std::string& name) {
   return name.starts_with("test_") || name.ends_with("_test.py") || name == "conftest.py";
 }
 
+/// Git leaves an empty directory for a submodule that is not checked out.
+bool is_missing_submodule(const fs::path& directory) {
+  std::error_code unknown;
+  if (!fs::is_empty(directory, unknown))
+    return false;
+  const auto path = fs::canonical(directory, unknown);
+  for (auto above = path.parent_path(); above.has_relative_path(); above = above.parent_path())
+    if (auto modules = read_definition_text(above / ".gitmodules")) {
+      std::erase(modules->text, '\r');
+      return modules->text.find(fmt::format("path = {}\n", path.lexically_relative(above).native()))
+             != std::string::npos;
+    }
+  return false;
+}
+
 class directory_scanner {
 public:
   directory_scanner(fs::path root, const dsl::project_file& settings)
@@ -120,7 +135,8 @@ private:
       return true;
     const auto location = root_ / path;
     if (is_directory)
-      return fs::is_symlink(location, unknown) || is_project_directory(location);
+      return fs::is_symlink(location, unknown) || is_project_directory(location)
+             || is_missing_submodule(location);
     return fs::is_other(location, unknown)
            || (fs::file_size(location, unknown) > scanned_max_bytes && !unknown);
   }

@@ -6,6 +6,7 @@
 #include "tools/ctl/python_export.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace tutti::ctl {
 
@@ -74,7 +75,6 @@ result<local_project> load_project(const invocation& call, const std::filesystem
   project.name = settings->name;
   project.files = std::move(found->documents);
   project.ignored = std::move(found->ignored);
-  name_ignored_files(call, project.ignored);
   auto definitions = found->python_files;
   definitions.emplace_back(dsl::project_file_name);
   bundle_cache bundles;
@@ -95,6 +95,15 @@ result<local_project> load_project(const invocation& call, const std::filesystem
                          {directory, found->python_files, definitions, project.name}, project);
   if (!added)
     return added.error();
+  std::set<std::string> without_definitions(found->python_files.begin(), found->python_files.end());
+  without_definitions.insert(found->dag_files.begin(), found->dag_files.end());
+  for (const auto& file : project.files)
+    without_definitions.erase(
+      std::filesystem::path{file.name}.lexically_relative(directory).string());
+  if (project.errors.empty())
+    project.ignored.insert(project.ignored.end(), without_definitions.begin(),
+                           without_definitions.end());
+  name_ignored_files(call, project.ignored);
   return project;
 }
 

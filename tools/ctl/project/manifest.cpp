@@ -1,5 +1,6 @@
 #include "tools/ctl/project/manifest.hpp"
 
+#include "actors/http/utf8.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/project/git_state.hpp"
 
@@ -45,6 +46,10 @@ std::string manifest_of(const invocation& call, const local_project& project) {
   boost::json::object manifest{{"project_file", project.project_file.text},
                                {"documents", std::move(documents)},
                                {"sources", std::move(sources)}};
+  auto& ignored = manifest["ignored"].emplace_array();
+  for (const auto& path : project.ignored)
+    if (http::is_utf8(path))
+      ignored.emplace_back(path);
   if (const auto git = git_state_of(project.directory); !git)
     call.err() << "tutti: warning: the Git commit is unknown, because " << git.error().message
                << "\n";

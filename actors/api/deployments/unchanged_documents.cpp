@@ -1,0 +1,59 @@
+#include "actors/api/deployments/unchanged_documents.hpp"
+
+#include "runtime/engine/views/rows.hpp"
+
+#include <set>
+
+namespace tutti::http {
+
+namespace {
+
+std::set<std::string_view> template_texts_of(const deployment_manifest& manifest) {
+  std::set<std::string_view> texts;
+  for (const auto& document : manifest.documents)
+    if (document.kind == engine::object_kind::job_template && !document.text.empty())
+      texts.insert(document.text);
+  return texts;
+}
+
+} // namespace
+
+unchanged_documents::unchanged_documents(const deployment_draft& draft,
+                                         const deployment_manifest& previous)
+  : draft_(draft) {
+  if (!draft.rows || draft.manifest.environment_settings != previous.environment_settings
+      || template_texts_of(draft.manifest) != template_texts_of(previous))
+    return;
+  std::set<std::string_view> pinned;
+  for (const auto& document : draft.manifest.documents)
+    for (const auto& pin : document.pins)
+      pinned.insert(pin.second);
+  // A template from outside the project can change what the same text means.
+  for (const auto& document : previous.documents)
+    if (!document.deployed_digest.empty() && !document.is_leftover && !document.uses_templates
+        && document.pins.empty() && !pinned.contains(document.name))
+      by_text_.emplace(document.text, &document);
+}
+
+const manifest_document* unchanged_documents::find(const manifest_document& document) const {
+  const auto found = by_text_.find(document.text);
+  if (found == by_text_.end())
+    return nullptr;
+  const auto& before = *found->second;
+  if (document.path != before.path || document.is_json != before.is_json
+      || document.source_digest != before.source_digest || !document.pins.empty())
+    return nullptr;
+  // The comparison reports a row that cannot be read.
+  const auto row = engine::views::read_workflow(*draft_.rows, draft_.stored_name(before.name));
+  if (!row || !*row)
+    return nullptr;
+  const auto& state = **row;
+  const auto& mark = state.deployed;
+  const std::string owner = state.snapshot.properties.owner.value_or(model::user{}).name;
+  const auto is_current = mark && !mark->is_retired && mark->version == state.latest_version
+                          && mark->digest == before.deployed_digest
+                          && owner == model::project_owner(draft_.target.full_name());
+  return is_current ? &before : nullptr;
+}
+
+} // namespace tutti::http
