@@ -1,4 +1,5 @@
 #include "actors/executors/kubernetes/pods_actor.hpp"
+#include "runtime/engine/job/reported_outcome.hpp"
 #include "runtime/params/masked.hpp"
 
 namespace tutti::remote::pod_actor {
@@ -87,7 +88,7 @@ void pods::end_with_log(awaited_pod& x, const pod_seen& now, const pod_log& text
   auto outputs = text.outputs(&masked);
   news.masked_outputs = params::to_masked_outputs(masked);
   if (outputs)
-    news.outputs_json = *std::move(outputs);
+    news.outputs_json = engine::guard_outcome(*std::move(outputs));
   else if (news.phase == phase::succeeded) {
     // A job whose outputs cannot be read has failed its contract.
     news.phase = phase::failed;

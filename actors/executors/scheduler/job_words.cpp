@@ -4,6 +4,7 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/job/process_spec.hpp"
+#include "runtime/engine/job/reported_outcome.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -136,7 +137,7 @@ engine::job_update to_update(const std::string& step_uuid, const worker::job_eve
   news.was_terminated = r.terminated;
   news.exit_code = r.exit_code;
   news.signal = r.signal;
-  news.outputs_json = r.outputs_json;
+  news.outputs_json = engine::guard_outcome(r.outputs_json);
   news.masked_outputs = params::to_masked_outputs(r.masked_outputs);
   news.message = r.message;
   news.reason = r.reason;

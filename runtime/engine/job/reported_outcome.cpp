@@ -20,6 +20,18 @@ namespace tutti::engine {
 namespace {
 
 constexpr std::size_t outcome_reason_max_bytes = 500;
+constexpr std::string_view outcome_guard_key = "requires_upgraded_servers";
+
+/// Nothing unless the outputs are an object that may have the name.
+std::optional<boost::json::value> parse_outputs_naming(std::string_view outputs_json,
+                                                       std::string_view name) {
+  if (outputs_json.find(name) == std::string_view::npos)
+    return std::nullopt;
+  auto parsed = model::parse_text(outputs_json);
+  if (!parsed || !parsed->is_object())
+    return std::nullopt;
+  return std::make_optional<boost::json::value>(std::move(*parsed));
+}
 
 /// The parser keeps the digits of some numbers in a string.
 std::optional<std::string_view> outcome_string(const boost::json::value& value) {
@@ -103,6 +115,8 @@ status read_skipped_steps(const boost::json::value& value, reported_outcome& out
 
 status read_outcome_field(std::string_view name, const boost::json::value& value, time_ms now,
                           reported_outcome& out) {
+  if (name == outcome_guard_key)
+    return unit{};
   if (const auto known = outcome_fields(out.kind); std::ranges::count(known, name) == 0)
     return bad_request(fmt::format("unexpected field [{}]; this outcome takes {}",
                                    reported_line(name, 100), fmt::join(known, ", ")));
@@ -144,11 +158,14 @@ status check_reschedule(const boost::json::object& fields, const reported_outcom
 
 result<std::optional<reported_outcome>> read_reported_outcome(std::string_view outputs_json,
                                                               bool has_failed, time_ms now) {
-  if (outputs_json.find(outcome_key) == std::string_view::npos)
+  auto parsed = parse_outputs_naming(outputs_json, outcome_key);
+  if (!parsed)
     return std::optional<reported_outcome>{};
-  auto parsed = model::parse_text(outputs_json);
-  auto* outputs = parsed ? parsed->if_object() : nullptr;
-  if (outputs == nullptr || !outputs->contains(outcome_key))
+  auto* outputs = &parsed->get_object();
+  if (const auto* typed = outputs->if_contains("params");
+      typed != nullptr && typed->is_object() && typed->get_object().contains(outcome_key))
+    return bad_request("it must be beside params, not inside");
+  if (!outputs->contains(outcome_key))
     return std::optional<reported_outcome>{};
   const auto value = std::move(outputs->at(outcome_key));
   outputs->stable_erase(outcome_key);
@@ -168,6 +185,26 @@ result<std::optional<reported_outcome>> read_reported_outcome(std::string_view o
       !valid)
     return valid.error();
   return std::optional{std::move(out)};
+}
+
+std::string guard_outcome(std::string outputs_json) {
+  auto parsed = parse_outputs_naming(outputs_json, outcome_key);
+  if (!parsed)
+    return outputs_json;
+  auto* fields = parsed->get_object().if_contains(outcome_key);
+  if (fields == nullptr || !fields->is_object())
+    return outputs_json;
+  // No output can hold a list of objects.
+  fields->get_object()[outcome_guard_key].emplace_array().emplace_back(boost::json::object_kind);
+  return model::to_text(*parsed);
+}
+
+std::string without_output(std::string outputs_json, std::string_view name) {
+  auto parsed = parse_outputs_naming(outputs_json, name);
+  if (!parsed)
+    return outputs_json;
+  parsed->get_object().stable_erase(name);
+  return model::to_text(*parsed);
 }
 
 } // namespace tutti::engine

@@ -1,4 +1,6 @@
+#include "runtime/engine/job/reported_outcome.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/params/output.hpp"
 #include "test/scenario/support/world.hpp"
 
 /// Jobs that report `tutti_outcome`.
@@ -72,7 +74,7 @@ protected:
 
 TEST_CASE("a rescheduled step is called again at its time, with its state, under any leader") {
   call_world w;
-  w.start_job("retry: {total: 0}, TUTTI_CALL_STATE: forged");
+  w.start_job("retry_policy: {total_retry_limit: 0}, TUTTI_CALL_STATE: forged");
   CHECK(w.variable() == "unset");
   const auto start = w.now;
   const auto late = w.ending("{}");
@@ -206,6 +208,7 @@ TEST_CASE("an invalid outcome fails the step without a retry") {
     {again(R"("at": 1700000060)"), "milliseconds"},
     {again(R"("after": 1, "state": ")" + std::string(65'535, 'x') + '"'), "limit is 65536"},
     {R"({"rows": 1, )" + again().substr(1), "cannot have outputs"},
+    {R"({"params": )" + again() + "}", "beside params"},
   };
   for (const auto& [outputs, text] : cases) {
     const auto instance = w.start();
@@ -280,4 +283,32 @@ TEST_CASE("each call of a Kubernetes step has its own pod") {
         != std::string::npos);
   w.pod("a", pod_update::phase_type::succeeded);
   CHECK(w.attempts("a") == "#1 SUCCEEDED");
+}
+
+TEST_CASE("a pod prints its external ID beside an outcome, and cannot upload an outcome") {
+  call_world w;
+  w.options().kubernetes = true;
+  w.push("jobs: [job: {id: a, type: kubernetes, kubernetes: {image: i}}]");
+  w.start();
+  w.pod("a", pod_update::phase_type::succeeded, {},
+        guard_outcome(R"({"tutti_external_id": "app-1", )" + again().substr(1)));
+  w.pass(30);
+  CHECK(w.pod_of("a").manifest_json.find(R"("TUTTI_EXTERNAL_ID","value":"app-1")")
+        != std::string::npos);
+  w.upload("a", R"({"params": {"tutti_outcome": {"type": "STRING", "value": "skipped", )"
+                R"("evaluated_result": "skipped"}}})");
+  w.pod("a", pod_update::phase_type::succeeded);
+  CHECK(w.attempts("a") == "#1 FATALLY_FAILED");
+  CHECK(w.step_tells("a", "cannot be uploaded"));
+}
+
+TEST_CASE("a guarded outcome keeps its meaning, but is no valid output for an older leader") {
+  const auto plain = again(R"("after": 1, "state": [1.50, 12345678901234567890123])");
+  CHECK(params::outputs_from_json(plain, 0, nullptr, {}).has_value());
+  CHECK_FALSE(params::outputs_from_json(guard_outcome(plain), 0, nullptr, {}).has_value());
+  call_world w;
+  w.start_job();
+  w.done("a", {}, guard_outcome(guard_outcome(plain)));
+  w.pass(1);
+  CHECK(w.variable() == "[1.50,12345678901234567890123]");
 }

@@ -32,6 +32,17 @@ constexpr auto no_kubernetes
 /// Under which uploads of pods are kept.
 constexpr auto pod_job_type = "Kubernetes";
 
+status check_pod_upload(const model::output_data& upload, bool is_rescheduled) {
+  if (!upload.params)
+    return unit{};
+  if (upload.params->contains(outcome_key))
+    return bad_request("tutti_outcome cannot be uploaded; print it between the output markers");
+  if (is_rescheduled
+      && upload.params->size() > (upload.params->contains("tutti_external_id") ? 1U : 0U))
+    return bad_request("A rescheduled call cannot upload outputs; pass them on in state");
+  return unit{};
+}
+
 } // namespace
 
 void pod_executor::start() {
@@ -220,7 +231,8 @@ void pod_executor::on(const output_data_told& x) {
     take_artifacts(attempt_, *outputs);
     take_external_id_output(*outputs);
   }
-  const auto continues = requested_outcome(attempt_, printed) == outcome_kind::rescheduled;
+  const auto request = without_output(printed, "tutti_external_id");
+  const auto continues = requested_outcome(attempt_, request) == outcome_kind::rescheduled;
   if (pod_->succeeded && mem_.state.external_id && !continues)
     external_work_.record({});
   if (!pod_->succeeded) {
@@ -230,14 +242,13 @@ void pod_executor::on(const output_data_told& x) {
     return fail_by_job(attempt_, pod_->message.empty() ? "The pod failed" : pod_->message,
                        {failure_reason::job_failed, 0, pod_->message});
   }
-  if (continues && x.what.params
-      && x.what.params->size() > (x.what.params->contains("tutti_external_id") ? 1U : 0U))
-    return attempt_.fail_at_once("A rescheduled call cannot upload outputs; pass them on in state",
-                                 failure_reason::invalid_outputs);
+  if (const auto valid = check_pod_upload(x.what, continues); !valid)
+    return attempt_.fail_at_once(valid.error().message, failure_reason::invalid_outputs);
   if (!continues && x.what.params && !x.what.params->empty() && !take_outputs(attempt_, uploaded))
     return;
-  if (const auto next
-      = conclude_job(attempt_, printed, std::exchange(pod_->masked_outputs, {})).reschedule)
+  if (const auto next = conclude_job(attempt_, continues ? request : printed,
+                                     std::exchange(pod_->masked_outputs, {}))
+                          .reschedule)
     reschedule(*next);
 }
 
@@ -255,7 +266,8 @@ void pod_executor::take_external_id_output(const std::string& outputs_json) {
   constexpr std::string_view name = "tutti_external_id";
   if (outputs_json.find(name) == std::string::npos || !all_speak(protocol_4, ctx_))
     return;
-  const auto outputs = merge_outputs({}, outputs_json, attempt_.scope());
+  const auto outputs = merge_outputs({}, without_output(outputs_json, outcome_key),
+                                     attempt_.scope());
   if (const auto* output = outputs ? outputs->find(name) : nullptr;
       output && output->evaluated_result)
     external_work_.record(params::to_text(*output->evaluated_result));
