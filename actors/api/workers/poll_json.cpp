@@ -1,6 +1,7 @@
 #include "actors/api/workers/poll_json.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/job/reported_outcome.hpp"
 #include "runtime/engine/job/worker.hpp"
 #include "runtime/model/artifact.hpp"
 #include "runtime/model/json.hpp"
@@ -135,6 +136,16 @@ void read_reported_progress(poll_members& in, engine::worker_report& out) {
   }
 }
 
+void check_outputs_without_success(poll_members& in, const engine::worker_report& report) {
+  const auto read = engine::read_reported_outcome(report.outputs_json, true, 0);
+  if (!read)
+    in.expect("outputs", "a valid tutti_outcome; " + read.error().message);
+  else if (!*read || report.status == engine::report_status::running
+           || report.status == engine::report_status::released)
+    in.expect("outputs",
+              "them only with the status succeeded, or with a failure and tutti_outcome");
+}
+
 void read_reported_result(poll_members& in, engine::worker_report& out) {
   const auto name = lower(in.text("status", any_reported_size).value_or("running"));
   const auto* found = std::find(report_status_names.begin(), report_status_names.end(), name);
@@ -142,9 +153,9 @@ void read_reported_result(poll_members& in, engine::worker_report& out) {
     return in.expect(
       "status", "running, succeeded, user_failed, platform_failed, fatally_failed or released");
   out.status = static_cast<engine::report_status>(found - report_status_names.begin());
-  out.outputs_json = in.object_text("outputs");
+  out.outputs_json = engine::guard_outcome(in.object_text("outputs"));
   if (!out.outputs_json.empty() && out.status != engine::report_status::succeeded)
-    in.expect("outputs", "them only with the status succeeded");
+    check_outputs_without_success(in, out);
   out.artifacts_json = in.object_text("artifacts");
   if (out.artifacts_json.empty())
     return;

@@ -203,6 +203,8 @@ void worker_executor::settle_job(const worker_report& x) {
     return "The job failed on worker [" + x.worker + "]" + (x.message.empty() ? "" : ": ")
            + short_message(x);
   };
+  if (!mem_.state.ending && x.status != report_status::succeeded)
+    take_outputs_of_failure(attempt_, x.outputs_json, x.masked_outputs);
   if (mem_.state.ending) {
     attempt_.end_as_asked();
     if (x.status == report_status::succeeded) {
