@@ -86,6 +86,46 @@ std::string_view partner_of(const shaped_key& key) {
   return key.name == "catchup" ? "a schedule" : "a schedule or due";
 }
 
+/// A field with which release 0.3.0 has read the key as a param; empty if there is none.
+std::string_view strict_only_field(const entry& item) {
+  const auto is_defaults_key = item.key.text == "defaults";
+  if (is_defaults_key && item.value.find("reuse") != nullptr)
+    return "reuse";
+  const auto* retry = is_defaults_key ? item.value.find("retry") : &item;
+  return retry != nullptr && retry->key.text == "retry" && retry->value.find("total") != nullptr
+           ? "total"
+           : "";
+}
+
+/// Why a key that has the shape of a setting is a param nevertheless; empty if it is the setting.
+std::string reason_for_param(const shaped_key& key, const entry& item, const node& map,
+                             bool is_in_job, const reading& in) {
+  if (key.is_strict_only)
+    return "this setting requires the strict format (tutti: 1), so here it is an ordinary param "
+           "and has NO effect; if a param is meant, put a type in its key";
+  const auto is_job_hook = key.home == member_home::hooks && is_in_job;
+  if (is_job_hook && in.job_depth > 1)
+    return "inside a loop or a hook this is an ordinary param; put the hook on a top-level job, "
+           "such as the loop";
+  if ((key.yields_to_param || is_job_hook) && !in.exact && in.mentioned.contains(item.key.text))
+    return "the document reads a param of this name, so this is only that param, and not the "
+           "setting; put a type in its key, or rename the param";
+  // `if: NAME` counts as a mention only if the document has a key NAME.
+  if (key.name == "if" && !in.exact && is_bare_name(item.value)
+      && !in.mentioned.contains(item.value.text))
+    return "the value names no param, so this is an ordinary param and the job ALWAYS runs; "
+           "for a condition, declare that param or write ${"
+           + item.value.text + "}";
+  if (key.home == member_home::defaults && is_anchor_for_jobs(item, map))
+    return "jobs refer to an anchor in this map, so it is an ordinary param and applies only "
+           "to those jobs; to apply it to all jobs, remove the aliases";
+  if (const auto field = strict_only_field(item); !field.empty() && !in.in_defaults)
+    return std::string{field}
+           + " requires the strict format (tutti: 1), so this map is an ordinary param, and NONE "
+             "of its settings apply";
+  return {};
+}
+
 } // namespace
 
 bool json_members::take(const entry& item, param_collector& params) {
@@ -94,35 +134,8 @@ bool json_members::take(const entry& item, param_collector& params) {
     return take_strictly(*key, item, params);
   if (!key || !key->fits(item.value) || names_no_template(item) || !applies_here(*key))
     return false;
-  if (key->home == member_home::hooks && kind_ && in_.job_depth > 1) {
-    in_.out.hint(item.key.at, path{where_, key->name},
-                 "inside a loop or a hook this is an ordinary param; put the hook on a top-level "
-                 "job, such as the loop");
-    params.add(item, where_);
-    return true;
-  }
-  const auto yields = key->yields_to_param || (key->home == member_home::hooks && kind_);
-  if (yields && !in_.exact && in_.mentioned.contains(item.key.text)) {
-    in_.out.hint(item.key.at, path{where_, key->name},
-                 "the document reads a param of this name, so this is only that param, and not the "
-                 "setting; put a type in its key, or rename the param");
-    params.add(item, where_);
-    return true;
-  }
-  // `if: NAME` counts as a mention only if the document has a key NAME.
-  if (key->name == "if" && !in_.exact && is_bare_name(item.value)
-      && !in_.mentioned.contains(item.value.text)) {
-    in_.out.hint(item.key.at, path{where_, key->name},
-                 "the value names no param, so this is an ordinary param and the job ALWAYS runs; "
-                 "for a condition, declare that param or write ${"
-                   + item.value.text + "}");
-    params.add(item, where_);
-    return true;
-  }
-  if (key->home == member_home::defaults && is_anchor_for_jobs(item, map_)) {
-    in_.out.hint(item.key.at, path{where_, key->name},
-                 "jobs refer to an anchor in this map, so it is an ordinary param and applies only "
-                 "to those jobs; to apply it to all jobs, remove the aliases");
+  if (auto reason = reason_for_param(*key, item, map_, kind_.has_value(), in_); !reason.empty()) {
+    in_.out.hint(item.key.at, path{where_, key->name}, std::move(reason));
     params.add(item, where_);
     return true;
   }

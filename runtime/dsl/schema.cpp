@@ -170,7 +170,6 @@ defaults:
   additionalProperties: false
   properties:
     shell: {type: string, description: "Runs scripts and commands, such as bash -eo pipefail"}
-    reuse: {type: boolean, description: "Whether the Python steps of a run share an interpreter"}
     env: {type: object}
     working_dir: {type: string}
     secrets: {type: object}
@@ -226,7 +225,6 @@ retry: &retry
     errors: {<<: *count, description: Retries after failures of the job itself}
     platform: {<<: *count, description: Retries after its process was lost}
     timeouts: {<<: *count, description: Retries after its timeout}
-    total: {<<: *count, description: Retries of all kinds together}
     backoff:
       description: "The pause, or {first, factor, most} for pauses that grow"
       properties: {first: *time, factor: *count, most: *time}
@@ -266,7 +264,7 @@ json::value schema_of(word yaml) {
 /// A value of another shape is a param, or what the fixed key of that name takes.
 void add_shaped_properties(json::object& to, std::optional<model::step_kind> kind) {
   for (const auto& x : shaped_keys()) {
-    if (!x.belongs_to(kind))
+    if (!x.belongs_to(kind) || x.is_strict_only)
       continue;
     const auto* fixed = to.if_contains(x.name);
     json::object form{{"anyOf", json::array{schema_of(x.schema), fixed ? *fixed : ref("literal")}}};

@@ -147,7 +147,8 @@ TEST_CASE("B9: a retry policy that cannot be evaluated gives the default one") {
 
 TEST_CASE("a total limits the retries of all kinds together") {
   world w;
-  w.push(one_job("timeout: 5, retry: {total: 2, backoff: 1s}"));
+  w.push(one_job("timeout: 5, retry_policy: {total_retry_limit: 2, backoff: {type: FIXED_BACKOFF, "
+"platform_retry_backoff_in_secs: 1, timeout_retry_backoff_in_secs: 1}}"));
   w.start();
   w.platform_error("a");
   w.pass(1);

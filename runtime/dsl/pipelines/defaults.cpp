@@ -52,7 +52,8 @@ void read_defaults(const entry& item, const path& where, reading& in,
   const template_lookup no_templates;
   reading aside{.out = in.out,
                 .find_template = no_templates,
-                .workflow_params = in.workflow_params};
+                .workflow_params = in.workflow_params,
+                .in_defaults = true};
   auto sample = read_job(model::step_kind::step, as_shell_job(item), where, aside).step;
   model::step_defaults defaults{.retry_policy = std::move(sample.retry_policy),
                                 .timeout = std::move(sample.timeout),

@@ -54,7 +54,7 @@ TEST_CASE("a full state store rejects new entries until one is deleted") {
 
 TEST_CASE("the runs by logical time agree with a sorted list of all runs") {
   world w{true};
-  w.push(one_job("retry: {total: 0}"));
+  w.push(one_job("retry_policy: {total_retry_limit: 0}"));
   w.exit_code_of = [](const entity_id& step) { return step.instance_id % 3 == 0 ? 1 : 0; };
   std::mt19937 random{7}; // NOLINT(cert-msc32-c,cert-msc51-cpp): the case must be repeatable
   const auto some_time = [&] { return w.now - static_cast<time_ms>(random() % 120) * 3'600'000; };

@@ -90,7 +90,9 @@ private:
   static std::string job(std::string_view id, int timeout_s) {
     return fmt::format(
       "{{job: {{id: {}, type: shell, script: poll, timeout: {}, "
-      "tags: [{{name: {}, permit_weight: {}}}], retry: {{total: 2, backoff: 1s}}}}}}",
+      "tags: [{{name: {}, permit_weight: {}}}], retry_policy: {{total_retry_limit: 2, "
+      "backoff: {{type: FIXED_BACKOFF, error_retry_backoff_in_secs: 1, "
+      "platform_retry_backoff_in_secs: 1, timeout_retry_backoff_in_secs: 1}}}}}}}}",
       id, timeout_s, reschedules_tag, weight_of(id));
   }
 
