@@ -23,11 +23,28 @@ bool is_loop(const step& x) {
   return x.kind == step_kind::foreach || x.kind == step_kind::while_;
 }
 
-std::size_t count(const std::vector<step>& steps) {
-  std::size_t n = 0;
-  for (const auto& x : steps)
-    n += (x.runs_on ? 0 : 1) + count(body_of(x));
-  return n;
+struct step_tally {
+  std::size_t all = 0;
+  std::size_t exempt = 0; ///< from `steps_max`
+};
+
+/// Hooks are exempt. So are the two steps that a generated workflow adds to map a task: a foreach,
+/// and the step that computes its items.
+void tally_steps(const std::vector<step>& steps, bool is_generated, step_tally& out) {
+  out.all += steps.size();
+  for (const auto& x : steps) {
+    const auto maps_task = x.kind == step_kind::foreach || x.id.ends_with(".expand");
+    out.exempt += x.runs_on || (is_generated && maps_task) ? 1U : 0U;
+    tally_steps(body_of(x), is_generated, out);
+  }
+}
+
+/// Exempt steps count too, once they are several times the limit.
+std::size_t counted_steps(const workflow& x, std::size_t limit) {
+  constexpr std::size_t exempt_per_step = 4;
+  step_tally tally;
+  tally_steps(x.steps, x.relaxed_step_ids.value_or(false), tally);
+  return tally.all - std::min(tally.exempt, limit * exempt_per_step);
 }
 
 /// The first id that is there twice, or an empty text.
@@ -219,7 +236,8 @@ constexpr std::string_view duplicate_ids = "[workflow step definitions] contain 
 flaw steps_flaw(const workflow& x, const limits& bounds) {
   if (x.steps.empty())
     return "[workflow step definitions] cannot be null or empty";
-  if (auto n = count(x.steps); n > static_cast<std::size_t>(bounds.steps_max))
+  const auto limit = static_cast<std::size_t>(bounds.steps_max);
+  if (auto n = counted_steps(x, limit); n > limit)
     return "[workflow step list] is too large [" + std::to_string(n) + "] and over the size limit ["
            + std::to_string(bounds.steps_max) + "]";
   id_set seen;
