@@ -6,6 +6,20 @@
 
 namespace tutti::engine {
 
+namespace {
+
+/// A default applies only to a step that has completed, and each of those has a `step_id`. The ID
+/// of the step may itself contain the separator.
+params::reference_set completion_references(const params::reference_set& references) {
+  params::reference_set out;
+  for (const auto& name : references)
+    for (auto at = name.find("__"); at != std::string::npos; at = name.find("__", at + 1))
+      out.insert(name.substr(0, at).append("__step_id"));
+  return out;
+}
+
+} // namespace
+
 status add_outer_params(model::param_map& own, const step_scope& scope) {
   const auto& run = *scope.run;
   auto references = params::body_references(*scope.definition);
@@ -13,6 +27,8 @@ status add_outer_params(model::param_map& own, const step_scope& scope) {
   std::erase_if(references, [](const auto& name) { return name.find("__") == std::string::npos; });
   if (references.empty())
     return unit{};
+  if (has_default)
+    references.merge(completion_references(references));
   const auto add = [&](const std::string& reference, const model::param* value) {
     if (value != nullptr && value->evaluated_result)
       own.set(reference, *value).source = model::param_source::foreach;
@@ -21,16 +37,8 @@ status add_outer_params(model::param_map& own, const step_scope& scope) {
   const auto upstream = upstream_steps(run.workflow->dag,
                                        run.workflow->position(scope.definition->id));
   for (const auto& reference : references) {
-    // A default applies only to a step that has completed, and each of those has a `step_id`.
-    const auto step_id = reference.substr(0, reference.find("__"));
-    const auto completion = step_id + "__step_id";
     if (run.loop)
       add(reference, run.loop->spec.outer_params.find(reference));
-    if (run.loop && has_default)
-      add(completion, run.loop->spec.outer_params.find(completion));
-    if (const auto at = run.workflow->position(step_id);
-        has_default && at != compiled_workflow::npos && upstream[at])
-      add(completion, scope.upstream(step_id, "step_id"));
     for (std::size_t at = 0; at < steps.size(); ++at)
       if (const auto name = params::referenced_param(reference, steps[at].id); name && upstream[at])
         add(reference, scope.upstream(steps[at].id, *name));
