@@ -95,7 +95,7 @@ word find_near(word key, std::span<const key_decl> known) {
 /// `a job takes retry: {errors: 2}`, or nothing for a key without a shape.
 std::string usage_of(word name) {
   for (const auto& x : shaped_keys())
-    if (x.name == name && !x.example.empty())
+    if (x.name == name && !x.example.empty() && !x.is_strict_only)
       return std::string{to_string(x.scope)} + " takes " + std::string{name} + ": "
              + std::string{x.example};
   return {};
@@ -127,7 +127,7 @@ std::string meaning_of(word key, std::optional<step_kind> kind) {
                 : find_foreign(key, foreign_in_workflow);
   for (const auto& x : shaped_keys())
     if (text.empty() && !x.example.empty() && !key.starts_with('!') && is_near(key, x.name)
-        && key != "default" && key != "fi")
+        && key != "default" && key != "fi" && !x.is_strict_only)
       text = suggestion(x.name);
   return text;
 }

@@ -49,6 +49,8 @@ struct shaped_key {
   std::string_view schema{};
   /// If the document reads the name as a param, it is only that.
   bool yields_to_param = false;
+  /// In Maestro's format the name is always a param, as it was in earlier releases.
+  bool is_strict_only = false;
 
   /// @param kind nothing for the workflow
   bool belongs_to(std::optional<model::step_kind> kind) const;

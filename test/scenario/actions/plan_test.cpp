@@ -489,11 +489,9 @@ private:
                            to);
         has_parent_.insert(to);
       }
-    std::string rule;
     if (has_parent_.erase(from) > 0 && with_rules_ && dice(3) != 0)
-      rule = fmt::format("trigger_rule: {}, ",
-                         to_string(static_cast<model::trigger_rule>(dice(13))));
-    return out.empty() ? rule : rule + "transition: [" + out + "]";
+      rules_[fmt::format("s{}", from)] = static_cast<model::trigger_rule>(dice(13));
+    return out.empty() ? out : "transition: [" + out + "]";
   }
 
   void push() {
@@ -513,7 +511,8 @@ private:
         jobs += work(id, std::string{dice(6) == 0 ? "if: \"p != 'b'\", " : ""}
                            + "q: own, seen: $path $q, " + transitions(at));
     }
-    w_.push(graph_of(jobs, "p: a\n    path: /data/$p"), {.workflow = name_});
+    w_.push(graph_of(jobs, "p: a\n    path: /data/$p"), {.workflow = name_, .rules = rules_});
+    rules_.clear();
   }
 
   /// Ends open jobs in a random order. Some fail.
@@ -595,6 +594,7 @@ private:
   world& w_;
   bool with_rules_;
   std::set<int> has_parent_;
+  std::map<std::string, model::trigger_rule> rules_;
   std::string name_;
   std::mt19937_64 random_;
   int step_count_ = 3 + dice(4);

@@ -38,7 +38,7 @@ public:
     std::string jobs;
     for (const auto& task : tasks_)
       jobs += job_of(task);
-    server.push("result_from: leaves\njobs: [" + jobs + "]");
+    server.push("result_from: leaves\njobs: [" + jobs + "]", {.is_strict = true});
     server.start();
   }
 
@@ -204,6 +204,25 @@ TEST_CASE("trigger rules give the states that Airflow gives") {
     CHECK(states_text(dag.states()) == states_text(airflow_states(graph)));
   }
   CHECK(compared >= 260);
+}
+
+TEST_CASE("the recorded graphs show each trigger rule that is replaced by another") {
+  std::map<std::string, bool> is_detected;
+  for (const auto& graph : recorded_graphs())
+    for (std::size_t at = 0; at < graph.at("tasks").as_array().size(); ++at) {
+      const auto& task = graph.at("tasks").at(at);
+      const auto rule = recorded(task, "rule");
+      if (task.at("after").as_array().empty() || is_detected[rule]
+          || has_skip_before_failure(graph))
+        continue;
+      auto changed = graph;
+      const auto always_runs = rule == "all_done" || rule == "always";
+      changed.at("tasks").at(at).at("rule") = always_runs ? "none_failed" : "all_done";
+      recorded_dag dag{changed, 0};
+      dag.finish(true);
+      is_detected[rule] = states_text(dag.states()) != states_text(airflow_states(graph));
+    }
+  CHECK(std::ranges::count_if(is_detected, [](const auto& x) { return x.second; }) == 13);
 }
 
 TEST_CASE("a restart after failures gives the states of a run without failures") {

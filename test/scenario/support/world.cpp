@@ -88,7 +88,7 @@ void add_signals(std::vector<model::step>& steps, const beyond_yaml& more) {
 } // namespace
 
 model::workflow_create_request definition(std::string_view keys, const beyond_yaml& more) {
-  auto read = dsl::read_workflow(document(keys, more.workflow));
+  auto read = dsl::read_workflow((more.is_strict ? "tutti: 1\n" : "") + document(keys, more.workflow));
   REQUIRE_MESSAGE(read, (read ? std::string{} : read.error().message));
   if (more.step_concurrency)
     read->properties->step_concurrency = more.step_concurrency;
@@ -105,6 +105,8 @@ model::workflow_create_request definition(std::string_view keys, const beyond_ya
   for (auto& step : read->workflow.steps) {
     if (step.id == more.strict_loop)
       step.strict_ordering = true;
+    if (more.rules.contains(step.id))
+      step.trigger_rule = more.rules.at(step.id);
     auto policy = more.retry.find(step.id);
     if (policy == more.retry.end())
       continue;

@@ -97,7 +97,7 @@ TEST_CASE("times are read whole") {
           == 5'400'000);
 }
 
-TEST_CASE("the example of each key is read as that key") {
+TEST_CASE("the example of each key is read as that key, unless only the strict format has it") {
   for (const auto& x : dsl::shaped_keys()) {
     if (x.example.empty() || x.name == "timezone")
       continue;
@@ -109,7 +109,8 @@ TEST_CASE("the example of each key is read as that key") {
                        ? "- foreach: {id: a, jobs: [], " + line + "}"
                        : one_job(line);
     const auto read = read_good(x.belongs_to({}) ? workflow_with(line) : jobs_with(job)).workflow;
-    CHECK_MESSAGE(!(x.belongs_to({}) ? read.params : read.steps[0].params)->contains(x.name), line);
+    const auto& params = x.belongs_to({}) ? read.params : read.steps[0].params;
+    CHECK_MESSAGE(params->contains(x.name) == x.is_strict_only, line);
   }
 }
 

@@ -54,13 +54,13 @@ public:
     std::string jobs;
     for (std::size_t at = 0; at < ruled_step_count; ++at)
       jobs += job(at);
-    enqueue_push(fmt::format(
-      R"(workflow: {{id: rules, owner: sim, run_strategy: parallel, jobs: [{}
+    enqueue_push(fmt::format("tutti: 1\n"
+                             R"(workflow: {{id: rules, owner: sim, run_strategy: parallel, jobs: [{}
           foreach: {{id: loop, concurrency: 1, ranges: {{i: {{from: 0, to: 2}}}}, transition: [early],
                     jobs: [job: {{id: nap, type: sleep, sleep_seconds: 2}}]}},
           job: {{id: early, type: shell, command: work, retry: {{errors: 0, platform: 0}},
                 trigger_rule: one_success}}]}})",
-      jobs));
+                             jobs));
     enqueue_start("rules");
     enqueue_start("rules");
   }
