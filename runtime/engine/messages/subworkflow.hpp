@@ -95,6 +95,7 @@ struct child_news {
   std::string why;                                       ///< refused, or ended with a failure
   std::string why_kind;
   std::vector<std::string> details;
+  bool lacks_approval = false;
 
   template <class self = child_news>
   static constexpr auto fields() {
@@ -106,7 +107,8 @@ struct child_news {
                       field(6, "run_id", &self::run_id), field(7, "uuid", &self::uuid),
                       field(8, "status", &self::status), field(9, "leaves", &self::leaves),
                       field(10, "why", &self::why), field(11, "why_kind", &self::why_kind),
-                      field(12, "details", &self::details));
+                      field(12, "details", &self::details),
+                      field(760, "lacks_approval", &self::lacks_approval));
   }
 };
 

@@ -1,9 +1,11 @@
 #include "runtime/engine/loop/while.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/run/rules/evaluation.hpp"
+#include "runtime/engine/run/rules/missing_approvals.hpp"
 #include "runtime/engine/step/child_run.hpp"
 
 #include <algorithm>
@@ -33,6 +35,14 @@ void name_failed_job(const instance_memory& mem, run_ended& news) {
     return;
   news.failed_job = definition.id;
   news.job_failure = first->cause.empty() ? first->failure : first->cause;
+}
+
+outcome_set outcomes_for_loop(const instance_memory& mem, const surroundings& ctx) {
+  if (lacks_approval(mem) && all_speak(protocol_5, ctx))
+    return outcome_bit::failed | outcome_bit::unapproved;
+  if (!mem.uses_rules)
+    return 0;
+  return rule_evaluation{*mem.run, current_briefs(mem)}.leaf_outcomes() & ~outcome_bit::pending;
 }
 
 } // namespace
@@ -149,8 +159,7 @@ void run_processor::tell_parent() {
   news.hooks_failed = hooks_failed();
   if (spec.iteration) {
     news.cause = failure_for_parent();
-    if (mem_.uses_rules)
-      news.outcomes = rule_evaluation{*mem_.run, current_briefs(mem_)}.leaf_outcomes() & ~outcome_bit::pending;
+    news.outcomes = outcomes_for_loop(mem_, ctx_);
     news.with_errors = news.status == run_status::succeeded && has_ignored_failure();
     if (news.with_errors || news.status != run_status::succeeded)
       name_failed_job(mem_, news);
@@ -174,7 +183,8 @@ void run_processor::tell_step() {
     return;
   }
   leaves->add(mem_.state.leaves);
-  send(child_ended(spec, spec.uuid, mem_.state.status, std::move(*leaves), failure_for_parent()));
+  send(child_ended(spec, spec.uuid, mem_.state.status, std::move(*leaves), failure_for_parent(),
+                   lacks_approval(mem_) && all_speak(protocol_5, ctx_)));
 }
 
 } // namespace tutti::engine

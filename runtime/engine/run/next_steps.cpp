@@ -108,7 +108,7 @@ status run_processor::on(const step_ended& x) {
   auto& step = mem_.steps[at];
   step.ended = true;
   step.brief = {x.status, x.attempt, x.start_time, x.end_time, x.details};
-  mem_.uses_rules = mem_.uses_rules || x.details;
+  mem_.uses_rules = mem_.uses_rules || (x.details && x.details->has_skip());
   --mem_.running;
   if (definition_at(at).runs_on) {
     end_if_done();

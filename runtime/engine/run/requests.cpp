@@ -94,7 +94,7 @@ status run_processor::on(const ask_values& x) {
   // An error drops the memory, so the next try finds out if the rows were deleted meanwhile.
   if (!*applied)
     return error{ec::unavailable, "the result of run " + to_string(mem_.id) + " is not stored yet"};
-  auto value = value_of_step(mem_.id, x.step_id, x.param, *ctx_.rows);
+  auto value = value_for_parent(mem_.id, mem_.run->workflow->rules != nullptr, x, *ctx_.rows);
   if (!value)
     return value.error();
   send(told(x, {std::move(*value)}));

@@ -122,7 +122,7 @@ void take_progress(instance_memory& mem, std::size_t at, const step_state& state
                && !is_to_begin_again(mem, mem.run->workflow->workflow.steps[at].id, state.attempt);
   if (step.ended || !is_terminal(status))
     step.brief.details = outcome_details_of(state, mem.run->workflow->rules != nullptr);
-  mem.uses_rules = mem.uses_rules || step.brief.details;
+  mem.uses_rules = mem.uses_rules || (step.brief.details && step.brief.details->has_skip());
   if (!step.ended) {
     ++mem.running;
     return;

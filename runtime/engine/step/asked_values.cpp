@@ -173,6 +173,23 @@ result<model::param> value_of_step(const entity_id& run, const std::string& step
   return out;
 }
 
+result<model::param> value_for_parent(const entity_id& run, bool uses_rules, const ask_values& what,
+                                      const row_reader& reader) {
+  auto step = step_entity(run.workflow_id, run.instance_id, run.run_id, what.step_id);
+  const auto run_id = run_with_values(step, reader);
+  if (!run_id)
+    return run_id.error();
+  step.run_id = *run_id;
+  const auto attempt = load_latest_attempt(step, reader);
+  if (!attempt)
+    return attempt.error();
+  const auto ended_as = attempt->state.status;
+  const auto is_skipped = attempt->skip && ended_as == model::step_status::unsatisfied;
+  if ((is_skipped && !is_added_param(what.param)) || (uses_rules && !model::is_complete(ended_as)))
+    return model::param{};
+  return value_of_step(run, what.step_id, what.param, reader);
+}
+
 result<std::vector<model::param>>
 values_of_part(const std::string& inline_id, std::uint64_t ended,
                const std::function<std::int64_t(std::int64_t)>& run_of, const ask_values& what,

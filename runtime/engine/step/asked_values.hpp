@@ -19,6 +19,11 @@ result<std::int64_t> run_with_values(const entity_id& step, const row_reader& re
 result<model::param> value_of_step(const entity_id& run, const std::string& step_id,
                                    const std::string& name, const row_reader& rows);
 
+/// The same for the parent of `run`. A step that has skipped itself, or has failed in a workflow
+/// with rules, has no result: its params hold only the defaults of its outputs.
+result<model::param> value_for_parent(const entity_id& run, bool uses_rules, const ask_values& what,
+                                      const row_reader& reader);
+
 /// The same for each iteration of a part of a loop, in order. `run_of` tells the run in which the
 /// part knows an iteration.
 /// Errors: unavailable, if one of `ended` (a bit each) is not seen to have ended yet.

@@ -69,12 +69,13 @@ envelope child_started(const run_spec& child) {
 }
 
 envelope child_ended(const run_spec& child, const std::string& request, model::run_status status,
-                     leaf_counts leaves, std::string cause) {
+                     leaf_counts leaves, std::string cause, bool is_unapproved) {
   auto news = news_of(child, request);
   news.phase = child_news::phase_type::ended;
   news.status = status;
   news.leaves = std::move(leaves);
   news.why = std::move(cause);
+  news.lacks_approval = is_unapproved;
   return {parent_step(child.initiator), make_message(std::move(news))};
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/engine/loop/retry_queue.hpp"
 #include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/loop/while.hpp"
+#include "runtime/engine/run/rules/missing_approvals.hpp"
 #include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/step/failure.hpp"
@@ -223,6 +224,7 @@ void step_processor::on_while_iteration(const iterations_ended& x) {
   auto too_many_before = too_many_leaves();
   if (!count_iteration(loop, x))
     return;
+  loop.lacks_approval = lacks_approval(x.outcomes);
   changed_ = true;
   if (!too_many_before && too_many_leaves())
     refuse_leaves();
@@ -300,6 +302,7 @@ void step_processor::on(const child_news& x) {
   if (x.phase == child_news::phase_type::ended) {
     child->ended = x.status;
     child->leaves = x.leaves;
+    child->lacks_approval = x.lacks_approval;
     if (!mem_.state.ending)
       mem_.state.cause_below = x.why;
     on_child_ended();

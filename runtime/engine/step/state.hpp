@@ -116,6 +116,7 @@ struct child_state {
   std::string uuid;
   std::optional<model::run_status> ended;
   leaf_counts leaves; ///< over all runs of the instance, once it has ended
+  bool lacks_approval = false;
 
   bool operator==(const child_state&) const = default;
 
@@ -127,7 +128,8 @@ struct child_state {
                       field(4, "version_id", &self::version_id),
                       field(5, "instance_id", &self::instance_id),
                       field(6, "run_id", &self::run_id), field(7, "uuid", &self::uuid),
-                      field(8, "ended", &self::ended), field(9, "leaves", &self::leaves));
+                      field(8, "ended", &self::ended), field(9, "leaves", &self::leaves),
+                      field(760, "lacks_approval", &self::lacks_approval));
   }
 };
 
@@ -148,6 +150,7 @@ struct while_state {
   std::int64_t ancestor_iterations = 0;
   /// Restart of one iteration: its number; 0 = none. It takes its earlier values.
   std::int64_t target = 0;
+  bool lacks_approval = false; ///< the last iteration does
 
   bool operator==(const while_state&) const = default;
 
@@ -161,7 +164,8 @@ struct while_state {
                       field(7, "values", &self::values), field(8, "seeded", &self::seeded),
                       field(9, "leaves", &self::leaves),
                       field(10, "ancestor_iterations", &self::ancestor_iterations),
-                      field(11, "target", &self::target));
+                      field(11, "target", &self::target),
+                      field(760, "lacks_approval", &self::lacks_approval));
   }
 };
 

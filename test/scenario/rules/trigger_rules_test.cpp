@@ -32,7 +32,7 @@ std::string rule_loop(const std::string& body, const std::string& keys) {
 class rule_world : public world {
 public:
   explicit rule_world(const std::string& job_list, const std::string& keys = {}) {
-    push(keys + "\njobs: [" + job_list + "]");
+    push(keys + "\njobs: [" + job_list + "]", {.is_strict = true});
     start();
   }
 
@@ -49,6 +49,38 @@ public:
 
 std::string work_and_cleanup() {
   return rule_job("a", "b") + rule_job("b", "z") + rule_job("z", "", "trigger_rule: all_done");
+}
+
+/// `wf` calls `child`, directly or through `middle`.
+class parent_world : public world {
+public:
+  parent_world(const std::string& own_jobs, const std::string& child_jobs, bool keeps_memory)
+    : world(keeps_memory) {
+    push("result_from: leaves\njobs: [" + child_jobs + "]",
+         {.workflow = "child", .is_strict = true});
+    push("jobs: [subworkflow: {id: child}]", {.workflow = "middle"});
+    push("result_from: leaves\njobs: [" + own_jobs + "]", {.is_strict = true});
+    start();
+  }
+
+  void respond(bool approved, std::int64_t run_id) {
+    REQUIRE(ask(engine::step_entity("child", 1, run_id, "gate"),
+                engine::answer_approval{.attempt = 1, .approved = approved, .caller = "ana"}));
+  }
+};
+
+void check_rejected_subworkflow(const std::string& caller, bool keeps_memory) {
+  INFO(caller);
+  parent_world w{caller + ", id: a, transition: [b]}, " + rule_job("b", "z")
+                   + rule_job("z", "", "trigger_rule: all_done"),
+                 rule_gate("x") + rule_job("x", ""), keeps_memory};
+  w.respond(false, 1);
+  CHECK(w.steps() == "a#1 FATALLY_FAILED, b NC, z NC");
+  CHECK(w.run() == "FAILED");
+  w.restart();
+  w.respond(true, 2);
+  w.user_error("x", {1, 0, "child"});
+  CHECK(w.has_job("z"));
 }
 
 } // namespace
@@ -71,7 +103,7 @@ TEST_CASE("a restart with a new version repeats the cleanup") {
   rule_world w{work_and_cleanup()};
   w.user_error("a");
   w.done("z");
-  w.push("description: fixed\njobs: [" + work_and_cleanup() + "]");
+  w.push("description: fixed\njobs: [" + work_and_cleanup() + "]", {.is_strict = true});
   engine::restart_instance request;
   request.policy = run_policy::restart_from_incomplete;
   request.version.emplace().name = "latest";
@@ -165,7 +197,8 @@ TEST_CASE("requires_success holds a step back whatever its rule") {
 
 TEST_CASE("a step reads the status of a failed step, but not the defaults of its outputs") {
   rule_world w{
-    rule_job("a", "b, c", "rows: 0") + rule_job("b", "", "trigger_rule: all_done, got: '${rows@a}'")
+    rule_job("a", "b, c", "params: {rows: 0}")
+    + rule_job("b", "", "trigger_rule: all_done, params: {got: '${rows@a}'}")
     + rule_job(
       "c", "",
       R"x(trigger_rule: all_done, if: "params.getFromStep('a', 'MAESTRO_STEP_STATUS') == 'FATALLY_FAILED'")x")};
@@ -248,6 +281,33 @@ TEST_CASE("an approval in a loop fails when a job skips it") {
   w.done("x", w.iteration("loop", 1), skips_itself);
   w.done("x", w.iteration("loop", 2), skips_step("gate"));
   CHECK(w.steps() == "b NC, loop#1 FATALLY_FAILED");
+}
+
+TEST_CASE("rules apply after a subworkflow only if its approval was granted") {
+  for (const auto* caller :
+       {"subworkflow: {workflow_id: child", "subworkflow: {workflow_id: middle",
+        "foreach: {loop_params: {n: [0]}, jobs: [subworkflow: {id: child}]",
+        "while: {loop_params: {n: 0}, condition: n < 1, jobs: [subworkflow: {id: child}]"})
+    for (const auto keeps_memory : {false, true})
+      check_rejected_subworkflow(caller, keeps_memory);
+}
+
+TEST_CASE("a parent does not read the default outputs of a skipped or failed step") {
+  for (const std::string outputs : {"", skips_itself, R"({"rows": 7})"}) {
+    parent_world w{
+      "subworkflow: {id: child, transition: [b]}, "
+        + rule_job(
+          "b", "",
+          R"x(params: {'!got<long>': "params.getFromSubworkflow('child', 'a', 'rows')"})x"),
+      rule_job("a", "z", "params: {rows: 0}") + "job: {id: z, type: noop, trigger_rule: all_done}",
+      true};
+    if (outputs.empty())
+      w.user_error("a", {1, 0, "child"});
+    else
+      w.done("a", {1, 0, "child"}, outputs);
+    CHECK(w.attempts("child") == "#1 SUCCEEDED");
+    CHECK(w.has_job("b") == outputs.ends_with("7}"));
+  }
 }
 
 } // namespace tutti::scenario

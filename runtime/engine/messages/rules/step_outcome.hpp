@@ -20,6 +20,8 @@ inline constexpr outcome_set skipped = 2;
 inline constexpr outcome_set failed = 4;
 inline constexpr outcome_set upstream_failed = 8;
 inline constexpr outcome_set pending = 16;
+/// Only in the report of an iteration, beside its outcomes. See `lacks_approval`.
+inline constexpr outcome_set unapproved = 32;
 inline constexpr outcome_set any_failure = failed | upstream_failed;
 
 } // namespace outcome_bit
@@ -43,7 +45,11 @@ struct step_skip {
 struct outcome_details {
   bool propagates_skip = false; ///< unlike a step that no transition has selected
   std::vector<std::string> skipped_steps{};
-  outcome_set iterations = 0; ///< of a foreach; 0 = its status says everything
+  outcome_set iterations = 0;  ///< of a foreach; 0 = its status says everything
+  bool lacks_approval = false; ///< the step has failed without an approval in a run below it
+
+  /// Whether these details matter even in a workflow without rules.
+  bool has_skip() const { return propagates_skip || !skipped_steps.empty(); }
 
   bool operator==(const outcome_details&) const = default;
 
@@ -52,7 +58,8 @@ struct outcome_details {
     using model::field;
     return field_list(field(1, "propagates_skip", &Self::propagates_skip),
                       field(2, "skipped_steps", &Self::skipped_steps),
-                      field(3, "iterations", &Self::iterations));
+                      field(3, "iterations", &Self::iterations),
+                      field(4, "lacks_approval", &Self::lacks_approval));
   }
 };
 

@@ -42,6 +42,7 @@ rule_evaluation::rule_evaluation(const run_context& run, std::vector<step_brief>
     in_dag_(dag_of_run(run)),
     follows_run_(in_dag_.size(), false),
     skipped_by_(in_dag_.size(), compiled_workflow::npos),
+    unapproved_(in_dag_.size(), compiled_workflow::npos),
     outcomes_(in_dag_.size()),
     verdicts_(in_dag_.size()) {
   steps_.resize(in_dag_.size());
@@ -66,6 +67,7 @@ void rule_evaluation::settle(std::size_t at, bool is_dormant) {
       repeated |= outcomes_[parent];
   follows_run_[at] = repeated != 0;
   outcomes_[at] = outcome_of_status(step.status);
+  unapproved_[at] = find_unapproved(at);
   const auto has_started = step.status != model::step_status::not_created;
   if (!in_dag_[at]) {
     // A kept result counts only after the steps that run upstream of it.
@@ -82,6 +84,16 @@ void rule_evaluation::settle(std::size_t at, bool is_dormant) {
     for (const auto& id : step.details->skipped_steps)
       if (const auto target = workflow_.position(id); target != compiled_workflow::npos)
         skipped_by_[target] = at;
+}
+
+std::size_t rule_evaluation::find_unapproved(std::size_t at) const {
+  for (const auto parent : workflow_.dag.parents[at])
+    if (unapproved_[parent] != compiled_workflow::npos)
+      return unapproved_[parent];
+  const auto& details = steps_[at].details;
+  return outcomes_[at] == outcome_bit::failed && details && details->lacks_approval
+           ? at
+           : compiled_workflow::npos;
 }
 
 step_verdict rule_evaluation::judge_step(std::size_t at) const {
@@ -101,6 +113,8 @@ step_verdict rule_evaluation::judge_step(std::size_t at) const {
   for (const auto inside : constraints.scope)
     if (outcomes_[inside] == outcome_bit::pending)
       restrict_verdict(verdict, {.decision = rule_decision::wait, .cause = inside});
+  if (unapproved_[at] != compiled_workflow::npos)
+    restrict_verdict(verdict, success_required(unapproved_[at], outcome_bit::failed));
   // Without the approval, a rule can only hold a step back.
   for (const auto approval : constraints.approvals)
     if (outcomes_[approval] != outcome_bit::succeeded
@@ -174,6 +188,7 @@ bool rule_evaluation::succeeds_by_leaves() const {
   for (std::size_t at = 0; at < steps_.size(); ++at)
     if (const auto& step = workflow_.workflow.steps[at];
         (steps_[at].status == model::step_status::stopped && !step.runs_on)
+        || (unapproved_[at] == at && !step.runs_on)
         || ((outcomes_[at] & outcome_bit::any_failure) != 0 && contains_approval(step)))
       return false;
   return (leaf_outcomes() & (outcome_bit::any_failure | outcome_bit::pending)) == 0;
@@ -217,7 +232,7 @@ std::string rule_evaluation::reason(std::size_t at) const {
 
 bool starts_with_rules(const run_context& run) {
   return run.workflow->rules || std::ranges::any_of(run.spec.carried, [](const auto& kept) {
-           return kept.details.has_value();
+           return kept.details && kept.details->has_skip();
          });
 }
 

@@ -44,6 +44,7 @@ public:
 private:
   void take_kept_steps();
   void settle(std::size_t at, bool is_dormant);
+  std::size_t find_unapproved(std::size_t at) const;
   step_verdict judge_step(std::size_t at) const;
   step_verdict by_default(std::size_t at) const;
   step_verdict by_rule(std::size_t at, model::trigger_rule rule) const;
@@ -59,6 +60,8 @@ private:
   std::vector<bool> in_dag_;
   std::vector<bool> follows_run_; ///< it is downstream of a step of this run
   std::vector<std::size_t> skipped_by_;
+  std::vector<std::size_t>
+    unapproved_; ///< the step itself or an upstream one that lacks an approval
   std::vector<outcome_set> outcomes_;
   std::vector<step_verdict> verdicts_;
 };

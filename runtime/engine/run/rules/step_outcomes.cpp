@@ -2,6 +2,7 @@
 
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/messages/interval_algebra.hpp"
+#include "runtime/engine/run/rules/missing_approvals.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/model/rules/settings.hpp"
 
@@ -29,6 +30,8 @@ outcome_set outcomes_of_loop_step(const step_state& attempt) {
 } // namespace
 
 std::optional<outcome_details> outcome_details_of(const step_state& attempt, bool with_iterations) {
+  if (lacks_approval(attempt))
+    return outcome_details{.lacks_approval = true};
   if (attempt.loop && with_iterations)
     return outcome_details{.iterations = outcomes_of_loop_step(attempt)};
   const auto is_skipped = attempt.state.status == model::step_status::unsatisfied;
@@ -56,7 +59,7 @@ outcome_set iteration_outcomes(const foreach_state& loop) {
     auto unreported = iterations.count();
     for (const auto& group : loop.outcomes)
       if (const auto count = set_intersection(iterations, group.iterations).count(); count > 0) {
-        all |= group.outcomes;
+        all |= group.outcomes & ~outcome_bit::unapproved;
         unreported -= count;
       }
     all |= unreported > 0 ? by_status : 0;

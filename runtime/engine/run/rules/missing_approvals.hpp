@@ -1,0 +1,19 @@
+#pragma once
+
+#include "runtime/engine/run/state.hpp"
+#include "runtime/engine/step/state.hpp"
+
+/// A definition does not show the approvals of its subworkflows, so a run that fails without one
+/// reports that to the step above it.
+namespace tutti::engine {
+
+/// Whether the finished run, or a run below it, has an approval that is not complete.
+bool lacks_approval(const instance_memory& run);
+
+/// Whether the attempt has failed, and its subworkflow or an iteration lacks an approval.
+bool lacks_approval(const step_state& attempt);
+
+/// Whether one of the iterations lacks an approval.
+bool lacks_approval(const std::vector<outcome_group>& groups);
+
+} // namespace tutti::engine
