@@ -10,7 +10,9 @@ from harness import Cluster, Node, eventually
 
 CHAIN = """
 with DAG("long_chain", default_args={{"retries": 2, "pool": "warehouse", "on_failure_callback": print}}):
-    chain(*[BashOperator(task_id=f"load_the_table_number_{{n}}", bash_command="true") for n in range({})])
+    chain(*[BashOperator(task_id=f"load_the_table_number_{{n}}", bash_command="true") for n in range({} - 100)])
+    for n in range(100):
+        BashOperator.partial(task_id=f"mapped__{{n}}").expand(bash_command=["true", "true"])
 """
 SENSORS = """
 from airflow.providers.standard.sensors.python import PythonSensor
