@@ -19,7 +19,7 @@ pytest.register_assert_rewrite("airflow_harness")
 
 @pytest.fixture(scope="session")
 def node(tmp_path_factory):
-    # Each slot imports Airflow once for each bundle.
+    # Each slot imports Airflow once for each set of libraries.
     started = Node(tmp_path_factory.mktemp("node"), "--process-slots", 1, "--shards", 2)
     yield started
     started.stop()

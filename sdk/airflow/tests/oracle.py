@@ -34,8 +34,9 @@ def answers(folder, names):
 
     if missing := [f"{name}={path(name)}" for name in names if not path(name).exists()]:
         CACHE.mkdir(parents=True, exist_ok=True)
+        variables = {name: value for name, value in os.environ.items() if not name.startswith("AIRFLOW")}
         with (CACHE / "log").open("w") as log:
-            subprocess.run([sys.executable, __file__, folder, *missing], stdout=log, stderr=log, check=True)
+            subprocess.run([sys.executable, __file__, folder, *missing], env=variables, stdout=log, stderr=log, check=True)
     return {name: json.loads(path(name).read_text()) for name in names}
 
 

@@ -23,6 +23,7 @@ def answers(node, tmp_path_factory):
 def test_states_and_xcoms_agree_with_airflow(node, answers, name):
     ((dag, expected),) = answers[name].items()
     assert compare(node, dag, expected) == {}
+    assert b"\ntutti_warm_interpreters 2\n" not in node.call("GET", "/metrics", base="").body, "the DAGs do not share their warm parent"
 
 
 def test_the_comparison_notices_differences_and_empty_runs():

@@ -28,7 +28,10 @@ class Server:
 
     @functools.cached_property
     def _link(self) -> tuple[Connection, Api]:
-        return StepServer()._link if self._in_step else (Connection(load_settings()), Api(self._retry_seconds))
+        if self._in_step:
+            return StepServer()._link
+        settings = load_settings()
+        return Connection(settings), Api(self._retry_seconds, needs_environments=bool(settings.env))
 
     def call(self, method: str, *path: object, body: Any = None, **query: object) -> Any:
         connection, api = self._link

@@ -1,4 +1,4 @@
-"""The DAGs of test_runs.py. Tasks and tests exchange files in the directory $SHARED."""
+"""The DAGs of nightly_runs.py. Tasks and tests exchange files in the directory $SHARED."""
 
 import asyncio
 import datetime
