@@ -17,9 +17,18 @@ JOBS = """
 """
 
 
-@pytest.mark.parametrize(("name", "header"), [("rules-strict", "tutti: 1\n"), ("rules-maestro", "")])
-def test_rules_decide_steps_and_survive_conversion(node, name, header):
-    path = node.file(f"{header}workflow:\n  id: {name}{JOBS}")
+def test_the_keys_are_params_in_maestros_format(node):
+    path = node.file(f"workflow:\n  id: rules-maestro{JOBS}")
+    workflow = json.loads(node.tutti("convert", path).stdout)["workflow"]
+    steps = [entry["step"] for entry in workflow["steps"]]
+    for owner, key in [(workflow, "result_from"), (steps[0], "lifecycle"), (steps[4], "trigger_rule"), (steps[4], "requires_success")]:
+        assert key in owner["params"] and key not in owner
+    assert "requires the strict format" in node.tutti("push", path).stderr
+
+
+def test_rules_decide_steps_and_survive_conversion(node):
+    name = "rules-strict"
+    path = node.file(f"tutti: 1\nworkflow:\n  id: {name}{JOBS}")
     node.tutti("run", path)
     assert "ALL_SKIPPED is not met" in node.tutti("watch", name, 1, "-o", "text").stdout
     progress = node.get(f"/workflows/{name}/instances/1/runs/1/progress")
@@ -48,7 +57,7 @@ def test_a_setting_without_effect_is_rejected(node, old, new, message):
 
 def test_a_rule_after_a_subworkflow_with_an_approval_gets_a_warning(node):
     node.push("workflow: {id: review, owner: ana, jobs: [job: {id: gate, approval: {prompt: Ship}}]}")
-    parent = """workflow: {id: reviewed, owner: ana, dag: sequential,
+    parent = """tutti: 1\nworkflow: {id: reviewed, owner: ana, dag: sequential,
         jobs: [subworkflow: {id: review, version: default}, job: {id: ship, type: noop, trigger_rule: all_done}]}"""
     assert "without the approval" in node.push(parent).stderr
     assert "without the approval" not in node.push(parent.replace("all_done", "all_done, requires_success: [review]")).stderr

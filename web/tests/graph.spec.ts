@@ -94,8 +94,8 @@ workflow:
         region: north
         script: test -e ${node.folder}/grouped || { printf '\\033[31m<b>no\\033[0m rows\\n' >&2; exit 1; }
         transition: [publish, alert]
-    - job: {id: publish, type: noop, trigger_rule: all_success}
-    - job: {id: alert, type: noop, trigger_rule: one_failed}`);
+    - step: {id: publish, type: NoOp, trigger_rule: ALL_SUCCESS}
+    - step: {id: alert, type: NoOp, trigger_rule: ONE_FAILED}`);
   await node.run('grouped');
   await page.goto('/w/grouped/1');
   const box = (id: string) => page.locator(`.node[title="${id}"]`);

@@ -64,7 +64,14 @@ export async function pushWarehouse(node: Node) {
       },
     },
     job('sync_crm', [], shell),
-    job('page_on_call', [], { ...shell, trigger_rule: 'one_failed' }),
+    {
+      step: {
+        id: 'page_on_call',
+        type: 'Shell',
+        trigger_rule: 'ONE_FAILED',
+        params: { script: { type: 'STRING', value: shell.script } },
+      },
+    },
     job('send_reports', [], { ...shell, if: 'month_end' }),
   ];
   const workflow = {
