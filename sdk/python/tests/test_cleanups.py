@@ -3,7 +3,10 @@
 import os
 
 import programs
+import pytest
+import sensors
 from agreement import compare_programs
+from harness import PATIENCE
 
 import tutti
 
@@ -43,3 +46,26 @@ def test_a_trigger_rule_runs_a_step_after_a_failure(node, tmp_path):
     node.push(handled)
     assert node.submit(handled).wait() == "SUCCEEDED"
     assert marker.exists()
+
+
+def test_a_step_after_a_failure_handler_needs_its_own_rule(node):
+    def with_handler(**options):
+        @tutti.workflow
+        def published() -> None:
+            tutti.shell("true")()
+            tutti.shell("true", trigger_rule="one_failed")()
+            tutti.shell("true", **options)()
+            tutti.shell("true")()
+
+        return published
+
+    with pytest.raises(tutti.DefinitionError, match="so would be what follows it"):
+        node.push(with_handler())
+    run = node.start(with_handler(trigger_rule="none_failed"))
+    run.result(PATIENCE)
+    assert sorted(run.steps().values()) == ["SUCCEEDED"] * 3 + ["UNSATISFIED"]
+
+
+def test_a_skip_fails_a_loop_that_would_repeat_it(node):
+    with pytest.raises(tutti.RunFailed, match="cannot skip itself"):
+        node.start(sensors.repeating).result(PATIENCE)

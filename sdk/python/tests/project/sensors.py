@@ -77,3 +77,8 @@ def collecting(numbers: list[int]) -> list[int]:
 @tutti.workflow
 def filling(numbers: list[int]) -> list[int | None]:
     return [unless_zero(n) for n in tutti.each(numbers, fill_failed=True)]
+
+
+@tutti.workflow
+def repeating() -> int:
+    return tutti.repeat(unless_zero, 0, until=lambda n: n > 0)

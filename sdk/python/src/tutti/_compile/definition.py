@@ -47,6 +47,15 @@ class Compiled:
         return search(self.definition["workflow"]["steps"], "/workflow/steps")
 
 
+def _check_handlers(upstream: dict[Node, list[Node]]) -> None:
+    """The order of calls is implicit, so a skip would propagate to steps that only happen to follow a handler."""
+    for node, sources in upstream.items():
+        for source in () if node.has_rule else sources:
+            if (rule := source.options.get("trigger_rule", "").lower()) in ("one_failed", "all_failed", "all_skipped"):
+                raise DefinitionError(f"a step with trigger_rule={rule!r} is skipped if the steps before it succeed, and so would be what follows it "
+                                      f"({node.id}). Use on_failure=, make it the last statement, or give the next step a trigger_rule", source.location)
+
+
 def _connect(steps: dict[Node, Json], gates: dict[Node, Json], upstream: dict[Node, list[Node]]) -> None:
     def add_edge(source: Json, target: Json, condition: str = "true") -> None:
         source.setdefault("transition", {"successors": {}})["successors"][target["id"]] = condition
@@ -71,6 +80,7 @@ def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions,
     gates = {node: writer.write_gate(node) for node in nodes if node.condition is not None}
     writer.finish_plans()
     upstream = reads.direct_upstream(nodes)  # Fingerprints need an order without cycles.
+    _check_handlers(upstream)
     fingerprints = Fingerprints(nodes)
     for node, (_, step) in written.items():
         if "runs_on" not in step:  # A restart keeps no result of a hook.

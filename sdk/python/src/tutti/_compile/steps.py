@@ -149,6 +149,8 @@ class StepWriter:
             parameters = inspect.signature(node.target.function).parameters.values()
             if any(parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY) for parameter in parameters):
                 plan["bind"] = True
+            if node.parent and node.parent.kind == "while":
+                plan["repeated"] = True
             if summary := (inspect.getdoc(node.target.function) or "").partition("\n\n")[0]:
                 step["description"] = summary[:1000]
         elif node.kind == "split":

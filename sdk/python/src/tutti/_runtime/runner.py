@@ -24,7 +24,7 @@ from tutti._values.exact import EXACT
 from tutti._values.names import resolve
 from tutti._values.params import Param, to_outputs
 from tutti._values.schema import Schema
-from tutti.errors import EncodingError, TuttiError
+from tutti.errors import EncodingError, Fatal, TuttiError
 
 # Written by tutti._project.bundle: the directories of the bundle that hold importable modules.
 IMPORT_PATHS_FILE = ".tutti/import-paths"
@@ -188,6 +188,11 @@ def _write_outputs(outputs: dict[str, Param], outcome: dict[str, Any] | None = N
         file.write(text.encode())
 
 
+def _check_skip(outcome: dict[str, Any], plan: dict[str, Any]) -> None:
+    if plan.get("repeated") and outcome.get("status") == "skipped":
+        raise Fatal("a step in tutti.repeat cannot skip itself, because the loop would repeat the same state. Return a state that satisfies `until`")
+
+
 def main(params: dict[str, Any]) -> None:
     if os.environ.get("TUTTI_CANCEL"):
         raise TuttiError(f"a Python step cannot cancel its external work {os.environ.get('TUTTI_EXTERNAL_ID')}; cancel it manually")
@@ -209,6 +214,7 @@ def main(params: dict[str, Any]) -> None:
             outputs = _run_planned(function, plan, inputs, server, codec) if plan else _run_declared(function, inputs, codec)
         outcome = {"skip_downstream": context._skipped_steps} if context._skipped_steps else None
     except Ending as ending:
+        _check_skip(ending.outcome, plan)
         outputs, outcome = {}, ending.outcome
     except FileNotFoundError as error:
         _explain_missing_file(error)
