@@ -53,7 +53,7 @@ def _check_handlers(upstream: dict[Node, list[Node]]) -> None:
         for source in () if node.has_rule else sources:
             if (rule := source.options.get("trigger_rule", "").lower()) in ("one_failed", "all_failed", "all_skipped"):
                 raise DefinitionError(f"a step with trigger_rule={rule!r} is skipped if the steps before it succeed, and so would be what follows it "
-                                      f"({node.id}). Use on_failure=, make it the last statement, or give the next step a trigger_rule", source.location)
+                                      f"({node.id}). Use on_failure=, make it the last statement, or give the next step a rule", source.location)
 
 
 def _connect(steps: dict[Node, Json], gates: dict[Node, Json], upstream: dict[Node, list[Node]]) -> None:
