@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A worker for the step type `enrich` of enrich.yaml. Its arguments are nodes; it reads TUTTI_SERVER and TUTTI_TOKEN."""
+"""A worker for the step type `enrich` of enrich.yaml. Its arguments are nodes; it reads TUTTI_SERVER, TUTTI_TOKEN and TUTTI_ENV."""
 
 import json
 import os
@@ -12,6 +12,7 @@ from urllib import error, request
 
 NODES = [x if "://" in x else f"http://{x}" for x in sys.argv[1:] or [os.getenv("TUTTI_SERVER") or "127.0.0.1:8080"]]
 HEADERS = {"Content-Type": "application/json"} | ({"Authorization": f"Bearer {x}"} if (x := os.getenv("TUTTI_TOKEN")) else {})
+HEADERS |= {"Tutti-Environment": x} if (x := os.getenv("TUTTI_ENV")) else {}
 ME = {"worker": f"{os.uname().nodename}-{os.urandom(4).hex()}"}
 
 

@@ -17,16 +17,18 @@ namespace tutti::http {
 namespace {
 
 /// Routes, by their first segment after `/api/v3`, whose objects an environment has its own of.
-constexpr std::string_view sections_of_environments[] = {
-  "approvals",  "attention",  "breakpoints", "bulk-actions",        "changes",      "connections",
-  "events",     "failures",   "instances",   "job-templates",       "late",         "lineage",
-  "partitions", "runs",       "secrets",     "signal-declarations", "signal-names", "signals",
-  "sources",    "stale-runs", "starts",      "tag-permits",         "trials",       "workflows"};
+constexpr std::string_view sections_of_environments[]
+  = {"approvals",    "attention",     "breakpoints",    "bulk-actions",
+     "changes",      "connections",   "events",         "failures",
+     "instances",    "job-templates", "late",           "lineage",
+     "partitions",   "runs",          "secrets",        "signal-declarations",
+     "signal-names", "signals",       "source-workers", "sources",
+     "stale-runs",   "starts",        "tag-permits",    "trials",
+     "views",        "workers",       "workflows"};
 
 /// Routes that change the same with and without an environment, and are needed in one.
-constexpr std::string_view sections_beside_environments[]
-  = {"",           "environments", "output-data", "session", "source-workers",
-     "step-token", "tokens",       "workers"};
+constexpr std::string_view sections_beside_environments[] = {"", "environments", "output-data",
+                                                             "session", "step-token"};
 
 std::string_view api_section_of(std::string_view pattern) {
   constexpr std::string_view root = "/api/v3/";
@@ -40,10 +42,11 @@ std::string_view api_section_of(std::string_view pattern) {
 status check_route_without_environment(const request& req, const route& way,
                                        const std::string& name) {
   const auto section = api_section_of(way.pattern);
-  const auto is_deployment = section == "projects"
-                             && (way.pattern.find("/blobs/") != std::string::npos
-                                 || way.pattern.ends_with("/promote")
-                                 || find_value(req.query, "environment"));
+  const auto* target = find_value(req.query, "environment");
+  const auto is_deployment
+    = section == "projects"
+      && (way.pattern.find("/blobs/") != std::string::npos
+          || (way.pattern.find("/deployments") != std::string::npos && target && !target->empty()));
   if (way.method == "GET" || is_deployment
       || std::ranges::count(sections_beside_environments, section) > 0)
     return unit{};
@@ -145,9 +148,9 @@ status select_environment(const api_deps& deps, request& req, const route& way) 
       || way.pattern.ends_with("/reseal"))
     return own.empty() ? check_route_without_environment(req, way, *header) : unit{};
   auto name = own.empty() ? requested_environment(deps, req, *header) : own;
-  // The steps that a deletion stops still store their results.
-  const auto record = name ? require_environment(deps, *name, own.empty() && way.method != "GET")
-                           : name.error();
+  // The steps that a deletion stops still store their results, and so do their workers.
+  const auto is_change = own.empty() && way.method != "GET" && !way.pattern.ends_with("/poll");
+  const auto record = name ? require_environment(deps, *name, is_change) : name.error();
   if (!record)
     return record.error();
   req.environment = std::move(*name);

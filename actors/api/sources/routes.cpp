@@ -286,7 +286,7 @@ void serve_source_poll(const api_deps& deps, source_checks& checks, const reques
                        const responder& to) {
   const auto& type = *find_value(asked.path_vars, "stepType");
   const auto poll = read_source_poll(asked, type);
-  auto taken = poll ? checks.take(deps.rows, type, poll->take) : poll.error();
+  auto taken = poll ? checks.take(deps.rows, asked.environment, type, poll->take) : poll.error();
   if (!taken)
     return to(to_response(taken.error()));
   boost::json::object body;

@@ -29,9 +29,11 @@ public:
   /// Runs one check and commits nothing. `done` must not wait.
   virtual void test(engine::source_check check, result_handler done) = 0;
 
-  /// Hands at most `count` due checks to a worker.
-  virtual result<boost::json::array>
-  take(const engine::shard_reader& rows, const std::string& type, std::size_t count) = 0;
+  /// Hands at most `count` due checks to a worker of `environment`, which is empty for production.
+  virtual result<boost::json::array> take(const engine::shard_reader& rows,
+                                          const std::string& environment, const std::string& type,
+                                          std::size_t count)
+    = 0;
 
   /// Commits a worker's result. One for an unknown check is dropped, and the check is repeated.
   /// `done` is called once in any case, and must not wait.

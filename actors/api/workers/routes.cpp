@@ -3,6 +3,7 @@
 #include "actors/api/workers/poll_json.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/checks.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 
 #include <map>
@@ -51,6 +52,7 @@ void serve_poll(const deps_ptr& deps, const request& asked, const responder& to)
   auto poll = body ? read_poll(*find_value(asked.path_vars, "stepType"), *body) : body.error();
   if (!poll)
     return to(to_response(poll.error()));
+  poll->demand.type = model::name_in_environment(asked.environment, poll->demand.type);
   const auto& broker = deps->broker;
   if (!broker)
     return to(to_response({ec::unavailable, "this node does not accept workers"}));
@@ -107,11 +109,12 @@ void add_worker_routes(route_table& to, const deps_ptr& deps) {
                           const responder& answer) { serve_poll(deps, asked, answer); },
           .body = body_kind::json});
   add_read(to, needs::view_cluster, "/api/v3/workers",
-           [deps](param_reader&) -> engine::views::json_result {
+           [deps](param_reader& read) -> engine::views::json_result {
              const auto counts = deps->broker ? deps->broker->counts() : jobs::broker_counts{};
              json::array types;
              for (const auto& one : counts.cluster)
-               types.push_back(step_type_json(one));
+               if (one.type.starts_with(model::environment_prefix(read.asked().environment)))
+                 types.push_back(step_type_json(one));
              return json::value(json::object{{"step_types", std::move(types)}});
            });
 }
@@ -124,9 +127,10 @@ std::vector<std::string> unserved_types(const api_deps& deps, const model::workf
     return out;
   const auto counts = deps.broker->counts();
   for (const auto& [type, hint] : types)
-    if (!jobs::find_served(counts, type))
+    if (const auto queue = model::name_used_by(definition.id, type);
+        !jobs::find_served(counts, queue))
       out.push_back(
-        "no worker for " + type + " is connected, so its steps will wait for one; "
+        "no worker for " + queue + " is connected, so its steps will wait for one; "
         + (hint.empty() ? "if a job template was meant, create it and push again" : hint));
   return out;
 }

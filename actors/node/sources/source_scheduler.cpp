@@ -11,6 +11,7 @@
 #include "runtime/engine/source/check.hpp"
 #include "runtime/engine/source/decode.hpp"
 #include "runtime/engine/views/views.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/sources/types.hpp"
 #include "runtime/model/step_types/data_host.hpp"
@@ -114,12 +115,16 @@ void source_scheduler::test(engine::source_check check, result_handler done) {
 }
 
 std::vector<source_scheduler::pending_check>
-source_scheduler::take_tests(const std::string& worker_type, std::size_t count) {
+source_scheduler::take_tests(const std::string& environment, const std::string& worker_type,
+                             std::size_t count) {
   const std::scoped_lock guard{shared_->mutex};
   std::vector<pending_check> taken;
   for (auto& pending : std::exchange(shared_->tests, {})) {
-    const auto fits = taken.size() < count
-                      && worker_type_of(pending.check.source.definition) == worker_type;
+    const auto& source = pending.check.source.definition;
+    // The node itself checks the built-in sources of all environments.
+    const auto fits = taken.size() < count && worker_type_of(source) == worker_type
+                      && (worker_type.empty()
+                          || model::environment_of(source.signal) == environment);
     (fits ? taken : shared_->tests).push_back(std::move(pending));
   }
   return taken;
@@ -147,15 +152,17 @@ void source_scheduler::finish(const pending_check& pending, engine::commit_sourc
 // -- workers --------------------------------------------------------------------------------------
 
 result<boost::json::array> source_scheduler::take(const engine::shard_reader& rows,
+                                                  const std::string& environment,
                                                   const std::string& type, std::size_t count) {
-  auto taken = take_tests(type, count);
+  auto taken = take_tests(environment, type, count);
   const auto now = wall_ms();
   // The first shard varies, so that a busy worker starves none.
   for (engine::shard_no i = 0; i < rows.shards && taken.size() < count; ++i) {
     const auto& reader = rows.rows(static_cast<engine::shard_no>((now + i) % rows.shards));
     const auto due = engine::due_sources(reader, type, now);
     for (const auto& signal : due ? *due : std::vector<std::string>{}) {
-      if (taken.size() == count || !shared_->claim(signal))
+      if (taken.size() == count || model::environment_of(signal) != environment
+          || !shared_->claim(signal))
         continue;
       auto check = engine::read_due_check(reader, signal, now);
       if (check && *check && (*check)->source.definition.type == type)
@@ -212,7 +219,7 @@ void source_scheduler::run() {
     for (const auto& update : updates)
       handle_update(update);
     expire();
-    for (auto& pending : take_tests("", check_jobs::running_max - jobs_.size())) {
+    for (auto& pending : take_tests("", "", check_jobs::running_max - jobs_.size())) {
       batch alone{.timeout_ms = pending.check.source.definition.timeout_ms};
       alone.checks.push_back(std::move(pending));
       launch(std::move(alone));

@@ -35,8 +35,8 @@ public:
 
   std::function<void()> waker() const override;
   void test(engine::source_check check, result_handler done) override;
-  result<boost::json::array> take(const engine::shard_reader& rows, const std::string& type,
-                                  std::size_t count) override;
+  result<boost::json::array> take(const engine::shard_reader& rows, const std::string& environment,
+                                  const std::string& type, std::size_t count) override;
   void report(const std::string& type, const boost::json::value& outcome,
               std::function<void()> done) override;
 
@@ -77,7 +77,8 @@ private:
   void run();
   void handle_update(const engine::job_update& update);
   void expire();
-  std::vector<pending_check> take_tests(const std::string& worker_type, std::size_t count);
+  std::vector<pending_check> take_tests(const std::string& environment,
+                                        const std::string& worker_type, std::size_t count);
   void start_due_checks();
   std::vector<batch> due_batches();
   status add_pages(batch& next) const;

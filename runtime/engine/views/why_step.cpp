@@ -10,6 +10,7 @@
 #include "runtime/engine/views/why.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 #include "runtime/engine/views/worker.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 
 #include <algorithm>
@@ -412,7 +413,9 @@ private:
     const auto& state = attempt.state;
     if (attempt.worker) {
       out.waits_for = "worker";
-      out.message = worker_text(from_, view_.steps()[at].sub_type.value_or(""), attempt);
+      const auto type = model::name_used_by(view_.run->defining_workflow(),
+                                            view_.steps()[at].sub_type.value_or(""));
+      out.message = worker_text(from_, type, attempt);
       if (const auto hint = model::step_types::worker_type_hint(view_.steps()[at]);
           !hint.empty() && attempt.worker->holder.empty())
         out.message += "; " + hint;

@@ -3,6 +3,7 @@
 #include "runtime/engine/job/worker.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <boost/json.hpp>
 
@@ -32,6 +33,8 @@ std::string worker_text(const shard_reader& from, const std::string& type,
   if (job.holder.empty()) {
     auto out = from.describe_workers ? from.describe_workers(type, job.labels)
                                      : "waiting for a worker for " + type;
+    if (const auto environment = model::environment_of(type); !environment.empty())
+      out += "; only workers with TUTTI_ENV=" + environment + " get this job";
     if (attempt.wake_due != 0)
       out += "; waiting before the job is offered again";
     return out;

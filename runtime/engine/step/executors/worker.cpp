@@ -8,6 +8,7 @@
 #include "runtime/engine/step/executors/job_outcome.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/engine/step/failure.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
@@ -50,13 +51,18 @@ bool could_hold_secrets(const worker_report& x) {
          || !x.artifacts_json.empty();
 }
 
+/// A worker has its own code and credentials, so each environment has its own queue of a type.
+std::string worker_queue_of(const step_memory& mem) {
+  return model::name_used_by(mem.run->defining_workflow(), mem.definition().sub_type.value_or(""));
+}
+
 /// The receipt for a report that changes nothing.
 std::optional<worker_receipt> screen_report(const step_memory& mem, const worker_report& x) {
   const auto& job = mem.state.worker;
   const auto refused = [](std::string why) {
     return worker_receipt{report_verdict::refused, std::move(why)};
   };
-  if (!job || mem.definition().sub_type != x.type)
+  if (!job || worker_queue_of(mem) != x.type)
     return refused("there is no such job");
   if (x.fence == job->settled_fence && x.status == job->settled_as)
     return worker_receipt{};
@@ -110,7 +116,7 @@ void worker_executor::offer_job() {
   attempt_.set_external(true);
   const auto since = job.release_count > immediate_releases_max ? ctx_.now
                                                                 : mem_.state.queued_since(ctx_.now);
-  attempt_.emit(worker_order{.type = mem_.definition().sub_type.value_or(""),
+  attempt_.emit(worker_order{.type = worker_queue_of(mem_),
                              .job = std::move(*made),
                              .labels = job.labels,
                              .since = since,
@@ -120,7 +126,7 @@ void worker_executor::offer_job() {
 void worker_executor::tell_broker(worker_order::kind_type kind, std::int64_t lease_ms) {
   const auto& job = *job_;
   attempt_.emit(worker_order{.kind = kind,
-                             .type = mem_.definition().sub_type.value_or(""),
+                             .type = worker_queue_of(mem_),
                              .job = {.step = mem_.id, .fence = job.fence},
                              .holder = job.holder,
                              .lease_ms = lease_ms});
