@@ -148,9 +148,26 @@ result<std::vector<std::string>> workflows_of_bulk(const api_deps& deps, std::in
   return std::move(*row).value_or(engine::bulk_workflows{}).ids;
 }
 
+/// Environments and production share the numbers of actions.
+status require_bulk_in_environment(const api_deps& deps, const request& asked, std::int64_t id) {
+  if (asked.environment.empty())
+    return unit{};
+  const auto workflows = workflows_of_bulk(deps, id);
+  if (!workflows)
+    return workflows.error();
+  if (std::ranges::all_of(*workflows, [&](const std::string& workflow_id) {
+        return model::environment_of(workflow_id) == asked.environment;
+      }))
+    return unit{};
+  return error{ec::not_found, "the environment [" + asked.environment + "] has no bulk action "
+                                + std::to_string(id)};
+}
+
 /// An action is open to its author, and to those with the role on all its workflows.
 result<engine::bulk_action> permitted_bulk_action(const api_deps& deps, const request& asked,
                                                   std::int64_t id, access::role level) {
+  if (const auto ok = require_bulk_in_environment(deps, asked, id); !ok)
+    return ok.error();
   auto action = engine::read_bulk_action(bulk_rows(deps), id);
   if (!action || !asked.rights || action->spec.author == asked.user)
     return action;
@@ -176,6 +193,8 @@ result<engine::bulk_action> permitted_bulk_action(const api_deps& deps, const re
 
 result<bool> is_bulk_visible(const api_deps& deps, const request& asked,
                              const engine::visibility& visible, const engine::bulk_action& action) {
+  if (const auto ok = require_bulk_in_environment(deps, asked, action.id); !ok)
+    return ok.error();
   if (!visible || action.spec.author == asked.user)
     return true;
   const auto workflows = workflows_of_bulk(deps, action.id);

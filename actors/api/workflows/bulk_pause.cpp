@@ -67,8 +67,9 @@ void pause_matching(const api_deps& deps, const request& asked, bool paused, con
       filters.refuse(name, value, "a value");
   if (const auto ok = filters.check(); !ok)
     return reply(to, ok.error());
-  if (!all && query.filter == engine::views::survey::workflow_filter{} && query.statuses.empty()
-      && !query.inactive)
+  engine::views::survey::workflow_filter unfiltered;
+  unfiltered.environment = asked.environment;
+  if (!all && query.filter == unfiltered && query.statuses.empty() && !query.inactive)
     return reply(to, bad_request("no filter is set; use q, owner, tag or status, or all=true"));
   auto rows = deps.rows;
   rows.visible = visibility_in(asked.environment, asked.rights);
