@@ -1,7 +1,7 @@
+#include "runtime/engine/environment/definition.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/trial/definition.hpp"
 #include "runtime/engine/workflow/processor.hpp"
-#include "runtime/model/environments/definitions.hpp"
 #include "runtime/model/trials/ids.hpp"
 
 /// Trials run in workflows of their own, which delete themselves when they are no longer used. Any
@@ -50,6 +50,14 @@ status workflow_processor::pass_to_trial(const start_run& request, std::int64_t 
                     .client = ctx_.client};
   trial.request.workflow = (*definition)->workflow;
   trial.request.properties = mem_.state.snapshot.properties;
+  if (!request.environment.empty() && ctx_.options->find_project) {
+    const auto environment = ctx_.options->find_project(request.environment);
+    if (!environment)
+      return environment.error();
+    if (auto ok = *environment ? adapt_to_environment(**environment, trial.request, {}) : unit{};
+        !ok)
+      return refuse(ok.error());
+  }
   if (auto ok = model::place_in_environment(request.environment, trial.request.workflow, {}); !ok)
     return refuse(ok.error());
   trial.request = as_trial(std::move(trial.request), request.trial_user);
