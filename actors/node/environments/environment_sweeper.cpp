@@ -9,10 +9,32 @@
 #include "runtime/base/log.hpp"
 #include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/record/state.hpp"
+#include "runtime/model/environments/names.hpp"
 
+#include <algorithm>
 #include <chrono>
 
 namespace tutti::actors {
+
+namespace {
+
+/// The erasures of the grants to the environment, on it, and on its objects.
+std::vector<engine::record_change> grants_of_environment(const record_table& grants,
+                                                         const std::string& environment) {
+  auto erasures = http::grants_of_project(grants, environment);
+  for (const auto& entry : grants) {
+    const auto& key = entry.first;
+    const auto colon = key.find(':', key.find('\t'));
+    // The dot makes the environment's own namespace match too.
+    if (colon != std::string::npos
+        && model::environment_of(key.substr(colon + 1).append(".")) == environment
+        && std::ranges::count(erasures, key, &engine::record_change::key) == 0)
+      erasures.push_back({.table = http::grants_table, .key = key});
+  }
+  return erasures;
+}
+
+} // namespace
 
 environment_sweeper::environment_sweeper(node& owner, std::shared_ptr<const http::api_deps> deps)
   : node_(owner),
@@ -117,7 +139,7 @@ void environment_sweeper::write_records(std::vector<engine::record_change> chang
     const auto grants = deps_->records->table(http::grants_table);
     if (!grants)
       return done(false);
-    auto erasures = http::grants_of_project(**grants, changes.front().key);
+    auto erasures = grants_of_environment(**grants, changes.front().key);
     if (erasures.size() >= engine::record_changes_max) {
       erasures.resize(engine::record_changes_max);
       changes.clear();
