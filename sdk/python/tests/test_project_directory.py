@@ -76,3 +76,16 @@ def test_every_file_that_does_not_load_is_reported(root):
     errors = export_all(root, code=2)
     assert "cannot load a.py, b.py, c.py, d.py\n" in errors
     assert "No module named 'missing'" in errors
+
+
+def test_only_bundles_with_data_steps_have_their_code(root):
+    write(root, {"plain.py": flow("plain"), "dbt/dbt_project.yml": "",
+                 "models.py": flow("models", head="build = tutti.dbt('dbt')", call="[build(), work()][1]")})
+    bundles = {key: zipfile.ZipFile(entry["blobs"][0]["path"]) for key, entry in export_all(root).items()}
+    assert [key for key, bundle in bundles.items() if ".tutti/lib/tutti/_data/dbt/step.py" in bundle.namelist()] == ["p.models"]
+    bundles["p.plain"].extractall(root.parent)
+    library = root.parent / ".tutti/lib"
+    subprocess.run([sys.executable, "-c", "from tutti import *; import tutti.workers._source_poller"], cwd=library, check=True)
+    nested = subprocess.run([sys.executable, "-m", "tutti", "export", root / "models.py", "--out", root.parent / "out"], cwd=library,
+                            capture_output=True, text=True, check=False)
+    assert "start it by its ID" in nested.stderr

@@ -21,6 +21,8 @@ _BYTES_MAX = 16 << 20
 _UNPACKED_BYTES_MAX = 256 << 20
 _FILES_MAX = 20_000
 _NAMED_MAX = 100
+# A third of the package. Python steps never import it, but a data step with a bundle runs the copy in that bundle.
+_DATA_STEP_CODE = ("_data/copy/", "_data/dbt/", "_data/drivers/", "_data/spark/", "_data/pylock.toml")
 
 
 @dataclass(frozen=True)
@@ -58,15 +60,22 @@ def _add_entry(archive: zipfile.ZipFile, name: str, content: bytes, is_executabl
 
 
 @functools.cache
-def package_archive() -> bytes:
+def package_archive(for_data_steps: bool) -> bytes:
     """The start of every bundle. A step runs with the version of this package that traced it, and nodes need none installed."""
     package = os.path.dirname(tutti.__file__)
     paths = [os.path.join(directory, name) for directory, _, names in os.walk(package) for name in names if not name.endswith(".pyc")]
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w") as archive:
         for path in sorted(paths):
-            _add_entry(archive, f"{LIBRARY_DIRECTORY}/tutti/{os.path.relpath(path, package)}", pathlib.Path(path).read_bytes())
+            name = os.path.relpath(path, package)
+            if for_data_steps or not name.startswith(_DATA_STEP_CODE):
+                _add_entry(archive, f"{LIBRARY_DIRECTORY}/tutti/{name}", pathlib.Path(path).read_bytes())
     return buffer.getvalue()
+
+
+def has_data_step_code() -> bool:
+    """False in a step whose bundle was built without it."""
+    return os.path.exists(os.path.join(os.path.dirname(tutti.__file__), _DATA_STEP_CODE[0]))
 
 
 def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
@@ -80,7 +89,7 @@ def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
 
 def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, bytes], whole_project: bool,
                  outside: Mapping[str, str] | None = None, left_out: Iterable[str] = (), omitted: Collection[str] = (),
-                 listed: ProjectFiles | None = None) -> Bundle:
+                 listed: ProjectFiles | None = None, for_data_steps: bool = True) -> Bundle:
     """`required` files are included even if they are ignored or `omitted`. `outside` are files from outside `root`, by their names in the bundle.
 
     `left_out` is what the caller's own listings have left out. `listed` is `list_files(root)`, if the caller has it."""
@@ -91,7 +100,7 @@ def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, byt
         project.pop(name, None)
     if len(project) > _FILES_MAX - 1000 or sum(map(os.path.getsize, project.values())) > _UNPACKED_BYTES_MAX:
         raise _too_large(root, project, f"exceed {_FILES_MAX - 1000} files or {_UNPACKED_BYTES_MAX >> 20} MiB")
-    buffer = io.BytesIO(package_archive())
+    buffer = io.BytesIO(package_archive(for_data_steps))
     with zipfile.ZipFile(buffer, "a") as archive:
         for name in sorted({*project, *generated}.difference(archive.namelist())):
             content = generated[name] if name in generated else pathlib.Path(project[name]).read_bytes()

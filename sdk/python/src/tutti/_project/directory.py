@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import os
 import pathlib
@@ -83,7 +84,9 @@ def export_directory(root: str, paths: Sequence[str], definitions: Sequence[str]
     os.chdir(root)  # The definitions must not depend on where the command runs.
     listings = {project: list_files(project) for project in set(map(find_root, paths))}
     references = References((file for listed in listings.values() for file in listed.included), definitions)
-    package_archive()  # Compressed once, for all processes.
+    for for_data_steps in (False, True):
+        package_archive(for_data_steps)  # Compressed once, for all processes.
+    gc.freeze()  # A collection in a child would copy all pages.
     outputs = {path: pathlib.Path(directory, str(index)) for index, path in enumerate(paths)}
     failed = _run_each(paths, lambda path: _export_file(path, Bundler(listings, references.unused_by(path)), outputs[path]))
     if failed := [path for path in paths if path in failed or not (outputs[path] / "entries.json").exists()]:

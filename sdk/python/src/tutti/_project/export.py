@@ -11,7 +11,7 @@ from typing import Any
 
 from tutti._api.workflow import Workflow
 from tutti._compile.definition import Compiled, compile_workflow
-from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
+from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle, has_data_step_code
 from tutti._project.environment import describe_environment
 from tutti._project.imports import Imports, scan_imports
 from tutti._project.layout import ProjectFiles, find_root, import_directories, list_files
@@ -111,6 +111,15 @@ def _images(compiled: Compiled) -> list[str | None]:
     return [image(params) for params in compiled.code.bundled_params if "python" in params]
 
 
+def _may_run_data_steps(compiled: Compiled) -> bool:
+    """A job template can supply the settings of a data step, so only Python steps are known not to be one."""
+    found = any(params.keys() & {"sql", "copy", "dbt", "spark"} for params in compiled.code.bundled_params)
+    if found and not has_data_step_code():
+        raise DefinitionError("a step of a deployed project cannot push a workflow whose data steps use files. Deploy that workflow with the "
+                              "project, and start it by its ID", function_location(compiled.workflow.function))
+    return found or any("python" not in params for params in compiled.code.bundled_params)
+
+
 class Bundler:
     """`listings` has the files of projects that are already listed. Bundles have `omitted` files only if steps require them."""
 
@@ -159,10 +168,13 @@ class Bundler:
         if lock:
             generated[LOCK_NAME] = lock.content
         outside = _workspace_files(workspace, imports.files - files, lock, left_out) if workspace else {}
-        if (contents := (path, frozenset(files), frozenset(generated.items()), frozenset(outside), frozenset(left_out))) not in self._bundles:
+        # Only a project, which has listings, has so many bundles that their size matters.
+        for_data_steps = _may_run_data_steps(compiled) or not self._listings
+        contents = (path, frozenset(files), frozenset(generated.items()), frozenset(outside), frozenset(left_out), for_data_steps)
+        if contents not in self._bundles:
             # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
             self._bundles[contents] = build_bundle(root, files, generated, whole_project=path is not None, outside=outside, left_out=left_out,
-                                                   omitted=self._omitted, listed=self._listings.get(root))
+                                                   omitted=self._omitted, listed=self._listings.get(root), for_data_steps=for_data_steps)
         bundle = self._bundles[contents]
         code.link(root, bundle.sha256, imports.preload)
         if not code.python_settings:
