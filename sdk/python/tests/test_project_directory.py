@@ -89,3 +89,12 @@ def test_only_bundles_with_data_steps_have_their_code(root):
     nested = subprocess.run([sys.executable, "-m", "tutti", "export", root / "models.py", "--out", root.parent / "out"], cwd=library,
                             capture_output=True, text=True, check=False)
     assert "start it by its ID" in nested.stderr
+
+
+def test_starting_a_function_does_not_replace_what_its_project_has_deployed(node, root):
+    deployed = {"path": "a.yaml", "format": "yaml", "text": "workflow: {id: live.a, jobs: [job: {id: a, type: noop}]}"}
+    node.request("POST", "/projects/live/deployments", {"project_file": "project: {name: live}", "documents": [deployed]})
+    write(root, {"draft.py": flow("a", "return 7").replace("p.a", "live.a")})
+    script = f"import draft, tutti; print(tutti.Client('{node.url}').start(draft.main).result(60))"
+    assert subprocess.check_output([sys.executable, "-c", script], cwd=root) == b"7\n"
+    assert node.get("/workflows/live.a/versions/active")["metadata"]["workflow_version_id"] == 1

@@ -100,14 +100,15 @@ def _paused_triggers(api: Api, latest: Json) -> Operation[Json]:
 
 
 def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -> Operation[int]:
-    """If activating the definition would change the triggers of an existing workflow, it becomes an inactive version."""
+    """If activating the definition would change the triggers of an existing workflow or a project's production, it becomes an inactive version."""
     workflow = definition["workflow"]
     try:
         deployed = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "default"))
     except (NotFound, PermissionDenied):  # Whoever cannot read an existing workflow cannot push it either.
         return (yield from _push_definition(api, definition, user, notices))
     triggers = _triggers(deployed["workflow"]) if deployed.get("is_active") else (yield from _paused_triggers(api, deployed))
-    if triggers or _triggers(workflow) or "schedule" in workflow:
+    is_production = "deployment" in deployed and deployed["workflow"]["id"] == workflow["id"]  # That of an environment has a prefix.
+    if is_production or triggers or _triggers(workflow) or "schedule" in workflow:
         # Only the server's form of a definition can be compared with a stored one.
         checked = yield from api.call("PUT", api_path("workflows", "actions", "validate", details=True), definition)
         if not checked["definition"]:  # The push raises the error.
@@ -116,14 +117,15 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
     properties, stored = definition["properties"], deployed["properties_snapshot"]
     is_switched = not deployed.get("is_active") or any(bool(properties[name]) != bool(stored.get(name))
                                                        for name in _TRIGGER_SWITCHES if name in properties)
-    if _are_same_triggers(_triggers(workflow), triggers) and not (triggers and is_switched):
+    if not is_production and _are_same_triggers(_triggers(workflow), triggers) and not (triggers and is_switched):
         return (yield from _push_definition(api, definition, user, notices))
     latest = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "latest"))
     version = version_of(latest)
     if latest["workflow"] != workflow:
         # Properties, such as the run strategy, belong to all versions.
         version = yield from _push_definition(api, {"workflow": definition["workflow"], "is_active": False}, user, notices)
-    notify(f"warning: the deployed workflow {workflow['id']} has other triggers, so it stays as it is, and this run uses version {version}. "
+    cause = "comes from its project's repository" if is_production else "has other triggers"
+    notify(f"warning: the deployed workflow {workflow['id']} {cause}, so it stays as it is, and this run uses version {version}. "
             "To deploy that code, call Client.push. To keep the two apart, give one another ID with id=")
     return version
 

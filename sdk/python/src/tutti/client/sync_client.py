@@ -273,7 +273,7 @@ class Client:
         """Starts a run, and returns it without waiting.
 
         A workflow function is pushed first, as by `push`. If that would change the triggers of a workflow that exists already, the run uses
-        an inactive version instead, and a warning says so.
+        an inactive version instead, and a warning says so. The same applies to a workflow that a project has deployed to production.
 
         Args:
             workflow: A function with `@tutti.workflow`, or the ID of a workflow, whose active version is started.
