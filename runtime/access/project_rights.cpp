@@ -6,7 +6,12 @@ namespace tutti::access {
 
 namespace {
 
-std::optional<std::string> project_named_by(const right& wanted) {
+/// A prefix gives only `view` on a workflow that has an owner, because its steps run as that owner.
+/// The same applies to a namespace, which may contain such a workflow.
+std::optional<std::string> project_named_by(const right& wanted, std::string_view owner) {
+  if (wanted.level > role::view
+      && (wanted.on == resource::name_space || (wanted.on == resource::workflow && !owner.empty())))
+    return std::nullopt;
   switch (wanted.on) {
     case resource::project:
       return wanted.name;
@@ -30,15 +35,15 @@ bool scope_includes_project(std::string_view scope, std::string_view full_name) 
 } // namespace
 
 bool project_scope_covers(std::string_view scope, const right& wanted, std::string_view owner) {
-  if (const auto named = project_named_by(wanted); named && scope_includes_project(scope, *named))
+  if (const auto named = project_named_by(wanted, owner);
+      named && scope_includes_project(scope, *named))
     return true;
-  // A workflow that was moved into a project keeps its ID.
   const auto owning = model::project_of_owner(owner);
   return wanted.on == resource::workflow && owning && scope_includes_project(scope, *owning);
 }
 
-role own_role_of_project(std::string_view full_name, const right& wanted) {
-  if (project_named_by(wanted) != full_name)
+role own_role_of_project(std::string_view full_name, const right& wanted, std::string_view owner) {
+  if (project_named_by(wanted, owner) != full_name)
     return role::none;
   return wanted.on == resource::signal ? role::edit : role::run;
 }

@@ -7,10 +7,12 @@
 #include "actors/security/audit/request_notes.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "actors/security/projects/project_store.hpp"
+#include "actors/security/secrets/secret_store.hpp"
 #include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/views/projects/usage.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/model/connections/connection.hpp"
 #include "runtime/model/projects/settings.hpp"
 #include "runtime/model/stored.hpp"
 
@@ -72,6 +74,38 @@ result<model::project> store_project(const api_deps& deps, const request& asked,
   return project;
 }
 
+/// Names what already exists under the prefix of a new project.
+result<boost::json::array> project_prefix_warnings(const api_deps& deps, const std::string& name) {
+  const auto unmoved = engine::views::unmoved_workflows(deps.rows, name);
+  const auto connections = unmoved ? deps.records->table(model::connections_table)
+                                   : unmoved.error();
+  if (!connections)
+    return connections.error();
+  boost::json::array warnings;
+  if (!unmoved->empty())
+    warnings.emplace_back(fmt::format(
+      "existing workflows under the prefix, such as [{1}], keep their owners, and "
+      "roles on the project can only view them; move them with 'tutti project move {0} {1}'",
+      name, unmoved->front()));
+  const auto warn_if_owned = [&](std::string_view kind, const std::string& object) {
+    if (model::project_of_name(object) == name)
+      warnings.emplace_back(fmt::format(
+        "the project's editors can use and replace the existing {} under its prefix, such as [{}]",
+        kind, object));
+  };
+  // '/' directly follows '.', so the first name from here has one of the prefixes if any has.
+  const auto first = name + '.';
+  if (const auto at = (*connections)->lower_bound(first); at != (*connections)->end())
+    warn_if_owned("connections", at->first);
+  const auto read = deps.secrets->each(first, [&](const std::string& secret, const auto&) {
+    warn_if_owned("secrets", secret);
+    return false;
+  });
+  if (!read)
+    return read.error();
+  return warnings;
+}
+
 engine::views::json_result create_project(const api_deps& deps, const request& asked) {
   auto settings = read_project_settings(asked);
   if (!settings)
@@ -80,17 +114,14 @@ engine::views::json_result create_project(const api_deps& deps, const request& a
   const auto name = given != nullptr ? std::string{*given} : "";
   settings->erase("name");
   const auto valid = model::check_project_name(name);
-  const auto unmoved = valid ? engine::views::unmoved_workflows(deps.rows, name) : valid.error();
-  const auto project = unmoved ? store_project(deps, asked, {{.name = name}}, *settings)
-                               : unmoved.error();
+  auto warnings = valid ? project_prefix_warnings(deps, name) : valid.error();
+  const auto project = warnings ? store_project(deps, asked, {{.name = name}}, *settings)
+                                : warnings.error();
   if (!project)
     return project.error();
   auto out = model::project_json(*project);
-  if (!unmoved->empty())
-    out["warnings"].emplace_array().emplace_back(
-      fmt::format("existing workflows under the prefix, such as [{1}], keep their owners, but "
-                  "roles on the project apply to them; move them with 'tutti project move {0} {1}'",
-                  name, unmoved->front()));
+  if (!warnings->empty())
+    out["warnings"] = std::move(*warnings);
   return boost::json::value(std::move(out));
 }
 

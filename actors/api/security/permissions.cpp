@@ -3,6 +3,7 @@
 #include "actors/api/trials/callers.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/authorization/grants.hpp"
+#include "runtime/access/project_rights.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <algorithm>
@@ -38,7 +39,7 @@ result<bool> permissions::allows(access::right wanted) const {
   if (const auto decided = decide_for_trial(*deps_, **grants, who_, wanted); !decided || *decided)
     return decided ? result<bool>{**decided} : decided.error();
   // Most grants answer without a look at the workflow, which may be on another node.
-  if (holds(**grants, who_, wanted))
+  if (holds(**grants, who_, wanted, {.owner = access::unread_owner}))
     return true;
   if (wanted.on != access::resource::workflow)
     return false;

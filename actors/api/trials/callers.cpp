@@ -4,6 +4,7 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/trial/definition.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/model/projects/project.hpp"
 #include "runtime/model/trials/ids.hpp"
 
 namespace tutti::http {
@@ -107,9 +108,13 @@ result<std::optional<bool>> decide_for_trial(const api_deps& deps,
   const auto exists = facts.internal_id != 0;
   if (is_probe && facts.owner != who.user)
     return std::optional{holds(grants, who, {role::admin, access::resource::cluster})};
-  if (exists && facts.owner != who.user)
+  if (exists && facts.owner != who.user) {
+    // The admins of a project may stop the trials that use its slots, but not change their code.
+    if (wanted.level == role::run && !model::project_of_owner(facts.owner))
+      facts.owner.clear();
     return std::optional{
       has(wanted.level == role::view ? role::view : role::admin, wanted.name, facts)};
+  }
   if (exists && wanted.level <= (is_probe ? role::run : role::view))
     return std::optional{true};
   facts.owner.clear();

@@ -36,7 +36,7 @@ bool subject_holds(const actors::record_table& grants, const std::string& subjec
 /// An environment may call the workflows that its project was granted, which then run as trials.
 bool project_holds(const actors::record_table& grants, std::string_view project,
                    const access::right& wanted, const access::workflow_facts& facts) {
-  return access::own_role_of_project(project, wanted) >= wanted.level
+  return access::own_role_of_project(project, wanted, facts.owner) >= wanted.level
          || (wanted.on == access::resource::workflow && wanted.level <= access::role::run
              && subject_holds(grants, model::project_owner(model::base_project_of(project)), wanted,
                               facts));
