@@ -8,7 +8,7 @@
 #include "actors/security/authorization/grants.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/access/step_rights.hpp"
-#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/index/subworkflows.hpp"
 #include "runtime/engine/source/check.hpp"
 #include "runtime/engine/source/decode.hpp"
 #include "runtime/engine/source/rules.hpp"
@@ -38,9 +38,13 @@ std::vector<access::right> rights_to_run(const api_deps& deps, const engine::wor
   std::erase_if(rights, [](const auto& right) {
     return right.name == "*" || model::is_identity_token(right.name);
   });
-  for (const auto& child : engine::catalog_entry_of(state, definition).subworkflows)
-    if (child != state.workflow_id)
-      rights.push_back({access::role::run, access::resource::workflow, child});
+  // Steps read the events that have started their run as the owner.
+  model::workflow triggers;
+  triggers.signal_triggers = definition.signal_triggers;
+  std::ranges::move(access::signal_rights(triggers), std::back_inserter(rights));
+  for (const auto& call : engine::subworkflow_calls(definition))
+    if (call.workflow_id != state.workflow_id)
+      rights.push_back({access::role::run, access::resource::workflow, call.workflow_id});
   return rights;
 }
 

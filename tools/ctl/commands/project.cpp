@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 namespace tutti::ctl {
 
@@ -21,7 +22,7 @@ std::vector<flag> project_setting_flags() {
           {"weight", 0, "N", "its share of busy slots; 1 by default"},
           {"max-slots", 0, "N", "the most steps that run at a time"},
           {"max-priority", 0, "N", "the highest priority that its steps get"},
-          {"max-stored-bytes", 0, "SIZE", "the most that its runs keep in the blob store: 50GB"}};
+          {"max-stored-bytes", 0, "SIZE", "the most that its runs and bundles store: 50GB"}};
 }
 
 /// The server checks the ranges.
@@ -136,7 +137,7 @@ exit_code handle_project_usage(const invocation& call) {
     for (const auto& id : strings_of(*usage, "unmoved_workflows"))
       remarks.append(one_line(id)).append(" has the prefix, but was not moved into the project\n");
     if (text_of(*usage, "truncated") == "true")
-      remarks.append(name).append(" has more workflows than were counted\n");
+      remarks.append(name).append(" has more workflows or steps than were counted\n");
     usages.push_back(std::move(*usage));
     return unit{};
   };
@@ -159,15 +160,26 @@ exit_code handle_project_move(const invocation& call) {
   const auto& words = call.given.words;
   const auto route = route_of_project(words[0]) + "/actions/move";
   boost::json::array moved;
-  auto code = exit_code::ok;
-  for (std::size_t at = 1; at < words.size(); ++at) {
-    const boost::json::object body{
-      {call.given.has("source") ? "source" : "workflow_id", words[at]}};
-    if (auto response = call.link().send_again("POST", route, compact(body), "application/json"))
-      moved.push_back(std::move(*response));
-    else
-      code = report(call, response.error());
+  std::vector<std::string> pending{words.begin() + 1, words.end()};
+  std::vector<error> failures;
+  // A parent is rejected until its subworkflows have moved.
+  for (std::size_t tried = 0; tried != pending.size();) {
+    tried = pending.size();
+    failures.clear();
+    for (auto& name : std::exchange(pending, {})) {
+      const boost::json::object body{{call.given.has("source") ? "source" : "workflow_id", name}};
+      if (auto response = call.link().send_again("POST", route, compact(body),
+                                                 "application/json")) {
+        moved.push_back(std::move(*response));
+      } else {
+        failures.push_back(response.error());
+        pending.push_back(std::move(name));
+      }
+    }
   }
+  auto code = exit_code::ok;
+  for (const auto& failure : failures)
+    code = report(call, failure);
   if (!moved.empty())
     print(call, boost::json::object{{"elements", moved}},
           project_table(call, moved, {"name", "owner", "previous_owner"}));
