@@ -47,14 +47,6 @@ std::optional<std::string_view> project_of_owner(std::string_view owner) {
   return is_full_project_name(owner) ? std::optional{owner} : std::nullopt;
 }
 
-std::string project_stem(std::string_view full_name) {
-  if (environment_part_of(full_name).empty())
-    return std::string{full_name};
-  auto stem = environment_prefix(full_name);
-  stem.pop_back();
-  return stem;
-}
-
 std::optional<std::string> project_of_name(std::string_view object_name) {
   if (auto environment = environment_of(object_name); !environment.empty())
     return environment;

@@ -87,10 +87,6 @@ std::string project_owner(std::string_view full_name);
 /// The reverse; nothing if the owner is a user. Views the argument.
 std::optional<std::string_view> project_of_owner(std::string_view owner);
 
-/// `sales`, or `env--sales--pr-42`. The names of its objects continue with `.`, or in a project
-/// also with `/`.
-std::string project_stem(std::string_view full_name);
-
 /// The full name of the project that owns a workflow, signal, source, secret or connection of this
 /// name, if that project exists.
 std::optional<std::string> project_of_name(std::string_view object_name);
