@@ -381,6 +381,7 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
       return found.error();
     return *found ? std::make_shared<const model::project>(std::move(**found)) : nullptr;
   };
+  limits->identity_token_max_lifetime_ms = options_.identity_token_max_lifetime_ms;
   limits->restricted_step_types = split_list(options_.restricted_step_types);
   limits->require_of_user = [records = records_](const auto& user, const auto& right) {
     return http::require_of_user(*records, user, right);

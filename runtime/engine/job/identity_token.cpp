@@ -1,5 +1,6 @@
 #include "runtime/engine/job/identity_token.hpp"
 
+#include "runtime/engine/step/state.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -63,6 +64,17 @@ std::int64_t identity_token_lifetime_ms(const credential_order& order, std::int6
   // The timeout starts only after a pod is scheduled, or a Python environment is built.
   constexpr std::int64_t start_allowance_ms = 1'800'000;
   return order.timeout_ms > 0 ? std::min(order.timeout_ms + start_allowance_ms, max_ms) : max_ms;
+}
+
+bool has_outlived_identity_token(const step_memory& memory, time_ms now, std::int64_t max_ms) {
+  const auto& attempt = memory.state;
+  // Each HTTP request and each call of a rescheduled step gets a new token.
+  if (max_ms == 0 || attempt.http || attempt.is_rescheduled()
+      || !has_identity_token(memory.definition()))
+    return false;
+  const auto start = attempt.is_past_first_call() ? attempt.queued_since(now)
+                                                  : attempt.state.execute_time.value_or(now);
+  return now - start > max_ms;
 }
 
 } // namespace tutti::engine

@@ -19,4 +19,7 @@ boost::json::object identity_claims(const credential_request& request);
 /// timeout.
 std::int64_t identity_token_lifetime_ms(const credential_order& order, std::int64_t max_ms);
 
+/// Whether the job of the attempt has an identity token, and has run for longer than `max_ms`.
+bool has_outlived_identity_token(const step_memory& memory, time_ms now, std::int64_t max_ms);
+
 } // namespace tutti::engine

@@ -496,6 +496,7 @@ struct engine_options : workflow_limits {
   /// Finds a project or an environment by its full name, and returns null if there is none. Fails
   /// while the records cannot be read. A null function finds none.
   std::function<result<std::shared_ptr<const model::project>>(std::string_view)> find_project{};
+  std::int64_t identity_token_max_lifetime_ms = 0; ///< 0: unknown
 
   bool checks_rights() const { return login_required && login_required(); }
 };

@@ -1,5 +1,6 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/approval/asked_again.hpp"
+#include "runtime/engine/job/identity_token.hpp"
 #include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/action.hpp"
 #include "runtime/engine/step/failure.hpp"
@@ -75,6 +76,9 @@ void step_processor::fail(step_status kind, const std::string& why, failure_info
     info.reason = kind == step_status::platform_failed ? failure_reason::platform_error
                                                        : failure_reason::job_failed;
   mem_.state.failure = std::move(info);
+  if (has_outlived_identity_token(mem_, ctx_.now, ctx_.options->identity_token_max_lifetime_ms))
+    note(model::log_level::warn, "The step has run for longer than its identity token is valid. If "
+                                 "it lost access, raise the option identity-token-max-lifetime.");
   if (!why.empty())
     note(model::log_level::error, why);
   auto pause = next_retry_delay_ms(mem_.state.retry, kind);
