@@ -182,6 +182,9 @@ result<model::blob_ref> blob_service::store(const model::blob_scope& scope, std:
   const auto exists = reuse_existing(scope, staged.sha256(), size);
   if (!exists)
     return count_failure(exists.error());
+  // The records of a deployment are stored even above the limit, so that a rollback works.
+  if (ok = *exists || scope.holds_bundles() ? unit{} : catalog_.check_quota(scope, size); !ok)
+    return count_failure(ok.error());
   if (ok = *exists ? unit{} : commit(scope, staged); !ok)
     return count_failure(ok.error());
   return model::blob_ref{scope.workflow_id, scope.instance_id, staged.sha256(), size};
@@ -240,6 +243,9 @@ result<upload_progress> blob_service::continue_upload(const upload_piece& piece,
     staged.reset();
     return digest_mismatch(piece.sha256, "its bytes have the digest " + actual);
   }
+  // The log of a step explains its failure, so it is stored even above the limit.
+  if (auto fits = piece.is_log ? unit{} : catalog_.check_quota(piece.scope, piece.size); !fits)
+    return fits.error();
   if (auto ok = commit(piece.scope, *staged, piece.is_log); !ok)
     return ok.error();
   return complete;
@@ -285,9 +291,6 @@ result<bool> blob_service::reuse_existing(const model::blob_scope& scope, const 
 
 status blob_service::commit(const model::blob_scope& scope, const staged_blob& staged,
                             bool is_log) {
-  // The log of a step explains its failure, so it is stored even above the limit.
-  if (auto fits = is_log ? unit{} : catalog_.check_quota(scope, staged.size()); !fits)
-    return fits;
   auto ok = scope.holds_bundles() || !objects_ ? commit_rows(scope, staged, is_log)
                                                : commit_object(scope, staged);
   if (ok)

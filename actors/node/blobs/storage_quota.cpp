@@ -3,50 +3,84 @@
 #include "actors/node/node_reads.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/engine/blob/project_bytes.hpp"
+#include "runtime/engine/blob/state.hpp"
+#include "runtime/engine/views/projects/usage.hpp"
 
 namespace tutti::actors {
 
 status storage_quota::admit(const model::blob_scope& scope, std::int64_t size) {
-  constexpr std::chrono::seconds estimate_lifetime{5};
-  const auto name = project_of(scope);
+  const auto name = read_shards(node_, [&](const engine::shard_reader& from) {
+    return engine::project_of_blobs(scope, from.of(engine::blob_owner(scope, from.shards)));
+  });
   if (name && name->empty())
     return unit{};
   const auto project = name ? find_project(*node_.records(), *name) : name.error();
   if (!project)
     return project.error();
-  const auto limit = *project ? (*project)->limits.max_stored_bytes : std::nullopt;
-  if (!limit || admit_by_estimate(*name, size, *limit))
+  if (!*project || !(*project)->limits.max_stored_bytes)
+    return unit{};
+  return scope.holds_bundles() ? admit_bundle(**project, scope, size)
+                               : admit_run_blob(**project, scope, size);
+}
+
+/// Ignores what runs store, so that a project whose runs have filled its quota can deploy a fix.
+status storage_quota::admit_bundle(const model::project& project, const model::blob_scope& scope,
+                                   std::int64_t size) {
+  if (const auto sum = add_to(bundle_bytes_, project.name, size);
+      sum && *sum <= project.limits.max_stored_bytes)
+    return unit{};
+  const auto used = read_bundle_bytes(project.name);
+  auto fits = used ? engine::check_project_bytes(project, scope, *used, size) : used.error();
+  if (fits)
+    add_to(bundle_bytes_, project.name, size);
+  return fits;
+}
+
+status storage_quota::admit_run_blob(const model::project& project, const model::blob_scope& scope,
+                                     std::int64_t size) {
+  constexpr std::chrono::seconds lifetime{5};
+  const auto known = add_to(bundle_bytes_, project.name, 0);
+  const auto bundles = known ? result<std::int64_t>{*known} : read_bundle_bytes(project.name);
+  if (!bundles)
+    return bundles.error();
+  if (const auto sum = add_to(run_bytes_, project.name, size);
+      sum && *sum + *bundles <= project.limits.max_stored_bytes)
     return unit{};
   // The estimate includes uploads that have failed, so only the rows can reject one.
   const auto used = read_shards(node_, [&](const engine::shard_reader& from) {
-    return engine::read_project_bytes(from.rows, from.shards, *name);
+    return engine::read_project_bytes(from.rows, from.shards, project.name);
   });
-  if (auto fits = used ? engine::check_project_bytes(**project, *used, size) : used.error(); !fits)
+  if (auto fits = used ? engine::check_project_bytes(project, scope, *used + *bundles, size)
+                       : used.error();
+      !fits)
     return fits;
   const std::lock_guard guard{mutex_};
-  estimates_[*name] = {*used + size, std::chrono::steady_clock::now() + estimate_lifetime};
+  run_bytes_[project.name] = {*used + size, std::chrono::steady_clock::now() + lifetime};
   return unit{};
 }
 
-result<std::string> storage_quota::project_of(const model::blob_scope& scope) const {
-  if (scope.holds_bundles())
-    return std::string{};
-  return read_shards(node_, [&](const engine::shard_reader& from) {
-    return engine::project_of_blobs(scope, from.of(engine::instance_entity(scope.workflow_id,
-                                                                           scope.instance_id, 1)));
+result<std::int64_t> storage_quota::read_bundle_bytes(const std::string& project) {
+  constexpr std::chrono::minutes lifetime{1};
+  auto bytes = read_shards(node_, [&](const engine::shard_reader& from) {
+    return engine::views::project_bundle_bytes(from, project);
   });
+  const std::lock_guard guard{mutex_};
+  if (bytes)
+    bundle_bytes_[project] = {*bytes, std::chrono::steady_clock::now() + lifetime};
+  else
+    bundle_bytes_.erase(project);
+  return bytes;
 }
 
-bool storage_quota::admit_by_estimate(const std::string& project, std::int64_t size,
-                                      std::int64_t limit) {
+std::optional<std::int64_t> storage_quota::add_to(estimates& all, const std::string& project,
+                                                  std::int64_t size) {
   const auto now = std::chrono::steady_clock::now();
   const std::lock_guard guard{mutex_};
-  std::erase_if(estimates_, [now](const auto& entry) { return entry.second.expiry <= now; });
-  const auto found = estimates_.find(project);
-  if (found == estimates_.end() || found->second.bytes + size > limit)
-    return false;
-  found->second.bytes += size;
-  return true;
+  std::erase_if(all, [now](const auto& entry) { return entry.second.expiry <= now; });
+  const auto found = all.find(project);
+  if (found == all.end())
+    return std::nullopt;
+  return found->second.bytes += size;
 }
 
 } // namespace tutti::actors

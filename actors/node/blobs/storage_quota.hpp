@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/model/blob.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <chrono>
 #include <map>
@@ -26,12 +27,21 @@ private:
     std::chrono::steady_clock::time_point expiry{};
   };
 
-  result<std::string> project_of(const model::blob_scope& scope) const;
-  bool admit_by_estimate(const std::string& project, std::int64_t size, std::int64_t limit);
+  using estimates = std::map<std::string, estimate>;
+
+  status admit_bundle(const model::project& project, const model::blob_scope& scope,
+                      std::int64_t size);
+  status admit_run_blob(const model::project& project, const model::blob_scope& scope,
+                        std::int64_t size);
+  result<std::int64_t> read_bundle_bytes(const std::string& project);
+
+  /// Adds `size` to a current estimate, and returns the sum. Nothing if there is no such estimate.
+  std::optional<std::int64_t> add_to(estimates& all, const std::string& project, std::int64_t size);
 
   const node& node_;
   std::mutex mutex_;
-  std::map<std::string, estimate> estimates_;
+  estimates run_bytes_;
+  estimates bundle_bytes_;
 };
 
 } // namespace tutti::actors

@@ -4,13 +4,34 @@
 #include "runtime/engine/blob/reasons.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/share/project_limits.hpp"
+#include "runtime/engine/workflow/state.hpp"
+#include "runtime/model/trials/ids.hpp"
 
 #include <fmt/core.h>
 
 namespace tutti::engine {
+
+namespace {
+
+result<std::string> project_of_bundles(const std::string& holder, const row_reader& reader) {
+  if (const auto project = model::project_of_owner(holder))
+    return std::string{*project};
+  const auto state = read_row<workflow_state>(reader, rows::workflow(holder));
+  if (!state)
+    return state.error();
+  if (*state && (*state)->snapshot.properties.owner)
+    return charged_project_name(holder, (*state)->snapshot.properties.owner->name, false);
+  // The first bundle arrives before its workflow.
+  const auto project = model::trial_base_id(holder) ? std::nullopt : model::project_of_name(holder);
+  return std::string{model::base_project_of(project.value_or(""))};
+}
+
+} // namespace
 
 std::string project_bytes_key(std::string_view project) {
   rows::key_builder builder{rows::table_named("blob_ledger")};
@@ -19,6 +40,8 @@ std::string project_bytes_key(std::string_view project) {
 }
 
 result<std::string> project_of_blobs(const model::blob_scope& scope, const row_reader& reader) {
+  if (scope.holds_bundles())
+    return project_of_bundles(scope.workflow_id, reader);
   const auto spec = load_run_spec(instance_entity(scope.workflow_id, scope.instance_id, 1), reader);
   if (!spec)
     return spec.error();
@@ -41,17 +64,21 @@ result<std::int64_t> read_project_bytes(const row_source& source, shard_no shard
   return sum;
 }
 
-status check_project_bytes(const model::project& project, std::int64_t used, std::int64_t size) {
+status check_project_bytes(const model::project& project, const model::blob_scope& scope,
+                           std::int64_t used, std::int64_t size) {
   const auto& limit = project.limits.max_stored_bytes;
   if (!limit || size <= *limit - used)
     return unit{};
-  return with_reason({ec::too_large,
-                      fmt::format("cannot store {} bytes: project [{}] already stores {} of at "
-                                  "most {} bytes (max_stored_bytes); shorten the retention of its "
-                                  "workflows, or ask a cluster admin to raise the limit",
-                                  size, project.name, used, *limit)},
-                     error_reason::project_storage_full,
-                     {{"project", project.name}, {"size", size}, {"limit", *limit}});
+  const auto* remedy = scope.holds_bundles()
+                         ? "make the code bundle smaller, delete unused environments"
+                         : "shorten the retention of its workflows";
+  return with_reason(
+    {ec::too_large,
+     fmt::format("cannot store {} bytes: project [{}] already stores {} of at "
+                 "most {} bytes (max_stored_bytes); {}, or ask a cluster admin to raise the limit",
+                 size, project.name, used, *limit, remedy)},
+    error_reason::project_storage_full,
+    {{"project", project.name}, {"size", size}, {"limit", *limit}});
 }
 
 } // namespace tutti::engine

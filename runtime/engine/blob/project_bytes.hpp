@@ -19,13 +19,14 @@ struct project_bytes {
 
 std::string project_bytes_key(std::string_view project);
 
-/// Empty if the blobs of the instance count against no project. `reader` is that of its shard.
+/// Empty if the blobs count against no project. `reader` is that of the scope's shard.
 result<std::string> project_of_blobs(const model::blob_scope& scope, const row_reader& reader);
 
 result<std::int64_t> read_project_bytes(const row_source& source, shard_no shards,
                                         std::string_view project);
 
 /// Whether a blob of `size` bytes fits under the project's `max_stored_bytes`.
-status check_project_bytes(const model::project& project, std::int64_t used, std::int64_t size);
+status check_project_bytes(const model::project& project, const model::blob_scope& scope,
+                           std::int64_t used, std::int64_t size);
 
 } // namespace tutti::engine

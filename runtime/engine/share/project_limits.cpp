@@ -1,6 +1,7 @@
 #include "runtime/engine/share/project_limits.hpp"
 
 #include "runtime/engine/run/spec.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/trials/ids.hpp"
 
 #include <limits>
@@ -26,6 +27,13 @@ result<std::shared_ptr<const model::project>> charged_project(const run_context&
   const auto name = charged_project_name(run.defining_workflow(), properties.owner,
                                          properties.trial);
   return name.empty() ? none : options.find_project(name);
+}
+
+bool takes_project_slot(const model::step& step) {
+  using enum model::step_types::executor_kind;
+  const auto* type = model::step_types::find(step.type);
+  return !step.runs_on && type != nullptr
+         && (type->executor == process || type->executor == pod || type->executor == worker);
 }
 
 wanted_tag project_slot_tag(const model::project& project) {

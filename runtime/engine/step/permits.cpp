@@ -8,7 +8,6 @@
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/names/permit_weight.hpp"
 #include "runtime/model/step_types/approval/approval.hpp"
-#include "runtime/model/step_types/descriptor.hpp"
 
 namespace tutti::engine {
 
@@ -75,17 +74,12 @@ status require_tag_right(const step_memory& mem, const engine_options& options,
   return options.require_of_user(mem.run->properties().owner, *wanted);
 }
 
-/// A hook takes no slot of its project, so that an alert does not wait behind other steps.
 status add_project_tag(const step_memory& mem, const engine_options& options,
                        std::vector<wanted_tag>& out) {
   const auto project = charged_project(*mem.run, options);
   if (!project)
     return project.error();
-  if (!*project || !(*project)->limits.max_slots || mem.definition().runs_on)
-    return unit{};
-  using enum model::step_types::executor_kind;
-  const auto* type = model::step_types::find(mem.definition().type);
-  if (type && (type->executor == process || type->executor == pod || type->executor == worker))
+  if (*project && (*project)->limits.max_slots && takes_project_slot(mem.definition()))
     out.push_back(project_slot_tag(**project));
   return unit{};
 }

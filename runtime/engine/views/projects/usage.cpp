@@ -1,11 +1,11 @@
 #include "runtime/engine/views/projects/usage.hpp"
 
 #include "runtime/engine/blob/project_bytes.hpp"
+#include "runtime/engine/blob/state.hpp"
+#include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/index/state.hpp"
-#include "runtime/engine/permit/rows.hpp"
-#include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
-#include "runtime/engine/share/project_limits.hpp"
+#include "runtime/engine/views/projects/slots.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 namespace tutti::engine::views {
@@ -20,10 +20,13 @@ std::string with_open_text(std::string key) {
   return key;
 }
 
-status add_project_runs(json::object& out, const shard_reader& from, const std::string& project) {
-  const auto ids = project_workflows(from, project, project_workflows_read_max);
-  if (!ids)
-    return ids.error();
+status add_project_runs(json::object& out, const shard_reader& from,
+                        const model::project& project) {
+  const auto ids = project_workflows(from, project.name, project_workflows_read_max);
+  const auto slots = ids ? read_project_slots(from, project, {ids->begin(), ids->end()})
+                         : ids.error();
+  if (!slots)
+    return slots.error();
   std::int64_t active = 0;
   std::int64_t queued = 0;
   for (const auto& id : *ids) {
@@ -36,7 +39,9 @@ status add_project_runs(json::object& out, const shard_reader& from, const std::
   out["workflows"] = std::ssize(*ids);
   out["active_runs"] = active;
   out["queued_runs"] = queued;
-  out["truncated"] = ids->size() == project_workflows_read_max;
+  out["used_slots"] = slots->used;
+  out["waiting_steps"] = slots->waiting;
+  out["truncated"] = slots->is_truncated || ids->size() == project_workflows_read_max;
   return unit{};
 }
 
@@ -83,24 +88,42 @@ result<std::vector<std::string>> unmoved_workflows(const shard_reader& from,
   return ids;
 }
 
+result<std::int64_t> project_bundle_bytes(const shard_reader& from, const std::string& project) {
+  constexpr std::size_t bundles_read_max = 200'000;
+  auto holders = project_workflows(from, project, project_workflows_read_max);
+  if (!holders)
+    return holders.error();
+  holders->insert(holders->begin(), project_blob_scope(project).workflow_id);
+  std::int64_t bytes = 0;
+  std::size_t read_count = 0;
+  const auto add = [&](std::string_view, const blob_manifest& bundle) {
+    // A deployed workflow has only a reference to the project's bundle.
+    bytes += bundle.project.empty() ? bundle.size : 0;
+    return ++read_count < bundles_read_max;
+  };
+  for (const auto& holder : *holders) {
+    const model::blob_scope scope{holder};
+    const auto [begin, end] = blob_manifest_range(scope);
+    if (auto ok = scan_rows<blob_manifest>(from.of(blob_owner(scope, from.shards)), begin, end,
+                                           add);
+        !ok)
+      return ok.error();
+  }
+  return bytes;
+}
+
 json_result project_usage(const shard_reader& from, const model::project& project) {
   json::object out{{"project", text(project.name)}};
-  if (auto ok = add_project_runs(out, from, project.name); !ok)
+  if (auto ok = add_project_runs(out, from, project); !ok)
     return ok.error();
   const auto bytes = read_project_bytes(from.rows, from.shards, project.name);
-  const auto unmoved = bytes ? unmoved_workflows(from, project.name) : bytes.error();
+  const auto bundles = bytes ? project_bundle_bytes(from, project.name) : bytes.error();
+  const auto unmoved = bundles ? unmoved_workflows(from, project.name) : bundles.error();
   if (!unmoved)
     return unmoved.error();
-  out["stored_bytes"] = *bytes;
+  out["stored_bytes"] = *bytes + *bundles;
+  out["bundle_bytes"] = *bundles;
   out["unmoved_workflows"] = json::value_from(*unmoved);
-  if (project.limits.max_slots) {
-    const auto use = read_row<tag_use>(from.of(permits_entity()),
-                                       rows::tag_use(project_slot_tag(project).name));
-    if (!use)
-      return use.error();
-    out["used_slots"] = *use ? (*use)->used : 0;
-    out["waiting_steps"] = *use ? (*use)->waiting : 0;
-  }
   return json::value(std::move(out));
 }
 

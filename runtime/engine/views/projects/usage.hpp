@@ -16,6 +16,9 @@ project_workflows(const shard_reader& from, const std::string& project, std::siz
 result<std::vector<std::string>> unmoved_workflows(const shard_reader& from,
                                                    const std::string& project);
 
+/// The bytes of a project's deployments and of its workflows' bundles. One read for each workflow.
+result<std::int64_t> project_bundle_bytes(const shard_reader& from, const std::string& project);
+
 /// What a project and its environments use now.
 json_result project_usage(const shard_reader& from, const model::project& project);
 

@@ -1,0 +1,22 @@
+#pragma once
+
+#include "runtime/engine/views/views.hpp"
+#include "runtime/model/projects/project.hpp"
+
+#include <set>
+#include <string>
+
+namespace tutti::engine::views {
+
+struct project_slots {
+  std::int64_t used = 0;
+  std::int64_t waiting = 0; ///< because of `max_slots`
+  bool is_truncated = false;
+};
+
+/// Without `max_slots`, steps request no permit, so this counts the dispatched jobs. `workflows`
+/// are those that the project owns.
+result<project_slots> read_project_slots(const shard_reader& from, const model::project& project,
+                                         const std::set<std::string>& workflows);
+
+} // namespace tutti::engine::views
