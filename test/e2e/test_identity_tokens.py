@@ -11,6 +11,7 @@ from executor_harness import Executor, executor_port, make_token
 from harness import BIN, PATIENCE, eventually
 from isolation_harness import need_namespaces
 from login_harness import NOBODY, LoginNode, bearer
+from manifest_harness import Project
 from secret_harness import Run, push_job, serving
 
 ISSUER = "https://tutti.example.com"
@@ -69,6 +70,7 @@ def test_a_token_lasts_for_the_timeout_of_its_step(node, job, hours):
 def test_a_push_warns_about_a_token_that_would_expire_or_be_missing(node, start_node):
     yaml = "workflow: {id: long, owner: ana, jobs: [job: {id: only, type: shell, script: ls, timeout: 3d, env: {T: {secret: 'oidc:a'}}}]}"
     assert "identity-token-max-lifetime" in node.tutti("push", node.file(yaml)).stdout
+    assert "identity-token-max-lifetime" in str(Project(node).deploy({"a.yaml": yaml.replace("long", "PROJECT.long")}))
     assert "its audience" in node.tutti("push", node.file(yaml.replace("oidc:a", "oidc:")), code=None).stderr
     plain = start_node("--shards", 1)
     assert "identity-issuer" in plain.tutti("push", plain.file(yaml)).stdout

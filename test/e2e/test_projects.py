@@ -8,7 +8,8 @@ from blob_harness import Blobs, content, delete_workflow
 from harness import eventually
 from isolation_harness import need_namespaces
 from login_harness import LoginNode, bearer
-from role_harness import User, definition, grant
+from manifest_harness import Project, flow
+from role_harness import MANUAL, User, definition, grant
 from secret_harness import Run, push_job, set_secret
 
 NUMBERS = itertools.count()
@@ -122,6 +123,38 @@ def test_an_existing_workflow_keeps_its_owner_until_it_is_moved(node, project, n
     assert usage(node, project).items() >= {"workflows": 1, "unmoved_workflows": []}.items()
 
 
+def test_a_project_only_views_the_workflows_of_others_under_its_prefix(node):
+    bob = User(node, "bob", "edit namespace:legacy.")
+    bob.push("legacy.old")
+    set_secret(node, "legacy/db", "hunter2")
+    assert "[legacy/db]" in node.tutti("project", "create", "legacy").stderr
+    lead = User(node, "lead", "admin project:legacy")
+    lead.get("/workflows/legacy.old/versions/latest")
+    lead.lacks("edit on workflow:legacy.old", "POST", "/workflows", definition("legacy.old"))
+    lead.lacks("run on workflow:legacy.old", "POST", "/workflows/legacy.old/versions/active/actions/start", MANUAL)
+    lead.lacks("admin on workflow:legacy.old", "POST", "/projects/legacy/actions/move", {"workflow_id": "legacy.old"})
+    lead.lacks("admin on namespace:legacy.", "POST", "/grants", {"subject": "lead", "role": "edit", "scope": "namespace:legacy."})
+    assert not node.get("/grants/check?role=run&scope=workflow:legacy.old&user=project:legacy")["allowed"]
+    node.tutti("project", "move", "legacy", "legacy.old")
+    lead.push("legacy.old")
+
+
+def test_a_project_admin_can_stop_the_trial_of_an_editor_but_not_change_it(node, team, editor):
+    node.tutti("run", node.file(flow("a").replace("PROJECT", team)), "--trial", token=editor.token)
+    lead = User(node, "lead", f"admin project:{team}")
+    assert list(lead.get(f"/grants/roles?scope=workflow:{team}.a.trial-editor_{team}")["roles"].values()) == ["run"]
+
+
+def test_a_move_takes_parents_in_any_order_and_checks_the_signals_of_triggers(node, team):
+    node.push("workflow: {id: inner, owner: ana, jobs: [job: {id: a, type: noop}]}")
+    node.push("workflow: {id: outer, owner: ana, jobs: [subworkflow: {id: a, workflow_id: inner}]}")
+    node.ok("POST", "/workflows", definition("listener", signal_triggers=[{"definitions": {"lake.ready": {}}}]))
+    assert "[run on workflow:inner]" in node.tutti("project", "move", team, "outer", code=None).stderr
+    errors = node.tutti("project", "move", team, "outer", "listener", "inner", code=None).stderr
+    assert errors.count("would fail") == errors.count("[view on signal:lake.ready]") == 1
+    assert [owner_of(node, name) for name in ("outer", "listener")] == [f"project:{team}", "ana"]
+
+
 def test_a_source_belongs_to_the_project(node, team, editor):
     assert editor.ok("POST", "/sources", {"source": {"signal": f"{team}.in", "type": "tickets"}})["owner"] == f"project:{team}"
     node.ok("POST", "/sources", {"source": {"signal": "older", "type": "tickets"}})
@@ -155,6 +188,31 @@ def test_stored_bytes_are_limited_until_runs_are_removed(node, team, editor):
     delete_workflow(node, f"{team}.first")
     eventually(lambda: usage(node, team)["stored_bytes"] == 424)
     Run(node, f"{team}.second").log()
+
+
+def test_bundles_count_as_stored_bytes_but_runs_cannot_block_them(node, team, editor):
+    node.tutti("project", "set", team, "--max-stored-bytes", "1KB")
+    editor.push(f"{team}.a")
+    editor.wait(instance := editor.start(f"{team}.a"))
+    scopes = (f"/projects/{team}", f"/workflows/{team}.a", f"/workflows/{team}.new", instance)
+    of_project, of_workflow, of_new, of_run = (Blobs(node, scope, editor.headers) for scope in scopes)
+    of_project.store(content(300))
+    of_workflow.store(content(200))
+    assert of_run.upload(content(525)).status == 413
+    of_run.store(content(524))
+    for blobs in (of_project, of_workflow, of_new):
+        assert blobs.upload(content(525)).json["reason"] == "project_storage_full"
+    of_workflow.store(content(524))
+    assert usage(node, team).items() >= {"stored_bytes": 1548, "bundle_bytes": 1024}.items()
+
+
+def test_a_project_above_its_storage_limit_can_roll_back(node, team, editor):
+    project = Project(node, team, editor.headers)
+    for text in ("old", "new"):
+        project.deploy({"a.yaml": flow("a", job=project.job_printing(text))})
+    node.tutti("project", "set", team, "--max-stored-bytes", 0)
+    project.act("rollback")
+    assert project.output("a") == "old"
 
 
 @pytest.mark.parametrize("settings", [{"max_slots": 0}, {"max_slots": "2"}, {"weight": 1.5}, {"max_priority": 101}, {"slots": 1},

@@ -2,6 +2,7 @@
 #include "runtime/engine/blob/state.hpp"
 #include "runtime/engine/job/identity_token.hpp"
 #include "runtime/engine/protocol/message_protocol.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/views/projects/usage.hpp"
 #include "test/scenario/support/world.hpp"
@@ -53,6 +54,19 @@ public:
 
   const launch_job& job_of(const std::string& step, const std::string& id = "wf") const {
     return jobs.at(to_string(step_entity(id, 1, 1, step)));
+  }
+
+  std::vector<entity_id> dispatched() const {
+    std::vector<entity_id> found;
+    const auto from = reader();
+    const auto range = engine::rows::table('X');
+    const auto add = [&](std::string_view, entity_id step) {
+      found.push_back(std::move(step));
+      return true;
+    };
+    for (shard_no shard = 0; shard < from.shards; ++shard)
+      REQUIRE(scan_rows<entity_id>(from.rows(shard), range.first, range.second, add));
+    return found;
   }
 
   bool why_says(const std::string& step, std::string_view part) const {
@@ -112,6 +126,68 @@ TEST_CASE("a sleep and a subworkflow step take no slot of their project") {
   CHECK(w.run() == "SUCCEEDED");
 }
 
+TEST_CASE("a project without a slot limit reports the slots that it uses") {
+  project_world w{{}};
+  constexpr auto loop = "jobs: [foreach: {id: l, concurrency: 3, loop_params: {i: [1, 2, 3]}, "
+                        "jobs: [job: {id: a, type: shell, command: work}]}]";
+  w.start_as("project:sales", three_jobs);
+  w.start_as("project:sales@dev", loop, "branch");
+  w.start_as("project:sales",
+             "jobs: [job: {id: a, type: http, http: {url: 'https://example.com'}}]", "call");
+  w.start_as("ana", loop, "sales.old");
+  CHECK(w.usage("used_slots") == 6);
+  w.done("a");
+  CHECK(w.usage("used_slots") == 5);
+}
+
+TEST_CASE("one slot is enough for loops, subworkflows and rescheduled steps that share a tag") {
+  project_world w{{.max_slots = 1}};
+  change_tag_permit permit;
+  permit.request.tag = "db";
+  permit.request.max_allowed = 1;
+  REQUIRE(w.ask(permits_entity(), permit));
+  w.push_as("project:sales", one_job(), "child");
+  w.start_as("project:sales", R"(
+    jobs:
+      - foreach:
+          id: l
+          tags: [db]
+          loop_params: {i: [1, 2, 3]}
+          jobs: [subworkflow: {id: sub, workflow_id: child}]
+      - job: {id: tagged, type: shell, command: work, tags: [db]}
+      - while:
+          id: w
+          tags: [db]
+          loop_params: {i: 0}
+          condition: i < 2
+          jobs: [job: {id: a, type: shell, command: work, tags: [db], "!i<long>": i + 1}])");
+  std::map<std::string, int> call_counts;
+  for (auto round = 0; round < 30 && w.run() == "IN_PROGRESS"; ++round) {
+    // Long enough for waiting steps to reserve the slot.
+    w.pass(1800);
+    const auto steps = w.dispatched();
+    REQUIRE(steps.size() <= 1);
+    for (const auto& step : steps)
+      w.done(step.step_id, {step.instance_id, step.run_id, step.workflow_id},
+             ++call_counts[to_string(step)] == 1
+               ? R"({"tutti_outcome": {"status": "rescheduled", "after": 30}})"
+               : "");
+  }
+  CHECK(w.run() == "SUCCEEDED");
+  CHECK(call_counts.size() == 6);
+  CHECK(w.usage("used_slots") == 0);
+}
+
+TEST_CASE("a rescheduled step leaves its project's slot to others") {
+  project_world w{{.max_slots = 1}};
+  w.start_as("project:sales", three_jobs);
+  w.done("a", {}, R"({"tutti_outcome": {"status": "rescheduled", "after": 30}})");
+  CHECK(w.has_job("b"));
+  w.pass(30);
+  CHECK(w.why_says("a", "(max_slots)"));
+  w.stop();
+}
+
 TEST_CASE("no step can take the slots of a project by a tag") {
   project_world w{{.max_slots = 1}};
   w.start_as("hilda", "jobs: [job: {id: a, type: noop, tags: ['tutti:project:sales']}]");
@@ -168,6 +244,23 @@ TEST_CASE("an identity token lasts for the timeout of its step, and needs upgrad
   push_definition request;
   request.request = definition(keys);
   CHECK(protocol_of(*make_message(std::move(request))) == 5);
+}
+
+TEST_CASE("a step that fails after its identity token has expired says so") {
+  project_world w{{}};
+  w.options().identity_token_max_lifetime_ms = 60'000;
+  w.start_as("project:sales", R"(
+    jobs:
+      - job: {id: early, type: shell, command: work, secrets: {T: {secret: 'oidc:vault'}}}
+      - job: {id: late, type: shell, command: work, secrets: {T: {secret: 'oidc:vault'}}}
+      - job: {id: plain, type: shell, command: work})");
+  w.begins("late");
+  w.begins("plain");
+  w.pass(61);
+  for (const std::string step : {"early", "late", "plain"}) {
+    w.user_error(step);
+    CHECK(w.step_tells(step, "identity-token-max-lifetime") == (step == "late"));
+  }
 }
 
 TEST_CASE("no name of a user gives the subject of another") {
