@@ -31,6 +31,14 @@ def test_the_guide(jar, node, tmp_path):
         assert run("java", *SHORT_LIVED_JVM, "-cp", f"{jar}:.", name, cwd=tmp_path, TUTTI_SERVER=node.url) == output
 
 
+def test_a_jar_step_gets_its_state_back(jar, node, tmp_path):
+    run("javac", *(f"-J{option}" for option in SHORT_LIVED_JVM), "-cp", jar, "-d", ".", ROOT / "sdk/java/tests/Sensor.java", cwd=tmp_path)
+    with zipfile.ZipFile(tmp_path / "sensor.jar", "w") as archive:
+        for path in tmp_path.glob("*.class"):
+            archive.write(path, path.name)
+    assert run("java", *SHORT_LIVED_JVM, "-cp", f"{jar}:.", "Sensor", jar, cwd=tmp_path, TUTTI_SERVER=node.url) == "true\n"
+
+
 def test_tls_tokens_and_secrets(jar, tmp_path):
     run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=test",
         "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "key.pem", "-out", "cert.pem", cwd=tmp_path)
