@@ -38,3 +38,13 @@ def test_the_result_of_a_skipped_step_is_never_left_out_silently(node):
         node.start(sensors.skipped_result).result(PATIENCE)
     with pytest.raises(tutti.RunFailed, match="was skipped in an iteration"):
         node.start(sensors.collecting, [1, 0, 2]).result(PATIENCE)
+
+
+@pytest.mark.parametrize("result", [tutti.Skip(), tutti.Reschedule(1), {"tutti_outcome": {"status": "skipped"}}])
+def test_an_outcome_that_is_returned_instead_of_raised_is_an_error(result):
+    @tutti.step
+    def sensor():
+        return result
+
+    with pytest.raises(tutti.errors.EncodingError, match="returned outcome"):
+        sensor()

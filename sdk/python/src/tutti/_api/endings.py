@@ -15,6 +15,7 @@ class Ending(BaseException):
     """No error, so `except Exception` does not catch it. `outcome` is what the server gets as `tutti_outcome`."""
 
     outcome: dict[str, Any]
+    tutti_ending = True
 
 
 class Skip(Ending):

@@ -30,7 +30,7 @@ RESERVED_NAMES = frozenset({
     "value", "value_type", "python", "script", "command", "interpreter", "env", "working_dir", "node_labels", "job_memory_mb", "run_as", "sandbox",
     "container", "bundle", "input_files", "output_files", "notebook", "kubernetes", "http", "worker_labels", "loop_params", "loop_index",
     "owner", "workflow_id", "workflow_instance_id", "workflow_run_id", "step_id", "step_attempt_id", "step_instance_uuid",
-    "subworkflow_id", "subworkflow_version", "params", "artifacts", "failure", "util", "maestro", "scheduler",
+    "subworkflow_id", "subworkflow_version", "params", "artifacts", "failure", "util", "maestro", "scheduler", "tutti_outcome",
 })
 
 
@@ -124,6 +124,8 @@ def output_fields(schema: Schema) -> dict[str, Schema]:
 
 def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool, exact: bool = True) -> dict[str, Param]:
     """Without `exact`, the readers get only the output `value`."""
+    if (isinstance(value, BaseException) and hasattr(value, "tutti_ending")) or (isinstance(value, dict) and "tutti_outcome" in value):
+        raise EncodingError("a returned outcome has no effect; raise tutti.Skip or tutti.Reschedule, or call tutti.current().skip_downstream")
     value = with_field_names(value, schema)
     tree = codec.encode(value, schema) if exact else codec.encode_plain(value, schema)
     if schema.kind == "none":

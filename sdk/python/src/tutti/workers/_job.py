@@ -113,7 +113,6 @@ def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Setting
             context.log(f"warning: in the result, {loss}")
         # An output would have to take the type of a parameter with its name.
         values = {name: param["value"] for name, param in outputs.items() if name == "value" or name not in job["params"]}
-        values.pop("tutti_outcome", None)  # A field of the result is data.
         if context._skipped_steps:
             values["tutti_outcome"] = {"skip_downstream": context._skipped_steps}
         return {"status": "succeeded", "outputs": values}
