@@ -33,6 +33,36 @@ def test_the_strict_format_has_weights_and_total_retries(node, weight, code):
     node.run("tutti: 1\nworkflow: " + json.dumps({"id": "weighted", "jobs": [{"job": job}]}), code=code)
 
 
+def loop(name, step):
+    values = {"type": "MAP", "value": {"i": {"type": "LONG_ARRAY", "value": [1]}}}
+    return {"foreach": {"id": name, "params": {"loop_params": values}, "steps": [{"step": {"type": "NoOp", **step}}]}}
+
+
+def test_hooks_and_the_steps_that_map_a_task_are_exempt_up_to_a_bound(start_node):
+    node = start_node("--shards", 1, "--steps-max", 1)
+    mapped = [{"step": {"id": "a.expand", "type": "NoOp"}}, loop("a", {"id": "a.task"})]
+    hooks = [{"step": {"id": f"hook{n}", "type": "NoOp", "runs_on": "FAILURE"}} for n in range(3)]
+    push(node, "mapped", *mapped, *hooks[:2], relaxed_step_ids=True)
+    assert "steps-max" in push(node, "mapped", *mapped, *hooks, relaxed_step_ids=True, code=4)
+    assert "steps-max" in push(node, "mapped", *mapped, code=4)
+
+
+@pytest.mark.parametrize(("shared", "own"), [("", "retry: {total: 3},"), ("defaults: {retry: {total: 3}},", ""), ("defaults: {reuse: true},", "")])
+def test_a_map_that_was_a_param_is_a_setting_only_in_the_strict_format(node, shared, own):
+    for header in ("", "tutti: 1\n"):
+        pushed = node.push(header + f"workflow: {{id: maps, owner: ana, {shared} jobs: [job: {{id: a, {own} type: noop}}]}}")
+        stored = json.dumps(node.get("/workflows/maps/versions/latest")["workflow"])
+        assert ("requires the strict format" in pushed.stderr) == ('"retry"' in stored or '"defaults"' in stored) == (not header)
+        assert ("total_retry_limit" in stored) == bool(header and "total" in shared + own)
+
+
+def test_a_loop_gets_the_default_for_an_output_of_a_step_with_a_relaxed_id(node):
+    rows = {"rows": {"type": "STRING", "expression": "params.getFromStepOrDefault('add__1', 'rows', 'none')"}}
+    first = {"step": {"id": "add__1", "type": "NoOp", "transition": {"successors": {"each": "true"}}}}
+    push(node, "defaulted", first, loop("each", {"id": "read", "params": rows}), relaxed_step_ids=True)
+    node.tutti("run", "defaulted")
+
+
 def test_relaxed_step_ids_work_in_expressions_and_commands(node):
     total = {"total": {"type": "STRING", "expression": "params.getFromStep('add__1', 'sum')"}}
     steps = [{"step": {"id": "add", "type": "NoOp", "params": texts(sum="1")}},

@@ -38,8 +38,7 @@ def test_each_attempt_has_the_process_state_of_a_new_interpreter(server, step):
     assert run.log(1, "stderr") == "*** ***\n"
 
 
-@pytest.mark.parametrize("header", ["", "tutti: 1\n"])
-def test_a_default_applies_to_the_python_steps_that_can_reuse_an_interpreter(node, header):
+def test_a_default_applies_to_the_python_steps_that_can_reuse_an_interpreter(node):
     def python(name, settings=None, **keys):
         return {"job": {"id": name, "python": {"function": "os:getpid", **(settings or {})}, **keys}}
 
@@ -55,7 +54,7 @@ def test_a_default_applies_to_the_python_steps_that_can_reuse_an_interpreter(nod
             python("boxed", container={"image": "python"}), python("pod", kubernetes={"image": "python"}),
             {"foreach": loop | {"id": "inherits", "jobs": [python("inner")]}},
             {"foreach": loop | {"id": "overrides", "defaults": {"reuse": False}, "jobs": [python("fresh")]}}]
-    node.push(header + definition("defaulted", jobs, defaults=REUSE))
+    node.push("tutti: 1\n" + definition("defaulted", jobs, defaults=REUSE))
     assert set(reusing(node.get("/workflows/defaulted/versions/latest")["workflow"]["steps"])) == {"plain", "warm", "inner"}
 
 

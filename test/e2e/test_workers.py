@@ -87,6 +87,17 @@ def test_a_job_has_params_and_ends_with_outputs_and_artifacts(node):
     assert flow.attempt()["artifacts"]["model"] == {"uri": "s3://m"}
 
 
+def test_a_failed_job_keeps_its_outputs_and_sets_its_backoff(node):
+    flow = Flow(node, "retry: {errors: 2, backoff: 1h}").start()
+    worker = Worker(flow)
+    job = worker.take()
+    for status, outputs in (("user_failed", {"rows": 3}), ("user_failed", {"tutti_outcome": {"after": 1}}), ("released", {"tutti_outcome": {}})):
+        assert node.call("POST", worker.path, worker.own | {"reports": [ticket(job, status=status, outputs=outputs)]}).status == 400
+    assert worker.report(job, "user_failed", outputs={"tutti_outcome": {"retry_after": 0}}) == "accepted"
+    assert worker.report(worker.take(), "fatally_failed", outputs={"rows": 3, "tutti_outcome": {"keep_outputs": True}}) == "accepted"
+    assert flow.get("/steps/a/outputs")["outputs"] == {"rows": 3}
+
+
 def test_types_are_read_from_json_and_typos_are_refused(node):
     def push(**step):
         return node.call("POST", "/workflows", {
