@@ -22,7 +22,7 @@ AIRFLOW_PACKAGE = """import json, os, pathlib, sys
 if sys.argv[1] != "export":
     print(json.dumps([os.environ["TUTTI_SERVER"], *sys.argv[1:]]))
     sys.exit(1)
-request = json.load(open(sys.argv[6])) if sys.argv[5:] else {"files": [sys.argv[2]], "prefix": ""}
+request = {"files": [sys.argv[2]], "prefix": ""} | (json.load(open(sys.argv[6])) if sys.argv[5:] else {})
 steps = [{"step": {"id": "a", "type": "NoOp"}}]
 workflows = [{"file": file, "definition": {"properties": {}, "workflow": {"id": request["prefix"] + pathlib.Path(file).stem, "steps": steps}}}
              for file in request["files"]]
@@ -126,6 +126,56 @@ def test_directories_that_are_not_searched_are_named(here):
     assert (response["ignored"], response["counts"]["created"]) == (["build/", "inner/", "loop/", "test_a.py"], 1)
 
 
+def test_a_file_that_exists_is_pruned_only_if_it_is_excluded(here):
+    files = {"empty.yaml": workflow("kept.a"), "made/b.yaml": workflow("kept.b"), "module/c.yaml": workflow("kept.c"),
+             "flow.py": FLOW.replace("NAME", "kept.d")}
+    here.write(files | {"tutti.yaml": "project: {name: kept}", "e.yaml": workflow("kept.e")})
+    here.changes()
+    here.write({"empty.yaml": "", ".gitignore": "made/", "flow.py": files["flow.py"] + "del flow\n", ".gitmodules": "\tpath = module\n"})
+    (here.path / "module/c.yaml").unlink()
+    here.changes("--env", "dev")
+    promote = ["deployment", "promote", "kept", "--from", "dev"]
+    for words in (["push", "."], promote):
+        errors = here.tutti(*words, "--prune", code=4).stderr
+        assert all(f"{name}: error: this file was skipped" in errors for name in files), errors
+    assert list(here.changes().values()) == ["KEEP"] * 4
+    here.write({"tutti.yaml": "project: {name: kept, exclude: [made/, module/, flow.py]}"})
+    here.changes("--env", "dev")
+    (here.path / "empty.yaml").unlink()
+    here.changes("--env", "dev")
+    assert json.loads(here.tutti(*promote, "--prune").stdout)["counts"]["retired"] == 4
+
+
+def test_trying_a_part_of_a_project_leaves_production_unchanged(here):
+    here.write({"tutti.yaml": "project: {name: part, environment_connections: test}", "flows/a.yaml": workflow("part.a"),
+                "test/db.yaml": "connection: {name: part/db, url: 'sqlite:///:memory:'}"})
+    here.changes()
+    here.changes("--env", "dev")
+    here.write({"flows/a.yaml": workflow("part.a", "type: shell, script: echo draft")})
+    here.tutti("run", "flows/a.yaml")
+    assert here.tutti("logs", "part.a.trial-ana", "1", "a").stdout == "draft\n"
+    for words in (["run", "flows/a.yaml", "--version", "1"], ["push", "flows/"], ["push", "test/db.yaml"]):
+        here.tutti(*words, code=2)
+    here.tutti("push", "test/db.yaml", "--env", "dev")
+    here.tutti("run", "flows/a.yaml", "--env", "dev")
+    assert "runs version 2" in here.tutti("deployment", "promote", "part", "--from", "dev", code=4).stderr
+    assert here.node.get("/workflows/part.a/overview")["latest_version_id"] == 1
+    here.changes("--env", "dev")
+    here.tutti("deployment", "promote", "part", "--from", "dev")
+
+
+def test_an_unchanged_file_follows_its_environment_and_keeps_its_warnings(here):
+    here.write({"tutti.yaml": "project: {name: same}", "db.yaml": "connection: {name: same/db, url: 'sqlite:///:memory:'}",
+                "a.yaml": workflow("same.a", "sql: {connection: same/db, query: 'select :n'}", "  params: {n: 1}")})
+    switches = ["--triggers", "--triggers", "--triggers=false"]
+    assert [here.changes("--env", "dev", switch).get("same.a") for switch in switches] == ["CREATE", None, "UPDATE"]
+    here.tutti("env", "set", "same@dev", "-p", "n=2")
+    assert here.changes("--env", "dev")["same.a"] == "UPDATE"
+    here.changes()
+    (here.path / "db.yaml").unlink()
+    assert "[same.a] still uses it" in here.tutti("push", ".", "--prune").stderr
+
+
 def test_a_large_manifest_is_uploaded_in_pieces(here):
     here.write({"tutti.yaml": "project: {name: large}"} | {f"{n}.yaml": workflow(f"large.w{n}", more="#" * 300_000) for n in range(5)})
     assert len(here.changes("--env", "dev")) == 5
@@ -152,6 +202,7 @@ def test_dags_reach_the_airflow_package(here):
     assert json.loads(forwarded.stdout) == [here.node.url, "load", "--pools=a b", "--dry-run", "--json"]
     here.write({"tutti.yaml": "project: {name: air, airflow: [dags/], exclude: [settings.yaml]}", "old.py": DAG, "a.yaml": workflow("air.a")})
     assert here.changes() == {"air.a": "CREATE", "air.nightly": "CREATE"}
+    assert "air.nightly.trial-ana" in here.tutti("run", "dags/nightly.py").stderr
 
 
 def test_init_creates_a_valid_project_and_replaces_no_file(here):
