@@ -50,6 +50,9 @@ def _production_token(workflow_id: str, previous: str | None, options: Options) 
     if project := current.get("project_name"):
         # The flows of a project's branch share their namespace.
         prefix = "mfprj-" + hashlib.sha256(f"{project}.{current.branch_name}".encode()).hexdigest()[:16]
+    if environment := load_settings().env:
+        # The token follows from the prefix, and readers of production's namespace must not find these runs.
+        prefix += "-env-" + environment.rpartition("@")[2]
     return str(new_token(prefix, previous) or f"{prefix}-{uuid.uuid4().hex[:8]}")
 
 

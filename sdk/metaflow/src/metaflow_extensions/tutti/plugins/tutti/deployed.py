@@ -26,7 +26,7 @@ from .run_ids import first_run_id, newest_run
 def _deployment_of(deployer: Any) -> Deployment:
     """The deployer's `env` can name the server, as it does for the commands."""
     settings = load_settings(environment=deployer.env_vars)
-    return Deployment(tutti.Client(settings.servers, token=settings.token, user=settings.user), deployer.name)
+    return Deployment(tutti.Client(settings.servers, token=settings.token, user=settings.user, env=settings.env or None), deployer.name)
 
 
 class TuttiTriggeredRun(TriggeredRun):  # type: ignore[misc]
