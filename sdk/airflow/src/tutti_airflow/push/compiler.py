@@ -104,7 +104,9 @@ class Compilation:
             return value
         noun, variable, _ = _EXPORTS[kind]
         secret = self._prefix + kind + names.secret_part(key)
-        is_stored = any(one["name"] == secret for one in (self._on_server("secrets", prefix=secret, first=1) or {}).get("elements", ()))
+        listed = (self._on_server("secrets", prefix=secret, first=1) or {}).get("elements", ())
+        # In an environment, the stored name has a prefix that ends at its first dot.
+        is_stored = any(secret in (one["name"], one["name"].partition(".")[2]) for one in listed)
         # With a default in place of the stored value, the schedule or the graph could be wrong.
         (findings.errors if is_stored else findings.warnings).append(
             f'the file reads the {noun} "{key}" while it is parsed, and a push cannot read secrets. Set {variable} to a file that has it')
