@@ -11,12 +11,15 @@ from typing import Any
 
 from tutti._api.source import Source
 from tutti._api.worker import Worker
-from tutti._http.settings import load_settings
+from tutti._http.connection import Connection
+from tutti._http.protocol import Api, api_path
+from tutti._http.settings import Settings, load_settings
 from tutti.workers._executors import ProcessExecutor, ThreadExecutor
 from tutti.workers._poller import Poller
 from tutti.workers._source_poller import SourcePoller
 
 _RELEASE_SECONDS = 5
+_CHECK_RETRY_SECONDS = 120
 
 
 @contextlib.contextmanager
@@ -54,6 +57,12 @@ def _shut_down(pollers: list[Poller | SourcePoller], grace: float) -> None:
         poller.wait_until_idle(_RELEASE_SECONDS)
 
 
+def _require_environments(settings: Settings) -> None:
+    """An older server would hand out the jobs of production."""
+    with contextlib.closing(Connection(settings)) as connection:
+        connection.run(Api(_CHECK_RETRY_SECONDS, needs_environments=True).call("GET", api_path("capabilities")))
+
+
 def serve(*workers: Worker[..., Any] | Source, server: str | Sequence[str] | None = None, context: str | None = None, token: str | None = None,
           labels: Sequence[str] = (), processes: int = 0, lease: float = 30, grace: float = 30, stop: threading.Event | None = None) -> None:
     """Runs the jobs of workers and the checks of sources in this process, until SIGINT, SIGTERM or `stop`.
@@ -75,6 +84,8 @@ def serve(*workers: Worker[..., Any] | Source, server: str | Sequence[str] | Non
     if not workers or not all(isinstance(worker, Worker | Source) for worker in workers):
         raise TypeError("tutti.serve takes one or more functions that are decorated with @tutti.worker or @tutti.source")
     settings = load_settings(server, context=context, token=token)
+    if settings.env:
+        _require_environments(settings)
     stop = stop or threading.Event()
     step_workers = [worker for worker in workers if isinstance(worker, Worker)]
     executor = ProcessExecutor(settings, processes, step_workers) if processes and step_workers else ThreadExecutor(settings)
