@@ -100,7 +100,8 @@ def test_a_wrong_selection_changes_nothing(server):
         assert message in server.tutti("push", file, "--env", name, code=None).stderr
     assert "must start with [sales.]" in in_branch(server, "push", server.file(flow("hr.never")), code=None).stderr
     assert listed(server, "/workflows?q=never", "workflow_id") == []
-    for path in ("/grants", "/hooks/x", "/projects/sales/deployments/actions/rollback"):
+    for path in ("/grants", "/tokens", "/hooks/x", "/projects/sales/deployments/actions/rollback",
+                 "/projects/sales/deployments/actions/promote?from=pr-2"):
         assert "does not apply to the environment" in server.call("POST", path, {}, BRANCH).json["message"]
     for body in ({"ttl": 7}, {"ttl": "7"}, {"ttl": "0s"}, {"triggers": "no"}, {"params": []}, {"params": {"": 1}}, {"lifetime": "1d"}, []):
         assert server.call("PUT", "/environments/sales@new", body).status == 400
@@ -133,8 +134,10 @@ def test_a_role_on_environments_gives_none_on_production(tmp_path):
         assert node.call("GET", "/workflows/sales.daily/instances/1", headers=stranger.headers | BRANCH).status == 403
         node.push(flow("hr.pay"))
         assert "run on workflow:hr.pay" in in_branch(node, "run", "hr.pay", token=ci.token, code=None).stderr
+        for scope in (PREFIX + "key", PREFIX + "*", "env--sales--pr-10.key", "key"):
+            grant(node, "user:hilda", f"run secret:{scope}")
         node.tutti("env", "delete", "pr-1", "--wait", token=ci.token)
-        assert listed(node, "/grants", "scope") == []
+        assert listed(node, "/grants", "scope") == ["secret:env--sales--pr-10.key", "secret:key"]
     finally:
         node.stop()
 
@@ -184,3 +187,58 @@ def test_an_old_server_gets_no_request_that_it_would_apply_to_production(tmp_pat
     with OldServer(is_mixed_cluster) as old:
         assert "too old" in tutti_at(tmp_path, "pause", "sales.daily", code=None, TUTTI_SERVER=old.url, TUTTI_ENV="pr-1").stderr
         assert old.changes == []
+
+
+def poll(node, kind, body, headers=None):
+    response = node.call("POST", f"/{kind}/charge/poll", body, headers)
+    response.require_success()
+    return response.json
+
+
+def start(node, workflow, headers=None):
+    node.call("POST", f"/workflows/{workflow}/versions/default/actions/start", {"initiator": {"type": "manual"}}, headers).require_success()
+
+
+@pytest.mark.parametrize(("own", "other"), [(BRANCH, None), (None, BRANCH)], ids=["branch", "production"])
+def test_a_worker_gets_only_the_jobs_and_checks_of_its_environment(server, own, other):
+    selection, prefix = (["--env", "pr-1"], PREFIX) if own else ([], "")
+    server.tutti(*selection, "push", server.file("workflow: {id: sales.bill, jobs: [job: {id: a, type: charge}]}"))
+    start(server, "sales.bill", own)
+    eventually(lambda: any(one["waiting"] for one in server.get("/workers")["step_types"]))
+    assert poll(server, "workers", {"worker": "w"}, other)["jobs"] == []
+    assert ("TUTTI_ENV=sales@pr-1" in server.tutti(*selection, "why", "sales.bill", 1).stdout) == bool(own)
+    [job] = eventually(lambda: poll(server, "workers", {"worker": "w"}, own)["jobs"])
+    report = {"worker": "w", "reports": [{"job": job["job"], "fence": job["fence"], "status": "succeeded"}]}
+    assert [poll(server, "workers", report, sender)["receipts"][0]["verdict"] for sender in (other, own)] == ["refused", "accepted"]
+    server.tutti(*selection, "watch", "sales.bill", 1)
+
+    server.tutti(*selection, "push", server.file("source: {signal: sales.bills, type: charge}"))
+    assert poll(server, "source-workers", {}, other)["checks"] == []
+    assert [check["signal"] for check in eventually(lambda: poll(server, "source-workers", {}, own)["checks"])] == [prefix + "sales.bills"]
+
+
+def test_a_workflow_outside_the_project_gets_the_values_of_the_environment(server):
+    server.push(flow("hr.load", "test $schema = test", keys="schema: live,"))
+    grant(server, "project:sales", "run workflow:hr.load")
+    in_branch(server, "run", server.file("workflow: {id: sales.uses, jobs: [subworkflow: {id: a, workflow_id: hr.load}]}"))
+    in_branch(server, "run", "hr.load")
+    server.tutti("run", "hr.load", code=1)
+
+
+def test_the_bulk_actions_of_production_cannot_be_listed_or_cancelled(server):
+    for selection in ([], ["--env", "pr-1"]):
+        server.tutti(*selection, "push", server.file(flow("sales.bulk")))
+        server.tutti(*selection, "bulk", "pause", "sales.bulk")
+    assert [server.call("POST", f"/bulk-actions/{number}/actions/cancel", headers=BRANCH).status for number in (1, 2)] == [404, 200]
+    assert len(listed(server, "/bulk-actions", "status", BRANCH)) == 1
+
+
+def test_a_selection_is_no_filter_for_a_pause(server):
+    assert "no filter is set" in server.call("PUT", "/workflows/actions/pause?dry_run=true", headers=BRANCH).json["message"]
+
+
+def test_the_flat_view_of_a_loop_is_that_of_the_environment(server):
+    loop = "workflow: {id: sales.loop, jobs: [foreach: {id: each, loop_params: {n: [1]}, jobs: [job: {id: a, type: noop}]}]}"
+    in_branch(server, "run", server.file(loop))
+    path = "/views/flatten/workflows/{}sales.loop/instances/1/runs/1/steps/a/summary"
+    assert server.call("GET", path.format(""), headers=BRANCH).json == server.get(path.format(PREFIX))
