@@ -175,6 +175,22 @@ bool targets_runs_below(const step_memory& mem) {
          || chosen_iterations(*mem.run, mem.state.again, mem.id.step_id) != nullptr;
 }
 
+/// A start from the beginning would drop what the restart changes in one run below the step.
+result<std::string> start_over_after(const step_memory& mem, const std::string& upstream_id) {
+  const auto reason = "The step runs from the beginning, because step [" + upstream_id
+                      + "] has run again.";
+  const auto below = restart_below_step(*mem.run, mem.state.again, mem.id.step_id).restart;
+  if (!below || below->restart_path.empty())
+    return reason;
+  const auto has_params = [](const auto& step) { return !step.second.empty(); };
+  if (below->skip_steps || (below->restart_params && !below->restart_params->empty())
+      || (below->step_restart_params
+          && std::ranges::any_of(*below->step_restart_params, has_params)))
+    return bad_request(
+      reason + " A step inside it cannot be skipped or get params; restart without those.");
+  return reason;
+}
+
 bool has_nothing_left(const step_state& attempt) {
   return attempt.state.status == model::step_status::succeeded
          || (attempt.child && attempt.child->ended == model::run_status::succeeded);
@@ -200,9 +216,8 @@ result<std::string> reason_to_start_over(const step_memory& mem, const earlier_a
       && names_step(*mem.run, mem.state.again, mem.id.step_id))
     return std::string{"The step runs from the beginning, because it had succeeded and the restart "
                        "names it."};
-  if (const auto* repeated = repeated_upstream_step(*mem.run, mem.position(), before.run_id);
-      repeated != nullptr && !targets_runs_below(mem))
-    return "The step runs from the beginning, because step [" + repeated->id + "] has run again.";
+  if (const auto* repeated = repeated_upstream_step(*mem.run, mem.position(), before.run_id))
+    return start_over_after(mem, repeated->id);
   const auto old = load_attempt_params(mem.id, before, reader);
   if (!old)
     return old.error();

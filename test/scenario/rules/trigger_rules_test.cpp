@@ -152,6 +152,24 @@ TEST_CASE("a restart repeats a setup whose teardown has run") {
   CHECK(w.run() == "SUCCEEDED");
 }
 
+TEST_CASE("the restart of one iteration repeats all of them after their teardown") {
+  rule_world w{rule_job("up", "loop, down", "lifecycle: setup")
+               + rule_loop(rule_job("x", ""), "transition: [down]")
+               + "job: {id: down, type: noop, lifecycle: teardown}"};
+  const auto fail_second_iteration = [&] {
+    w.done("up");
+    REQUIRE(w.running("loop") == 2);
+    w.done("x", w.iteration("loop", 1));
+    w.user_error("x", w.iteration("loop", 2));
+  };
+  fail_second_iteration();
+  w.restart_step("x", w.iteration("loop", 2));
+  fail_second_iteration();
+  w.skip("x", w.iteration("loop", 2));
+  w.done("up");
+  CHECK(w.steps() == "down#1 SUCCEEDED, loop#1 FATALLY_FAILED, up#1 SUCCEEDED");
+}
+
 TEST_CASE("a loop that cleans up runs all iterations again after a restart") {
   rule_world w{rule_job("a", "loop") + rule_loop(rule_job("x", ""), "trigger_rule: all_done")};
   w.user_error("a");
