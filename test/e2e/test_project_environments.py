@@ -242,3 +242,16 @@ def test_the_flat_view_of_a_loop_is_that_of_the_environment(server):
     in_branch(server, "run", server.file(loop))
     path = "/views/flatten/workflows/{}sales.loop/instances/1/runs/1/steps/a/summary"
     assert server.call("GET", path.format(""), headers=BRANCH).json == server.get(path.format(PREFIX))
+
+
+def test_the_metrics_count_only_the_finished_runs_of_production(server):
+    def stopped_runs():
+        lines = server.call("GET", "/metrics", base="").body.decode().splitlines()
+        return sum(float(line.split()[1]) for line in lines if line.startswith('tutti_runs_ended_total{status="stopped"'))
+
+    for selection, headers in ((["--env", "pr-1"], BRANCH), ([], None)):
+        server.tutti(*selection, "push", server.file("workflow: {id: sales.nap, jobs: [job: {id: a, type: sleep, sleep_seconds: 3600}]}"))
+        start(server, "sales.nap", headers)
+        server.tutti(*selection, "stop", "sales.nap", 1)
+        server.tutti(*selection, "watch", "sales.nap", 1, code=1)
+    assert eventually(stopped_runs) == 1

@@ -2,6 +2,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 
@@ -12,6 +13,11 @@ namespace {
 
 /// The runs of instance 0 are in no list, so they expire even if the workflow keeps all others.
 constexpr time_ms alert_run_age_max_ms = time_ms{7} * 86'400'000;
+
+/// A failed experiment must not raise the alerts of production.
+bool counts_in_run_metrics(const workflow_state& state) {
+  return !state.trial && model::environment_of(state.workflow_id).empty();
+}
 
 } // namespace
 
@@ -81,7 +87,7 @@ void workflow_processor::record_admission(run_ref run, run_summary summary) {
   if (is_terminal(summary.status)) {
     state.blocking_failures += blocks(state, summary) ? 1 : 0;
     index_run(state, run.first, run.second, summary, out_.rows);
-    if (!state.trial)
+    if (counts_in_run_metrics(state))
       out_.statuses.runs_ended.push_back(summary.status);
     plan_expiry(run.first);
   } else if (summary.queued) {
@@ -118,7 +124,7 @@ void workflow_processor::record_end(run_ref run, run_summary summary) {
   }
   mem_.state.blocking_failures += blocks(mem_.state, summary) ? 1 : 0;
   index_run(mem_.state, run.first, run.second, summary, out_.rows);
-  if (!mem_.state.trial)
+  if (counts_in_run_metrics(mem_.state))
     out_.statuses.runs_ended.push_back(summary.status);
   plan_expiry(run.first);
   summaries_[run] = std::move(summary);
