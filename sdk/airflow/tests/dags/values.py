@@ -6,7 +6,7 @@ import decimal
 from airflow.providers.standard.operators.bash import BashOperator
 from airflow.sdk import DAG, CronDataIntervalTimetable, Variable, task
 
-VALUES = {"text": "$HOME ${x@y} $$ 'é😀\"\n", "digits": "007", "empty": "", "control": "\x01\t", "flag": False, "huge": 2**62, "float": 1.0,
+VALUES = {"text": "$HOME ${x@y} $$ 'é😀\"\n", "digits": "007", "empty": "", "control": "\x01\t", "flag": False, "huge": 2**62, "float": [1.0],
           "nested": {"a": [1, None, {}]}, "tuple": (1, 2), "decimal": decimal.Decimal("1.10"), "day": datetime.date(2026, 1, 1),
           "_odd__key:": 1, "k" * 200: 2, "large": list(range(9000)), "json.text": "[1]"}
 
