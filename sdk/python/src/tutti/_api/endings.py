@@ -44,6 +44,11 @@ class Reschedule(Ending):
         self.outcome = {"status": "rescheduled", "state": _copy_as_json(state), "reason": str(reason), **_time_field(after, at)}
 
 
+def outcome_output(outcome: dict[str, Any]) -> dict[str, Any]:
+    """Release 0.3.0 would store the outcome as an output and let the step succeed, but it rejects a list of objects."""
+    return {"tutti_outcome": {"requires_upgraded_servers": [{}], **outcome}}
+
+
 def _time_field(after: object, at: object) -> dict[str, float]:
     import datetime
     import math

@@ -13,7 +13,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from tutti._api.context import set_process_context
-from tutti._api.endings import Ending
+from tutti._api.endings import Ending, outcome_output
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, work_entries
 from tutti._runtime.plan import Evaluator, identity, is_input
@@ -180,7 +180,7 @@ def _print_warnings(codec: Codec, plan: dict[str, Any], params: dict[str, Any], 
 
 
 def _write_outputs(outputs: dict[str, Param], outcome: dict[str, Any] | None = None) -> None:
-    text = _OUTPUT_ENCODER.encode({"params": outputs, "tutti_outcome": outcome} if outcome else {"params": outputs})
+    text = _OUTPUT_ENCODER.encode({"params": outputs, **outcome_output(outcome)} if outcome else {"params": outputs})
     if len(text) > _OUTPUT_CHARS_MAX:
         raise EncodingError(f"the result has {len(text)} characters, but the limit is {_OUTPUT_CHARS_MAX} if a loop, a condition or another "
                             "step type reads it. Return less, such as IDs or batches of items to loop over")

@@ -10,7 +10,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Protocol
 
 from tutti._api.context import Context, job_context
-from tutti._api.endings import Ending
+from tutti._api.endings import Ending, outcome_output
 from tutti._api.signal_event import SignalEvent
 from tutti._http.blobs import ServerStore
 from tutti._http.connection import Connection
@@ -114,10 +114,10 @@ def run_job(function: Callable[..., Any], job: dict[str, Any], settings: Setting
         # An output would have to take the type of a parameter with its name.
         values = {name: param["value"] for name, param in outputs.items() if name == "value" or name not in job["params"]}
         if context._skipped_steps:
-            values["tutti_outcome"] = {"skip_downstream": context._skipped_steps}
+            values |= outcome_output({"skip_downstream": context._skipped_steps})
         return {"status": "succeeded", "outputs": values}
     except Ending as ending:
-        return {"status": "released"} if context.stopping else {"status": "succeeded", "outputs": {"tutti_outcome": ending.outcome}}
+        return {"status": "released"} if context.stopping else {"status": "succeeded", "outputs": outcome_output(ending.outcome)}
     except BaseException as error:
         return {"status": "released"} if context.stopping else _failure(error, context)
     finally:
