@@ -58,7 +58,7 @@ def test_a_map_that_was_a_param_is_a_setting_only_in_the_strict_format(node, sha
 
 def test_a_loop_gets_the_default_for_an_output_of_a_step_with_a_relaxed_id(node):
     rows = {"rows": {"type": "STRING", "expression": "params.getFromStepOrDefault('add__1', 'rows', 'none')"}}
-    first = {"step": {"id": "add__1", "type": "NoOp", "transition": {"successors": {"each": "true"}}}}
+    first = {"step": {"id": "add__1", "type": "NoOp", "if": "false", "transition": {"successors": {"each": "true"}}}}
     push(node, "defaulted", first, loop("each", {"id": "read", "params": rows}), relaxed_step_ids=True)
     node.tutti("run", "defaulted")
 
