@@ -255,3 +255,15 @@ def test_the_metrics_count_only_the_finished_runs_of_production(server):
         server.tutti(*selection, "stop", "sales.nap", 1)
         server.tutti(*selection, "watch", "sales.nap", 1, code=1)
     assert eventually(stopped_runs) == 1
+
+
+def test_a_suggested_command_stays_in_the_environment(server, tmp_path):
+    loop = "{id: a, loop_params: {n: [1]}, jobs: [job: {id: b, type: shell, retry: {errors: 0}, script: 'false'}]}"
+    in_branch(server, "run", server.file(f"workflow: {{id: sales.hint, jobs: [foreach: {loop}]}}"), code=1)
+    for words in (["errors", "sales.hint", 1], ["break", "sales.hint", "a"], ["get", "sales.hint", 9]):
+        done = in_branch(server, *words, "-o", "text", code=None)
+        advice = (done.stdout + done.stderr).partition("Next: ")[2]
+        assert advice.count("tutti --env pr-1 ") == advice.count("tutti ") > 0
+    (tmp_path / "tutti.yaml").write_text("project: {name: sales}")
+    (tmp_path / "flows").mkdir()
+    assert "tutti push --env pr-1 " in in_branch(server, "push", tmp_path / "flows", code=2).stderr

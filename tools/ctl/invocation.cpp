@@ -2,6 +2,7 @@
 
 #include "tools/ctl/api/reason_messages.hpp"
 
+#include <algorithm>
 #include <chrono>
 
 namespace tutti::ctl {
@@ -33,6 +34,26 @@ json_value error_json(const error& why, const std::string& next) {
   return boost::json::object{{"error", std::move(described)}};
 }
 
+/// Without `--env`, a pasted command would act on production.
+std::string advice_in_environment(const invocation& call, std::string advice) {
+  constexpr std::string_view program = "tutti ";
+  if (const auto at = advice.find(program); at != std::string::npos && call.given.has("env")
+                                            && advice.find(" --env ") == std::string::npos)
+    advice.insert(at + program.size(), "--env " + call.environment + " ");
+  return advice;
+}
+
+std::string page_in_environment(const invocation& call, std::string_view page) {
+  std::string out;
+  for (auto is_advice = false; !page.empty();) {
+    const std::string line{page.substr(0, std::min(page.find('\n'), page.size() - 1) + 1)};
+    page.remove_prefix(line.size());
+    is_advice = line.starts_with("Next: tutti ") || (is_advice && line.starts_with("      tutti "));
+    out += is_advice ? advice_in_environment(call, line) : line;
+  }
+  return out;
+}
+
 } // namespace
 
 exit_code report(const invocation& call, const error& why, std::string_view next) {
@@ -42,8 +63,9 @@ exit_code report(const invocation& call, const error& why, std::string_view next
 exit_code report_with_suggestion(const invocation& call, const error& why,
                                  const std::string& suggestion) {
   auto& err = call.err();
+  const auto next = advice_in_environment(call, suggestion);
   if (call.json && call.form_named) {
-    err << compact(error_json(why, suggestion)) << "\n";
+    err << compact(error_json(why, next)) << "\n";
     return exit_code_of_error(why.code);
   }
   const auto message = one_line(why.message);
@@ -52,7 +74,7 @@ exit_code report_with_suggestion(const invocation& call, const error& why,
     if (const auto line = one_line(detail); message.find(line) == std::string::npos)
       err << "  - " << line << "\n";
   if (!suggestion.empty())
-    err << "Next: " << printable(suggestion) << "\n";
+    err << "Next: " << printable(next) << "\n";
   return exit_code_of_error(why.code);
 }
 
@@ -67,7 +89,7 @@ exit_code report_usage(const invocation& call, const std::string& why) {
 }
 
 void print(const invocation& call, const json_value& answer, const std::string& page) {
-  call.out() << (call.json ? pretty(answer) : page);
+  call.out() << (call.json ? pretty(answer) : page_in_environment(call, page));
 }
 
 std::int64_t wall_clock_ms() {

@@ -175,7 +175,8 @@ void mention_other_runs(const invocation& call, const std::string& workflow_id,
   };
   if (others && std::ranges::any_of(elements_of(*others, "elements"), is_other))
     call.err() << "tutti: other runs of " << workflow_id
-               << " continue; to stop them all: tutti stop " << workflow_id << " --all\n";
+               << " continue; to stop them all: tutti stop " << workflow_id << " --all"
+               << (call.given.has("env") ? " --env " + call.environment : "") << "\n";
 }
 
 } // namespace tutti::ctl

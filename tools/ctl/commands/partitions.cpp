@@ -88,8 +88,9 @@ exit_code list_partitions(const invocation& call, const std::string& signal) {
     page += "Older partitions are not shown; use --to or -n.\n";
   page += stale_limit_note(*response) + declaration_text(member(*response, "declaration"));
   print(call, *response,
-        page + "To rerun, also downstream: tutti partitions " + shell_operand(signal, " --run all")
-          + "\n");
+        page + "To rerun, also downstream: tutti partitions"
+          + (call.given.has("env") ? " --env " + call.environment : "") + " "
+          + shell_operand(signal, " --run all") + "\n");
   return exit_code::ok;
 }
 

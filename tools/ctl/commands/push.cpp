@@ -68,7 +68,8 @@ status check_part_of_project(const invocation& call, const std::string& name) {
   const auto& [directory, settings, path] = **project;
   if (is_folder(name))
     return bad_request("'" + name + "' is a part of the project " + settings.name
-                       + "; push a single file, or deploy the project with: tutti push "
+                       + "; push a single file, or deploy the project with: tutti push"
+                       + (call.given.has("env") ? " --env " + call.environment : "") + " "
                        + shell_operand(directory.string()));
   if (call.environment.empty() && !settings.environment_connections.empty()
       && path.starts_with(settings.environment_connections))
