@@ -62,6 +62,12 @@ def test_all_kinds_are_deployed_pruned_and_restored(node, project):
     assert project.output("a") == "one"
 
 
+def test_a_connection_is_in_effect_when_its_deployment_returns(node, project):
+    for name in "abcd":
+        project.deploy({"db.yaml": CONNECTION.replace("production", name)})
+        assert connection_urls(node, f"{project.name}/") == [f"sqlite:///{name}.db"]
+
+
 def test_random_deployments_agree_with_a_model_and_with_their_plans(project):
     """The model is a map from each active workflow to its description."""
     dice, names, active, history = random.Random(1), "abcde", {}, {}

@@ -8,6 +8,7 @@
 #include "actors/http/filters.hpp"
 #include "actors/security/audit/request_notes.hpp"
 #include "actors/security/projects/project_store.hpp"
+#include "actors/shard/records/record_store.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <fmt/format.h>
@@ -117,8 +118,20 @@ private:
       prepared_.response[field.key()] = std::move(field.value());
     if (req_.notes)
       req_.notes->changes.emplace_back("deployment", std::to_string(entry.number));
-    respond_(json_response(prepared_.response));
+    // Until the nodes' copies have expired, the client's next run could get the old connection.
+    if (changes_connections())
+      deps_->later(actors::record_store::lease, [self = shared_from_this()] {
+        self->respond_(json_response(self->prepared_.response));
+      });
+    else
+      respond_(json_response(prepared_.response));
     return unit{};
+  }
+
+  bool changes_connections() const {
+    return std::ranges::any_of(prepared_.response.at("changes").as_array(), [](const auto& change) {
+      return change.at("kind") == "connection" && change.at("action") != "SKIP";
+    });
   }
 
   deps_ptr deps_;
