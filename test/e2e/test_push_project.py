@@ -151,6 +151,8 @@ def test_trying_a_part_of_a_project_leaves_production_unchanged(here):
                 "test/db.yaml": "connection: {name: part/db, url: 'sqlite:///:memory:'}"})
     here.changes()
     here.changes("--env", "dev")
+    here.tutti("project", "create", "neighbor")
+    here.tutti("env", "set", "neighbor@dev")
     here.write({"flows/a.yaml": workflow("part.a", "type: shell, script: echo draft")})
     here.tutti("run", "flows/a.yaml")
     assert here.tutti("logs", "part.a.trial-ana", "1", "a").stdout == "draft\n"

@@ -6,6 +6,8 @@
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/contexts.hpp"
 #include "tools/ctl/help.hpp"
+#include "tools/ctl/project/enclosing_project.hpp"
+#include "tools/ctl/python_export.hpp"
 #include "tools/ctl/selection.hpp"
 
 #include <algorithm>
@@ -98,6 +100,19 @@ status check_arguments(const command& selected, const arguments& given) {
   return unit{};
 }
 
+/// For a file of a project, a short name must not select the environment of another project.
+void qualify_environment(invocation& call) {
+  if ((call.command_name != "push" && call.command_name != "run") || call.environment.empty()
+      || call.environment.find('@') != std::string::npos)
+    return;
+  const auto& argument = call.given.words.front();
+  if (!names_file(argument) || is_folder(argument))
+    return;
+  if (const auto project = project_around(python_file_of(argument).value_or(argument));
+      project && *project)
+    call.environment = (*project)->settings.name + "@" + call.environment;
+}
+
 /// `--env "$UNSET"` must not select production.
 status check_selected_environment(const invocation& call) {
   if ((call.environment.empty() && !call.given.has("env")) || model::is_full_project_name(call.environment))
@@ -127,6 +142,7 @@ exit_code run_command_line(const command& top, const std::vector<std::string>& t
   call.command_name = name;
   if (auto ok = check_selected_environment(call); !ok)
     return report_usage(call, ok.error().message);
+  qualify_environment(call);
   if (auto ok = apply_context(call, top.name == "login" || top.name == "context"); !ok)
     return report_usage(call, ok.error().message);
   if (auto ok = client::http_client::to(call.server); !ok)
