@@ -167,7 +167,7 @@ TEST_CASE("the restart of one iteration repeats all of them after their teardown
   fail_second_iteration();
   w.skip("x", w.iteration("loop", 2));
   w.done("up");
-  CHECK(w.steps() == "down#1 SUCCEEDED, loop#1 FATALLY_FAILED, up#1 SUCCEEDED");
+  CHECK(w.steps() == "loop#1 FATALLY_FAILED, up#1 SUCCEEDED, down#1 SUCCEEDED");
 }
 
 TEST_CASE("a loop that cleans up runs all iterations again after a restart") {

@@ -34,7 +34,7 @@ bool lacks_approval(const step_state& attempt) {
 
 bool lacks_approval(const std::vector<outcome_group>& groups) {
   return std::ranges::any_of(groups, [](const auto& group) {
-    return (group.outcomes & outcome_bit::unapproved) != 0;
+    return (group.outcomes & outcome_bit::unapproved) != 0 && !group.iterations.empty();
   });
 }
 
