@@ -1,8 +1,10 @@
 package tutti;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -31,6 +33,7 @@ final class Transport {
   private final String environment;
   private final HttpClient http;
   private final AtomicInteger current = new AtomicInteger();
+  private volatile boolean hasEnvironments;
 
   Transport(Settings settings, String explicitUser, SSLContext explicitTls, Duration retryTimeout) {
     this.retryTimeout = retryTimeout;
@@ -59,6 +62,26 @@ final class Transport {
   }
 
   JsonObject call(String method, String path, Object body, Duration timeout, Duration retryFor) {
+    if (!environment.isEmpty() && !hasEnvironments) {
+      requireEnvironments(timeout, retryFor);
+    }
+    return send(method, path, body, timeout, retryFor);
+  }
+
+  /** An older server would ignore the header, and act on production. */
+  private void requireEnvironments(Duration timeout, Duration retryFor) {
+    try {
+      hasEnvironments = send("GET", "/capabilities", null, timeout, retryFor).get("capabilities") instanceof JsonArray names
+          && names.contains(new JsonPrimitive("environments"));
+    } catch (ApiException.NotFound error) {
+      hasEnvironments = false;
+    }
+    if (!hasEnvironments) {
+      throw new TuttiException("the server, or a member of its cluster, is too old for environments, so nothing was sent; upgrade all members");
+    }
+  }
+
+  private JsonObject send(String method, String path, Object body, Duration timeout, Duration retryFor) {
     Long firstFailure = null;
     for (long delay = 100; ; delay = Math.min(delay * 2, 5000)) {
       int index = current.get();

@@ -174,7 +174,10 @@ class ClientTest {
     try {
       Tutti client = Tutti.builder().servers("127.0.0.1:" + server.getAddress().getPort()).build();
       assertTrue(assertThrows(TuttiException.class, () -> client.planPush(trivial("old"))).getMessage().contains("too old"));
-      assertEquals(List.of("GET"), requests);
+      var settings = new Settings(List.of("127.0.0.1:" + server.getAddress().getPort()), null, null, Map.of("TUTTI_ENV", "dev"));
+      var branch = new Transport(settings, "ana", null, Duration.ZERO);
+      assertTrue(assertThrows(TuttiException.class, () -> branch.call("POST", "/signals", "{}")).getMessage().contains("too old"));
+      assertEquals(List.of("GET", "GET"), requests);
     } finally {
       server.stop(0);
     }
