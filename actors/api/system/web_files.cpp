@@ -44,12 +44,13 @@ const embedded_file* find_web_file(std::string_view name) {
 }
 
 std::string_view web_media_type(std::string_view name) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 5> types{{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 6> types{{
     {".html", "text/html; charset=utf-8"},
     {".js", "text/javascript; charset=utf-8"},
     {".css", "text/css; charset=utf-8"},
     {".svg", "image/svg+xml"},
     {".txt", "text/plain; charset=utf-8"},
+    {".woff2", "font/woff2"},
   }};
   for (const auto& [ending, type] : types)
     if (name.ends_with(ending))
