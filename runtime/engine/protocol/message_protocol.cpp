@@ -215,15 +215,18 @@ bool needs_protocol_4(const model::workflow& definition) {
          || has_pod_fields(definition.steps);
 }
 
+bool has_fields_of_protocol_5(const message& request) {
+  // An older leader would store the limit as if a client had set it.
+  if (const auto* change = std::get_if<change_tag_permit>(&request))
+    return change->limit_time != 0;
+  // An older leader would start a production run.
+  const auto* start = std::get_if<start_run>(&request);
+  return (start && !start->trial_user.empty()) || has_rollup(request) || has_trigger_rules(request);
+}
+
 /// The protocol that newer fields of an older message require.
 std::uint64_t protocol_of_content(const message& x) {
-  if (has_rollup(x) || has_trigger_rules(x))
-    return protocol_5;
-  // An older leader would store the limit as if a client had set it.
-  if (const auto* change = std::get_if<change_tag_permit>(&x); change && change->limit_time != 0)
-    return protocol_5;
-  // An older leader would start a production run.
-  if (const auto* start = std::get_if<start_run>(&x); start && !start->trial_user.empty())
+  if (has_fields_of_protocol_5(x))
     return protocol_5;
   if (const auto* push = std::get_if<push_definition>(&x);
       push && needs_protocol_4(push->request.workflow))

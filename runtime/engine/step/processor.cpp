@@ -41,6 +41,21 @@ void step_processor::detail(const error& why, std::string headline) {
   changed_ = true;
 }
 
+namespace {
+
+bool lacks_result(model::step_status status) {
+  return !model::is_complete(status) || status == model::step_status::unsatisfied;
+}
+
+/// With rules, an upstream step may have no result. Its params then hold the defaults of its
+/// outputs.
+bool must_check_result(const step_memory& reader, std::string_view step_id) {
+  return reader.run->workflow->rules && !reader.definition().runs_on
+         && step_id != reader.id.step_id;
+}
+
+} // namespace
+
 const model::param* step_processor::find_upstream(std::string_view step_id,
                                                   std::string_view name) const {
   if (mem_.run->loop && mem_.run->workflow->position(step_id) == compiled_workflow::npos)
@@ -50,12 +65,7 @@ const model::param* step_processor::find_upstream(std::string_view step_id,
     upstream_param_ = std::move(made);
     return upstream_param_ ? &*upstream_param_ : nullptr;
   };
-  // With rules, the step may have no result. Its params then hold the defaults of its outputs.
-  const auto needs_result = mem_.run->workflow->rules && !mem_.definition().runs_on
-                            && step_id != mem_.id.step_id;
-  const auto lacks_result = [](model::step_status x) {
-    return !model::is_complete(x) || x == model::step_status::unsatisfied;
-  };
+  const auto needs_result = must_check_result(mem_, step_id);
   // The run passes along the steps whose rows may not be applied yet.
   static const step_params none;
   for (const auto& x : mem_.upstream ? *mem_.upstream : none) {
