@@ -99,7 +99,8 @@ OPEN_TO_STEPS = """get_capabilities get_caller start_run get_version find_run_by
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
 
 VALUES = USUAL | {"workflowId": "shop.orders", "signalName": "shop.key", "name": "shop.key", "stepType": "enrich", "project": "team",
-                  "environmentName": "team@pr-1", "bulkActionId": 999, "command": "shards", "subject": "guest", "role": "view", "scope": "workflow:shop.orders"}
+                  "environmentName": "team@pr-1", "bulkActionId": 999, "command": "shards",
+                  "subject": "guest", "role": "view", "scope": "workflow:shop.orders"}
 YAML = "workflow: {id: shop.orders, jobs: [{job: {id: load, type: noop}}]}"
 BODIES = {
     "create_bulk_action": {"action": "resume", "workflows": ["shop.orders"]},

@@ -16,7 +16,7 @@ using namespace tutti::scenario;
 
 namespace {
 
-constexpr std::int64_t day_s = 86'400;
+constexpr std::int64_t one_day_s = 86'400;
 
 /// The engine does not verify digests.
 std::string digest_of(const std::string& bytes) {
@@ -45,7 +45,7 @@ project_object removed(const std::string& id) {
   return {.name = id, .action = object_action::retire};
 }
 
-class project_world : public world {
+class deployment_world : public world {
 public:
   const deployment_target target{"p"};
   const entity_id project = deployments_entity("p");
@@ -95,7 +95,7 @@ public:
 } // namespace
 
 TEST_CASE("a deployment of more workflows than one batch has creates one version of each") {
-  project_world w;
+  deployment_world w;
   std::vector<project_object> files(300);
   for (std::size_t i = 0; i < files.size(); ++i)
     files[i] = file("p.w" + std::to_string(i));
@@ -110,7 +110,7 @@ TEST_CASE("a deployment of more workflows than one batch has creates one version
 }
 
 TEST_CASE("a deployment is rejected while another is applied, and after it") {
-  project_world w;
+  deployment_world w;
   const auto first = w.prepare({file("p.a")});
   const auto second = w.prepare({file("p.b")});
   w.hold_back = [](const entity_id&, const message& what) {
@@ -127,7 +127,7 @@ TEST_CASE("a deployment is rejected while another is applied, and after it") {
 }
 
 TEST_CASE("a deployment whose uploads have expired changes nothing") {
-  project_world w;
+  deployment_world w;
   for (auto i = 0; i < 300; ++i)
     w.upload(std::to_string(i));
   const auto request = w.prepare({file_with_code("p.a", "code")}, "code");
@@ -141,7 +141,7 @@ TEST_CASE("a deployment whose uploads have expired changes nothing") {
 }
 
 TEST_CASE("a deactivation between the plan and its commit outlasts the deployment") {
-  project_world w;
+  deployment_world w;
   w.deploy({file("p.a"), file("p.b")});
   const auto request = w.prepare({file("p.a", "n: 2"), file("p.b", "n: 2")});
   w.deactivate("p.a");
@@ -156,7 +156,7 @@ TEST_CASE("a deactivation between the plan and its commit outlasts the deploymen
 }
 
 TEST_CASE("runs that start after the plan do not keep a deployment from changing the strategy") {
-  project_world w;
+  deployment_world w;
   w.deploy(
     {file("p.a", "run_strategy: parallel", "job: {id: a, type: shell, job_params: {script: x}}")});
   const auto request = w.prepare({file("p.a", "run_strategy: first_only")});
@@ -167,7 +167,7 @@ TEST_CASE("runs that start after the plan do not keep a deployment from changing
 }
 
 TEST_CASE("a pin names the deployed version although a push came after the plan") {
-  project_world w;
+  deployment_world w;
   const auto parent = [](const std::string& keys) {
     auto object = file("p.parent", keys, "subworkflow: {id: call, workflow_id: p.child}");
     object.pins.set("call", "p.child");
@@ -193,33 +193,33 @@ TEST_CASE("a pin names the deployed version although a push came after the plan"
 }
 
 TEST_CASE("a project keeps a bundle while its history has it") {
-  project_world w;
+  deployment_world w;
   for (auto i = 1000; i <= 1000 + production_deployments_kept; ++i)
     w.deploy({file_with_code("p.a", std::to_string(i))}, std::to_string(i));
-  w.pass(3 * day_s);
+  w.pass(3 * one_day_s);
   CHECK_FALSE(read_deployment(w.reader().of(w.project), w.target, 1));
   CHECK_FALSE(w.has_blob("1000"));
   CHECK(w.has_blob("1001"));
   w.deploy({file_with_code("p.a", "1001")}, "1001");
-  w.pass(3 * day_s);
+  w.pass(3 * one_day_s);
   CHECK(w.has_blob("1001"));
   CHECK(w.start("p.a") == 1);
 }
 
 TEST_CASE("a project keeps a bundle until the last workflow that uses it is deleted") {
-  project_world w;
+  deployment_world w;
   w.deploy({file_with_code("p.a", "code"), file_with_code("p.b", "code")}, "code");
   REQUIRE(w.ask(w.project, forget_deployments{}));
   REQUIRE(w.ask(workflow_entity("p.a"), delete_workflow{"ana"}));
-  w.pass(3 * day_s);
+  w.pass(3 * one_day_s);
   CHECK(w.has_blob("code"));
   REQUIRE(w.ask(workflow_entity("p.b"), delete_workflow{"ana"}));
   CHECK_FALSE(w.has_blob("code"));
-  w.pass(day_s);
+  w.pass(one_day_s);
 }
 
 TEST_CASE("the limit of connections rejects a plan, but not an accepted deployment") {
-  project_world w;
+  deployment_world w;
   const auto connection = [](const std::string& name, std::size_t size) {
     model::connection value;
     value.name = name;
@@ -250,7 +250,7 @@ TEST_CASE("the limit of connections rejects a plan, but not an accepted deployme
 }
 
 TEST_CASE("the limit of sources rejects a plan, but not an accepted deployment") {
-  project_world w;
+  deployment_world w;
   std::vector<project_object> sources;
   for (auto i = 0; std::ssize(sources) < sources_per_shard_max + 2; ++i) {
     model::source value;
