@@ -28,8 +28,8 @@ def counting(loop_id, limit, *jobs, **keys):
                       "jobs": [*jobs, noop(f"{loop_id}_next", **{"!n<long>": "n + 1"})], **keys}}
 
 
-def workflow(name, *jobs):
-    return "workflow: " + json.dumps({"id": name, "owner": "ana", "dag": "sequential", "jobs": list(jobs)})
+def workflow(name, *jobs, owner="ana"):
+    return "workflow: " + json.dumps({"id": name, "owner": owner, "dag": "sequential", "jobs": list(jobs)})
 
 
 def route(name, loop, instance=1, run="latest"):
@@ -166,30 +166,31 @@ def test_every_node_pages_through_nested_and_long_loops(cluster):
         assert [values_of(elements, "a", "v") for elements in nested] == [[11, 12], [21, 22]]
 
 
-def test_a_step_token_reads_the_loops_of_its_own_instance_only(tmp_path):
+def test_a_step_token_reads_only_the_loops_that_its_owner_may_view(tmp_path):
     node = LoginNode(tmp_path, "--shards", 2, "--sandbox", "off")
     try:
-        node.ok("POST", "/grants", {"subject": "ana", "role": "edit", "scope": "secret:key"})
+        node.ok("POST", "/grants", {"subject": "bob", "role": "edit", "scope": "secret:key"})
         set_secret(node, "key", "hunter2")
         leak = shell("a", 'echo "{\\"v\\": $inner_i, \\"leak\\": \\"x$$KEY\\"}" > "$$TUTTI_OUTPUT"', env={"KEY": {"secret": "key"}})
         place = {f"!own_{field}": f"'' + params.getFromInstance('workflow_{field}')" for field in ("id", "instance_id", "run_id")}
         hold = {"job": {"id": "hold", "type": "hold", **place}}
-        node.push(workflow("own", foreach("before", [1], noop("b")),
-                           foreach("outer", [1], foreach("inner", [1, 2], leak), hold, dag="sequential")))
+        steps = foreach("before", [1], noop("b")), foreach("outer", [1], foreach("inner", [1, 2], leak), hold, dag="sequential")
+        node.push(workflow("own", *steps, owner="bob"))
+        node.push(workflow("foreign", *steps))
         node.ok("POST", "/workflows/own/properties", {"properties": {"run_strategy": {"rule": "PARALLEL", "workflow_concurrency": 2}}})
         jobs = []
-        for worker in ("first", "second"):
-            node.ok("POST", "/workflows/own/versions/active/actions/start", MANUAL)
+        for worker, workflow_id in (("first", "own"), ("second", "own"), ("third", "foreign")):
+            node.ok("POST", f"/workflows/{workflow_id}/versions/active/actions/start", MANUAL)
             jobs += node.ok("POST", "/workers/hold/poll", {"worker": worker, "wait_ms": 60000, "lease_ms": 600000})["jobs"]
         token = bearer(jobs[0]["secrets"]["TUTTI_TOKEN"])
-        own, other = (route(job["params"]["own_id"], "inner", job["params"]["own_instance_id"], job["params"]["own_run_id"])
-                      for job in jobs)
+        own, other, foreign = (route(job["params"]["own_id"], "inner", job["params"]["own_instance_id"], job["params"]["own_run_id"])
+                               for job in jobs)
         elements = node.call("GET", own, headers=token).json["elements"]
         assert [element["steps"]["a"] for element in elements] == [
             {"status": "SUCCEEDED", "outputs": {"v": i, "leak": "x***"}, "masked": ["leak"]} for i in (1, 2)]
         statuses = [node.call("GET", path, headers=token).status
-                    for path in (route("own", "before"), route("own", "before", 2), other, route("maestro_foreach_x", "inner"))]
-        assert statuses == [200, 403, 403, 403]
+                    for path in (route("own", "before"), route("own", "before", 2), other, route("foreign", "before"), foreign)]
+        assert statuses == [200, 200, 200, 403, 403]
         running = node.call("GET", route("own", "outer"), headers=token).json["elements"]
         assert [(element["status"], element["steps"]) for element in running] == [("IN_PROGRESS", {})]
     finally:
