@@ -203,6 +203,7 @@ CASES = {
     "guide/templates:trim": Case('"row_count": 1'),
     "guide/templates:compact_table": Case("spark-submit…s3a://apps/compact.py events 8",
                                           context="- job: {id: compact, type: compact_table, params: {table: events}}\n"),
+    "guide/trigger-rules:staged-load": Case("[drop] drop", steps={"rollback": "UNSATISFIED"}),
     "guide/tutorial:hello": Case("hello world"),
     "guide/tutorial:orders": Case("loading 5 rows"),
     "guide/tutorial:branch": Case("loading", steps={"warn": "UNSATISFIED"}),
