@@ -207,6 +207,13 @@ def test_dags_reach_the_airflow_package(here):
     assert "air.nightly.trial-ana" in here.tutti("run", "dags/nightly.py").stderr
 
 
+def test_a_dag_folder_need_not_import_airflow(here):
+    here.write({"dags/made.py": "# An Airflow DAG\nimport factory\n", "zipped/dags/all.zip": "", "plain/dags/a.yaml": workflow("among-dags")})
+    for words in (["push", "dags"], ["run", "dags/made.py"], ["push", "zipped/dags"]):
+        assert "tutti-airflow) is not installed" in here.tutti(*words, code=2).stderr
+    here.tutti("push", "plain/dags")
+
+
 def test_init_creates_a_valid_project_and_replaces_no_file(here):
     here.write({"shop/README.md": "mine", "taken/pytest.ini": "mine"})
     here.tutti("init", "shop/")

@@ -227,7 +227,9 @@ result<definition_set> export_python_workflows(const invocation& call,
   if (std::error_code why; !std::filesystem::is_regular_file(file, why))
     return bad_request("file '" + file + "' does not exist");
   const auto source = read_definition_text(file);
-  const auto has_dags = source && python_kind_of(source->text) == python_kind::dags;
+  const auto kind = source ? python_kind_of(source->text) : python_kind::other;
+  const auto has_dags = kind == python_kind::dags
+                        || (kind == python_kind::possible_dags && is_in_dag_folder(file));
   export_call what{has_dags ? airflow_package : sdk_package, python_interpreter(call.around, file),
                    argument};
   if (has_dags) {
@@ -247,8 +249,6 @@ result<definition_set> export_python_workflows(const invocation& call,
 result<definition_set> export_python_directory(const invocation& call,
                                                const python_package& package,
                                                const directory_export& request) {
-  if (request.files.empty())
-    return definition_set{};
   std::error_code why;
   const auto root = std::filesystem::canonical(request.directory, why);
   if (why)

@@ -97,4 +97,14 @@ python_kind python_kind_of(std::string_view source) {
                                                         : python_kind::possible_dags;
 }
 
+bool is_in_dag_folder(const std::filesystem::path& path) {
+  std::error_code unknown;
+  for (auto above = std::filesystem::absolute(path, unknown).lexically_normal();
+       above.has_relative_path(); above = above.parent_path())
+    if (above.filename() == "dags"
+        || std::filesystem::exists(above / "tutti-airflow.toml", unknown))
+      return true;
+  return false;
+}
+
 } // namespace tutti::ctl

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <string_view>
 
 namespace tutti::ctl {
@@ -18,5 +19,8 @@ enum class python_kind : std::uint8_t {
 
 /// Decides from the source alone, because a directory may have scripts that must not be executed.
 python_kind python_kind_of(std::string_view source);
+
+/// Whether the path or a directory above it is named `dags` or has `tutti-airflow.toml`.
+bool is_in_dag_folder(const std::filesystem::path& path);
 
 } // namespace tutti::ctl

@@ -111,7 +111,7 @@ public:
   }
 
   directory_contents finish() && {
-    if (detects_dags_ && !imports_airflow_) {
+    if (detects_dags_ && !has_dags_) {
       found_.ignored.insert(found_.ignored.end(), found_.dag_files.begin(), found_.dag_files.end());
       found_.dag_files.clear();
     }
@@ -162,13 +162,13 @@ private:
       return is_python_test(path.filename()) ? found_.ignored : found_.python_files;
     if (kind == python_kind::other || !(detects_dags_ || is_airflow))
       return found_.ignored;
-    imports_airflow_ = imports_airflow_ || kind == python_kind::dags;
+    has_dags_ = has_dags_ || kind == python_kind::dags || is_in_dag_folder(root_ / path);
     return found_.dag_files;
   }
 
   fs::path root_;
   bool detects_dags_;
-  bool imports_airflow_ = false;
+  bool has_dags_ = false;
   files::ignore_rules excluded_;
   files::ignore_rules airflow_;
   files::ignore_rules git_;

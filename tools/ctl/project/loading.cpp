@@ -4,6 +4,7 @@
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/project/directory_scan.hpp"
 #include "tools/ctl/python_export.hpp"
+#include "tools/ctl/python_kind.hpp"
 
 #include <algorithm>
 #include <set>
@@ -31,6 +32,8 @@ std::vector<diagnostic> located_mistakes(const error& why) {
 
 status add_exported(const invocation& call, const python_package& package,
                     const directory_export& request, local_project& project) {
+  if (request.files.empty())
+    return unit{};
   auto exported = export_python_directory(call, package, request);
   if (exported)
     std::ranges::move(exported->files, std::back_inserter(project.files));
@@ -122,12 +125,20 @@ result<std::vector<definition_file>> load_dag_directory(const invocation& call,
                                         "tutti.yaml; add one, or name this file as the argument"}));
   };
   warn(found->python_files);
-  if (found->dag_files.empty() || has_tutti_documents(directory)) {
+  // With a factory from a package, or with ZIP files, no file of a DAG folder imports Airflow.
+  const auto may_have_dags = !found->dag_files.empty()
+                             || (found->documents.empty() && is_in_dag_folder(directory));
+  if (!may_have_dags || has_tutti_documents(directory)) {
     warn(found->dag_files);
     std::erase_if(found->ignored, [](const auto& path) { return !path.ends_with(".py"); });
     name_ignored_files(call, found->ignored);
     return std::vector<definition_file>{};
   }
+  for (const auto& document : found->documents)
+    found->ignored.push_back(std::filesystem::path{document.name}.lexically_relative(directory));
+  // Airflow's rules decide which Python files and linked directories are read.
+  std::erase_if(found->ignored,
+                [](const auto& path) { return path.ends_with(".py") || path.ends_with('/'); });
   name_ignored_files(call, found->ignored);
   auto exported = export_python_directory(call, airflow_package,
                                           {directory, found->dag_files, found->python_files});
