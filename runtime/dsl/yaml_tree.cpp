@@ -281,7 +281,7 @@ std::optional<node> load_tree(std::string_view text, report& out) {
   const auto& root = *builder.root;
   // The root key may be spelled in two ways; paths show one.
   if (root.kind == node_kind::map && root.entries.size() == 1 && root.entries[0].named())
-    check_tree(root.entries[0].value, path{"workflow"}, out);
+    check_tree(root.entries[0].value, path{root.find("project") ? "project" : "workflow"}, out);
   else
     check_tree(root, path{""}, out);
   return std::move(builder.root);

@@ -4,7 +4,7 @@ import json
 import sys
 
 import pytest
-from harness import ROOT
+from harness import ROOT, eventually
 from login_harness import tutti_at
 
 FLOW = "import tutti\n\n@tutti.step\ndef one() -> int:\n    return 1\n\n@tutti.workflow(id='NAME')\ndef flow() -> int:\n    return one()\n"
@@ -109,7 +109,13 @@ def test_a_dry_run_shows_the_schedules_and_binds_the_push(here):
     ("z.yaml", workflow("bad.z").encode("utf-16"), "z.yaml: error: the file or its name is not UTF-8"),
     ("z.json", '{"connection": {', "z.json:"),
     ("z.py", FLOW + "(", "SyntaxError"),
-    ("tutti.yaml", "project: {name: bad, exlude: []}", "tutti.yaml:1:")], ids=range(10))
+    ("tutti.yaml", "", "tutti.yaml:1:1: error: the project file is empty"),
+    ("tutti.yaml", "---\r\n# project:", "add the line 'project: {name: NAME}'"),
+    ("tutti.yaml", "project: {name: bad, environment_params: {schema: test}}", "expected a list of param names"),
+    ("tutti.yaml", "project: {name: bad, environment_params: [schema=test]}", "expected a list of param names"),
+    ("tutti.yaml", "project: {name: bad, environment_params: [n, n]}", "listed twice"),
+    ("tutti.yaml", "project: {name: bad, environment_params: [shcema]}", "[shcema], which no workflow"),
+    ("tutti.yaml", "project: {name: bad, exlude: []}", "tutti.yaml:1:")], ids=range(16))
 def test_push_and_validate_reject_the_same_projects(here, name, text, message):
     here.write({"tutti.yaml": "project: {name: bad}", "a.yaml": workflow("bad.a"), name: text})
     for words in (["validate", "--strict"], ["validate", "--remote"], ["push", "--prune"]):
@@ -171,11 +177,44 @@ def test_an_unchanged_file_follows_its_environment_and_keeps_its_warnings(here):
                 "a.yaml": workflow("same.a", "sql: {connection: same/db, query: 'select :n'}", "  params: {n: 1}")})
     switches = ["--triggers", "--triggers", "--triggers=false"]
     assert [here.changes("--env", "dev", switch).get("same.a") for switch in switches] == ["CREATE", None, "UPDATE"]
+    here.write({"tutti.yaml": "project: {name: same, environment_params: [n]}"})
     here.tutti("env", "set", "same@dev", "-p", "n=2")
     assert here.changes("--env", "dev")["same.a"] == "UPDATE"
     here.changes()
     (here.path / "db.yaml").unlink()
     assert "[same.a] still uses it" in here.tutti("push", ".", "--prune").stderr
+
+
+def test_an_environment_that_has_expired_does_not_get_the_values_of_production(here):
+    here.write({"tutti.yaml": "project: {name: brief}", "a.yaml": workflow("brief.a", "type: shell, script: echo $db", "  params: {db: live}")})
+    here.changes()
+    here.tutti("env", "set", "brief@pr", "-p", "db=test")
+    assert "[db], which environment_params does not list" in here.tutti("push", ".", "--env", "pr", code=4).stderr
+    here.write({"tutti.yaml": "project: {name: brief, environment_params: [db]}"})
+    assert [here.changes("--env", "pr"), here.changes("--env", "pr"), here.changes()] == [{"brief.a": "CREATE"}, {}, {}]
+    here.tutti("run", "brief.a", "--env", "pr")
+    assert here.tutti("logs", "brief.a", "1", "a", "--env", "pr").stdout == "test\n"
+    assert "has no value for [db]" in here.tutti("deployment", "promote", "brief", "--from", "pr", "--env", "qa", code=4).stderr
+    here.tutti("env", "set", "brief@pr", "--ttl", "1s")
+    eventually(lambda: here.node.get("/environments?project=brief")["elements"] == [])
+    for words in (["push"], ["push", "--dry-run"], ["validate", "--remote"]):
+        assert "tutti env set brief@pr -p db=VALUE" in here.tutti(*words, ".", "--env", "pr", code=4).stderr
+    assert here.node.get("/environments?project=brief")["elements"] == []
+
+
+def test_a_value_of_an_environment_that_no_workflow_would_use_is_rejected(here):
+    source = FLOW.replace("NAME", "typo.a").replace("flow()", "flow(rows: int = 1)")
+    here.write({"tutti.yaml": "project: {name: typo}", "a.yaml": workflow("typo.b", more="  description: Counts rows")})
+    here.changes("--env", "dev")
+    here.write({"tutti.yaml": "project: {name: typo, environment_params: [rows]}", "b.py": source})
+    here.tutti("env", "set", "typo@dev", "-p", "rows=2", "-p", "rwos=3")
+    assert "--unset rwos" in here.tutti("push", ".", "--env", "dev", code=4).stderr
+    here.tutti("env", "set", "typo@dev", "--unset", "rwos")
+    here.changes("--env", "dev")
+    assert here.node.get("/workflows/env--typo--dev.typo.a/versions/active")["workflow"]["params"]["rows"]["value"] == 2
+    here.write({"b.py": source.replace("rows", "row_count")})
+    assert "[rows], which no workflow" in here.tutti("push", ".", "--env", "dev", code=4).stderr
+    here.tutti("deployment", "rollback", "typo", "--env", "dev")
 
 
 def test_a_large_manifest_is_uploaded_in_pieces(here):

@@ -68,12 +68,25 @@ result<std::string> step_of_pin(const boost::json::value& body, const std::strin
   return string_at(step + "/id");
 }
 
+/// Whether the value of an environment would replace anything.
+bool declares_environment_param(const model::workflow& definition, const std::string& name) {
+  const auto declares = [&](const auto& part) {
+    return part.params && part.params->contains(name);
+  };
+  const auto any_declares = [&](const auto& triggers) {
+    return triggers && std::ranges::any_of(*triggers, declares);
+  };
+  return declares(definition) || any_declares(definition.time_triggers)
+         || any_declares(definition.signal_triggers);
+}
+
 class manifest_reader {
 public:
   explicit manifest_reader(deployment_draft& draft)
     : draft_(draft),
       documents_(draft.manifest.documents),
-      owner_(model::project_owner(draft.target.full_name())) {}
+      owner_(model::project_owner(draft.target.full_name())),
+      undeclared_params_(draft.project_file.environment_params) {}
 
   /// Workflows are read after the templates, including those that are left over.
   void read(const deployment_manifest& previous, bool prunes) {
@@ -99,6 +112,7 @@ public:
           add_leftover(document, previous, prunes);
     }
     read_possible_users_of_retired();
+    reject_undeclared_params();
     for (const auto& entry : draft_.templates)
       if (auto* own = std::get_if<model::job_template>(&draft_.objects[entry.second].definition))
         model::place_in_environment(draft_.environment.name, *own->definition, own_templates());
@@ -130,12 +144,31 @@ private:
       }
   }
 
+  /// With a misspelled or renamed param, environments would run with the default of production.
+  void reject_undeclared_params() {
+    // A file with errors may declare them.
+    if (!draft_.failure && !undeclared_params_.empty())
+      draft_.reject(
+        dsl::project_file_name,
+        bad_request(fmt::format(
+          "environment_params lists [{}], which no workflow of the project declares as a param; "
+          "correct the list or the workflows",
+          fmt::join(undeclared_params_, ", "))));
+  }
+
+  bool mentions_undeclared_param(const manifest_document& document) const {
+    return std::ranges::any_of(undeclared_params_, [&](const auto& name) {
+      return document.text.find(name) != std::string::npos;
+    });
+  }
+
   void read_at(std::size_t index, const unchanged_documents& unchanged) {
     auto& document = documents_[index];
     auto& object = draft_.objects[index];
     object.action = document.action;
     document.deployed_digest.clear();
-    if (const auto* before = unchanged.find(document)) {
+    if (const auto* before = unchanged.find(document);
+        before && !mentions_undeclared_param(document)) {
       document.name = before->name;
       document.bundles = before->bundles;
       document.deployed_digest = before->deployed_digest;
@@ -143,6 +176,10 @@ private:
     }
     if (auto ok = object.is_written() ? read_object(document, object) : unit{}; !ok)
       return draft_.reject(index, ok.error());
+    if (const auto* push = std::get_if<engine::push_definition>(&object.definition))
+      std::erase_if(undeclared_params_, [&](const auto& name) {
+        return declares_environment_param(push->request.workflow, name);
+      });
     object.name = draft_.stored_name(document.name);
     const auto [first, is_new] = paths_.emplace(
       std::tuple{object.kind, document.name, object.action == engine::object_action::skip},
@@ -342,6 +379,7 @@ private:
   deployment_draft& draft_;
   std::vector<manifest_document>& documents_;
   std::string owner_;
+  std::vector<std::string> undeclared_params_; ///< those of `environment_params` not yet found
   /// By kind, name, and whether it is for other targets.
   std::map<std::tuple<engine::object_kind, std::string, bool>, std::string> paths_;
 };

@@ -9,6 +9,7 @@
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/deployment/reasons.hpp"
+#include "runtime/engine/environment/settings.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -85,6 +86,13 @@ private:
     draft_.manifest = std::move(*manifest);
     ignores_the_same_ = draft_.manifest.ignored == previous->ignored;
     read_documents(draft_, *previous, options_.prunes);
+    // The files of a rollback can be older than a param, and an invalid project file lists none.
+    const auto allows_others = options_.action == engine::deployment_action::rollback
+                               || draft_.project_file.name.empty();
+    if (const auto ok = engine::check_environment_values(
+          draft_.environment, draft_.project_file.environment_params, allows_others);
+        !ok)
+      draft_.reject(dsl::project_file_name, ok.error());
     if (draft_.objects.size() > 2 * manifest_documents_max)
       return error{
         ec::too_large,

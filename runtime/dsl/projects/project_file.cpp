@@ -2,6 +2,7 @@
 
 #include "runtime/base/relative_path.hpp"
 #include "runtime/dsl/documents/document.hpp"
+#include "runtime/model/ids.hpp"
 #include "runtime/model/projects/project.hpp"
 
 #include <algorithm>
@@ -11,9 +12,8 @@ namespace tutti::dsl {
 
 namespace {
 
-constexpr std::array<std::string_view, 5> project_file_keys{"name", "exclude", "airflow",
-                                                            "source_url",
-                                                            "environment_connections"};
+constexpr std::array<std::string_view, 6> project_file_keys{
+  "name", "exclude", "airflow", "source_url", "environment_connections", "environment_params"};
 
 std::vector<std::string> read_project_patterns(const entry& item, const path& here, report& out) {
   if (item.value.kind != node_kind::list)
@@ -27,6 +27,32 @@ std::vector<std::string> read_project_patterns(const entry& item, const path& he
     patterns.push_back(pattern.text);
   }
   return patterns;
+}
+
+std::vector<std::string> read_project_params(const entry& item, const path& here, report& out) {
+  constexpr auto expected
+    = "expected a list of param names, such as [schema]; set their values with 'tutti env set'";
+  if (item.value.kind != node_kind::list)
+    out.add(item.at(), here, expected);
+  std::vector<std::string> names;
+  names.reserve(item.value.items.size());
+  for (const auto& name : item.value.items) {
+    if (name.kind != node_kind::scalar || model::reference_id_flaw(name.text))
+      out.add(name.at, path{here, names.size()}, expected);
+    else if (std::ranges::count(names, name.text) > 0)
+      out.add(name.at, path{here, names.size()}, "this param is listed twice");
+    names.push_back(name.text);
+  }
+  return names;
+}
+
+/// Whether there is only white space, comments and document markers.
+bool is_blank_project_file(std::string_view text) {
+  for (std::size_t at = 0;; at = text.find_first_of("\r\n", at)) {
+    at = text.find_first_not_of(" \t\r\n-.", at);
+    if (at == std::string_view::npos || text[at] != '#')
+      return at == std::string_view::npos;
+  }
 }
 
 bool is_source_url_pattern(std::string url) {
@@ -65,6 +91,8 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
     file.exclude = read_project_patterns(item, here, out);
   else if (key == "airflow")
     file.airflow = read_project_patterns(item, here, out);
+  else if (key == "environment_params")
+    file.environment_params = read_project_params(item, here, out);
   else if (std::ranges::count(project_file_keys, key) > 0)
     read_project_string(item, here, file, out);
   else if (key == "weight" || key == "roles" || key.starts_with("max_"))
@@ -78,6 +106,11 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
 } // namespace
 
 result<project_file> read_project_file(std::string_view text) {
+  if (is_blank_project_file(text)) {
+    report out;
+    out.add({}, "the project file is empty; add the line 'project: {name: NAME}'");
+    return out.to_error();
+  }
   project_file file;
   const auto valid = read_document(text, "project", [&](const entry& root, report& out) {
     const path where{"project"};

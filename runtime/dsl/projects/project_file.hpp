@@ -19,6 +19,8 @@ struct project_file {
   std::string source_url{}; ///< with `{commit}` and `{path}`; may be empty
   /// The directory with the connections of environments, ending in a slash; may be empty.
   std::string environment_connections{};
+  /// The params whose defaults no environment may use.
+  std::vector<std::string> environment_params{};
 };
 
 /// Fails like `read_workflow`, with all mistakes and their positions.

@@ -7,6 +7,10 @@
 
 #include <boost/json.hpp>
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 namespace tutti::engine {
 
 namespace {
@@ -88,6 +92,26 @@ boost::json::object environment_record_json(const model::project& environment) {
   out["modify_time"] = environment.modify_time;
   out["modified_by"] = environment.modified_by;
   return out;
+}
+
+status check_environment_values(const model::project& environment,
+                                const std::vector<std::string>& required, bool allows_others) {
+  if (environment.base.empty())
+    return unit{};
+  auto mismatch = bad_request("the values of the environment do not match environment_params");
+  for (const auto& name : required)
+    if (!environment.params.contains(name))
+      mismatch.details.push_back(fmt::format(
+        "the environment [{0}] has no value for [{1}], which environment_params requires; if it is "
+        "new or has expired, run: tutti env set {0} -p {1}=VALUE",
+        environment.name, name));
+  for (const auto& entry : environment.params)
+    if (!allows_others && std::ranges::count(required, entry.first) == 0)
+      mismatch.details.push_back(fmt::format(
+        "the environment [{0}] sets the param [{1}], which environment_params does not list; add "
+        "it to that list, or run: tutti env set {0} --unset {1}",
+        environment.name, entry.first));
+  return mismatch.details.empty() ? status{unit{}} : status{std::move(mismatch)};
 }
 
 } // namespace tutti::engine

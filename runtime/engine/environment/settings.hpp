@@ -16,4 +16,9 @@ status apply_environment_settings(model::project& environment, const boost::json
 
 boost::json::object environment_record_json(const model::project& environment);
 
+/// Compares the values of an environment with `environment_params` of the project file. Values are
+/// deleted with their environment, so only that list shows a later deployment that one is missing.
+status check_environment_values(const model::project& environment,
+                                const std::vector<std::string>& required, bool allows_others);
+
 } // namespace tutti::engine

@@ -140,7 +140,8 @@ std::vector<command> env_subcommands() {
          {"unset", 0, "NAME", "remove the value of a parameter"}},
       .help
       = "  A new environment needs the full name, PROJECT@NAME. Parameters and triggers take\n"
-        "  effect with the next deployment.\n",
+        "  effect with the next deployment. List each parameter under environment_params in\n"
+        "  tutti.yaml.\n",
       .run = run_env_set,
     },
     {
