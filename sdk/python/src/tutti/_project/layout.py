@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -31,7 +32,8 @@ def _ancestors(directory: str) -> Iterator[str]:
 
 def _has_project_file(directory: str) -> bool:
     """A workflow may also have that file name."""
-    return any(line.lstrip("{\"'").startswith("project") for line in _lines(directory, "tutti.yaml"))
+    content = "\n".join(line.partition("#")[0] for line in _lines(directory, "tutti.yaml") if not line.startswith("%"))
+    return re.match(r"""[-\s{"']*project["'\s]*:""", content) is not None
 
 
 def find_root(path: str) -> str:
