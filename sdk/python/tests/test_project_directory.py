@@ -1,6 +1,10 @@
 """The export of all Python files of a project. The reference is the export of each file alone."""
 
+import hashlib
+import io
 import json
+import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -9,6 +13,8 @@ import zipfile
 
 import pytest
 from test_project import export, write
+
+from tutti._project.layout import find_root
 
 
 def flow(name, body="return 1", head="", call="work()"):
@@ -63,6 +69,42 @@ def test_workflows_from_a_factory_are_exported_and_share_a_bundle(root):
     exported = export_all(root)
     assert sorted(exported) == ["p.lib", "p.own", "p.x", "p.y"]
     assert exported["p.x"]["blobs"] == exported["p.y"]["blobs"]
+
+
+def test_a_bundle_has_the_bytes_that_zipfile_writes_and_the_files_as_they_are_after_the_import(root):
+    files = {"données/empty": "", "run.sh": "true\n" * 1000, "generated.sql": "old"}
+    write(root, files | {"a.py": flow("a", head="import pathlib\npathlib.Path('generated.sql').write_text('new')")})
+    (root / "run.sh").chmod(0o755)
+    [blob] = export_all(root)["p.a"]["blobs"]
+    expected = io.BytesIO()
+    with zipfile.ZipFile(blob["path"]) as bundle, zipfile.ZipFile(expected, "w") as reference:
+        assert {name: bundle.read(name).decode() for name in files} == files | {"generated.sql": "new"}
+        for name in bundle.namelist():
+            entry = zipfile.ZipInfo(name)
+            entry.external_attr = (0o100755 if name == "run.sh" else 0o100644) << 16
+            reference.writestr(entry, bundle.read(name), zipfile.ZIP_DEFLATED)
+    assert {hashlib.sha256(data).hexdigest() for data in (expected.getvalue(), pathlib.Path(blob["path"]).read_bytes())} == {blob["sha256"]}
+
+
+def test_the_lock_of_a_project_is_exported_once_and_a_script_keeps_its_own(root, monkeypatch):
+    uv = root.parent / "uv"
+    uv.write_text('#!/bin/sh\necho "# $*" | tee -a "$0.calls"\n')
+    uv.chmod(0o755)
+    monkeypatch.setenv("PATH", str(uv.parent), prepend=os.pathsep)
+    write(root, {"uv.lock": "", "a.py": flow("a"), "b.py": flow("b"), "c.py": "# /// script\n# dependencies = []\n# ///\n" + flow("c")})
+    locks = [zipfile.ZipFile(entry["blobs"][0]["path"]).read("pylock.toml") for entry in export_all(root).values()]
+    assert [b"--script" in lock for lock in locks] == [False, False, True]
+    assert len(uv.with_suffix(".calls").read_text().splitlines()) == 2
+    uv.write_text("#!/bin/sh\nexit 1\n")
+    assert "cannot load a.py, b.py, c.py" in export_all(root, code=2)
+
+
+@pytest.mark.parametrize(("text", "is_project"), [
+    ('{\n  "project": {"name": "p"}\n}', True), ("# Ours\n---\n  project:\n    name: p", True), ("--- # Ours\nproject: {name: p}", True),
+    ("workflow:\n  project: p", False)])
+def test_the_project_file_marks_the_root_in_any_layout(root, text, is_project):
+    write(root, {"tutti.yaml": text, "flows/a.py": ""})
+    assert find_root(str(root / "flows/a.py")) == str(root if is_project else root / "flows")
 
 
 def test_two_workflows_with_one_id_are_rejected(root):

@@ -39,7 +39,7 @@ def main() -> int:
         except (Exception, SystemExit) as error:
             print_error(arguments.source, error)
             return USER_ERROR
-        json.dump(manifest, output)
+        output.write(json.dumps(manifest))
     return 0
 
 

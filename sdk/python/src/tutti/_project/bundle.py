@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
-import hashlib
-import io
 import os
 import pathlib
-import zipfile
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 import tutti
+from tutti._project.archive import ArchiveStart, Entry, compress
 from tutti._project.layout import ProjectFiles, list_files
 from tutti._project.lock import LOCK_NAME
 from tutti.errors import TuttiError
@@ -21,8 +20,12 @@ _BYTES_MAX = 16 << 20
 _UNPACKED_BYTES_MAX = 256 << 20
 _FILES_MAX = 20_000
 _NAMED_MAX = 100
+_PRECOMPRESSED_BYTES_MAX = 64 << 20
 # A third of the package. Python steps never import it, but a data step with a bundle runs the copy in that bundle.
 _DATA_STEP_CODE = ("_data/copy/", "_data/dbt/", "_data/drivers/", "_data/spark/", "_data/pylock.toml")
+
+# By the arguments of `compress`. These include the content, so an entry cannot be stale.
+Precompressed = Mapping[tuple[str, bytes, bool], Entry]
 
 
 @dataclass(frozen=True)
@@ -52,25 +55,34 @@ def _listed(names: list[str]) -> str:
     return ", ".join(names[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
 
 
-def _add_entry(archive: zipfile.ZipFile, name: str, content: bytes, is_executable: bool = False) -> None:
-    entry = zipfile.ZipInfo(name)
-    entry.create_system = 3
-    entry.external_attr = (0o100755 if is_executable else 0o100644) << 16
-    archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
+def _is_executable(path: str) -> bool:
+    return bool(os.stat(path).st_mode & 0o100)
+
+
+def precompress(files: Iterable[tuple[str, str]]) -> Precompressed:
+    """For files that many bundles will have, each as the root of its project and its path."""
+    entries, size = {}, 0
+    for root, path in files:
+        with contextlib.suppress(OSError, UnicodeError):  # Only a bundle that has the file fails.
+            if (size := size + os.path.getsize(path)) > _PRECOMPRESSED_BYTES_MAX:
+                break
+            key = os.path.relpath(path, root), pathlib.Path(path).read_bytes(), _is_executable(path)
+            entries[key] = compress(*key)
+    return entries
 
 
 @functools.cache
-def package_archive(for_data_steps: bool) -> bytes:
-    """The start of every bundle. A step runs with the version of this package that traced it, and nodes need none installed."""
+def _package_entries() -> dict[str, Entry]:
     package = os.path.dirname(tutti.__file__)
     paths = [os.path.join(directory, name) for directory, _, names in os.walk(package) for name in names if not name.endswith(".pyc")]
-    buffer = io.BytesIO()
-    with zipfile.ZipFile(buffer, "w") as archive:
-        for path in sorted(paths):
-            name = os.path.relpath(path, package)
-            if for_data_steps or not name.startswith(_DATA_STEP_CODE):
-                _add_entry(archive, f"{LIBRARY_DIRECTORY}/tutti/{name}", pathlib.Path(path).read_bytes())
-    return buffer.getvalue()
+    names = sorted(os.path.relpath(path, package) for path in paths)
+    return {name: compress(f"{LIBRARY_DIRECTORY}/tutti/{name}", pathlib.Path(package, name).read_bytes()) for name in names}
+
+
+@functools.cache
+def package_archive(for_data_steps: bool) -> ArchiveStart:
+    """The start of every bundle. A step runs with the version of this package that traced it, and nodes need none installed."""
+    return ArchiveStart([entry for name, entry in _package_entries().items() if for_data_steps or not name.startswith(_DATA_STEP_CODE)])
 
 
 def has_data_step_code() -> bool:
@@ -89,7 +101,7 @@ def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
 
 def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, bytes], whole_project: bool,
                  outside: Mapping[str, str] | None = None, left_out: Iterable[str] = (), omitted: Collection[str] = (),
-                 listed: ProjectFiles | None = None, for_data_steps: bool = True) -> Bundle:
+                 listed: ProjectFiles | None = None, for_data_steps: bool = True, precompressed: Precompressed | None = None) -> Bundle:
     """`required` files are included even if they are ignored or `omitted`. `outside` are files from outside `root`, by their names in the bundle.
 
     `left_out` is what the caller's own listings have left out. `listed` is `list_files(root)`, if the caller has it."""
@@ -98,18 +110,19 @@ def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, byt
     project = {os.path.relpath(path, root): path for path in (*included, *required)} | dict(outside or {})
     for name in (LOCK_NAME, "uv.lock"):  # Only the exported lock decides about the environment.
         project.pop(name, None)
-    if len(project) > _FILES_MAX - 1000 or sum(map(os.path.getsize, project.values())) > _UNPACKED_BYTES_MAX:
+    if len(project) > _FILES_MAX - 1000 or len(generated) > _FILES_MAX or sum(map(os.path.getsize, project.values())) > _UNPACKED_BYTES_MAX:
         raise _too_large(root, project, f"exceed {_FILES_MAX - 1000} files or {_UNPACKED_BYTES_MAX >> 20} MiB")
-    buffer = io.BytesIO(package_archive(for_data_steps))
-    with zipfile.ZipFile(buffer, "a") as archive:
-        for name in sorted({*project, *generated}.difference(archive.namelist())):
-            content = generated[name] if name in generated else pathlib.Path(project[name]).read_bytes()
-            _add_entry(archive, name, content, name in project and bool(os.stat(project[name]).st_mode & 0o100))
-            if buffer.tell() > _BYTES_MAX:
-                break
-    data = buffer.getvalue()
+    start = package_archive(for_data_steps)
+    entries, size = [], 0
+    for name in sorted({*project, *generated} - start.names):
+        content = generated[name] if name in generated else pathlib.Path(project[name]).read_bytes()
+        key = name, content, name in project and _is_executable(project[name])
+        entries.append((precompressed or {}).get(key) or compress(*key))
+        if (size := size + len(entries[-1].record)) > _BYTES_MAX:
+            break
+    data, sha256 = start.completed(entries)
     if len(data) > _BYTES_MAX:
         raise _too_large(root, project, f"exceed {_BYTES_MAX >> 20} MiB when compressed")
     missing = {*listed.left_out, *left_out} - {*project.values()}
-    return Bundle(data, hashlib.sha256(data).hexdigest(), len(project), sorted(os.path.relpath(path, root) for path in missing),
+    return Bundle(data, sha256, len(project), sorted(os.path.relpath(path, root) for path in missing),
                   [os.path.relpath(path, root) for path in listed.reported])

@@ -10,9 +10,7 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from tutti._project.bundle import package_archive
 from tutti._project.export import Bundler, compile_all, source_file
-from tutti._project.layout import find_root, list_files
 from tutti._project.loader import created_workflows
 from tutti._project.manifest import FORMAT, manifest_entry
 from tutti._project.references import References
@@ -22,15 +20,15 @@ from tutti.errors import TuttiError
 _PROCESSES_MAX = 8
 
 
-def _export_file(path: str, bundler: Bundler, out: pathlib.Path) -> None:
+def _export_file(path: str, bundler: Bundler, omitted: frozenset[str], out: pathlib.Path) -> None:
     out.mkdir(parents=True)
     sys.argv = [path]
     workflows = created_workflows(path)
     entries = []
-    for index, compiled in enumerate(compile_all(workflows)):
+    for compiled in compile_all(workflows):
         identity = json.dumps([source_file(compiled.workflow), compiled.definition])  # Before it names a bundle.
-        exported = bundler.link(compiled)
-        entries.append(manifest_entry(exported, out / f"workflow-{index}.json") | {
+        exported = bundler.link(compiled, omitted)
+        entries.append(manifest_entry(exported, out) | {
             "file": path, "identity": identity, "notices": exported.notices,
             "is_own": any(workflow.function is compiled.workflow.function for workflow in workflows)})
     (out / "entries.json").write_text(json.dumps(entries), encoding="utf-8")
@@ -82,13 +80,11 @@ def _merged(entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
 def export_directory(root: str, paths: Sequence[str], definitions: Sequence[str], directory: str) -> dict[str, Any]:
     """All paths are absolute. A bundle has only those of the `definitions` that its file could use."""
     os.chdir(root)  # The definitions must not depend on where the command runs.
-    listings = {project: list_files(project) for project in set(map(find_root, paths))}
-    references = References((file for listed in listings.values() for file in listed.included), definitions)
-    for for_data_steps in (False, True):
-        package_archive(for_data_steps)  # Compressed once, for all processes.
+    bundler = Bundler()
+    references = References(bundler.prepare(paths, set(definitions)), definitions, paths)
     gc.freeze()  # A collection in a child would copy all pages.
     outputs = {path: pathlib.Path(directory, str(index)) for index, path in enumerate(paths)}
-    failed = _run_each(paths, lambda path: _export_file(path, Bundler(listings, references.unused_by(path)), outputs[path]))
+    failed = _run_each(paths, lambda path: _export_file(path, bundler, references.unused_by(path), outputs[path]))
     if failed := [path for path in paths if path in failed or not (outputs[path] / "entries.json").exists()]:
         raise TuttiError(f"cannot load {', '.join(os.path.relpath(path) for path in failed)}")
     entries = {path: json.loads((out / "entries.json").read_bytes()) for path, out in outputs.items()}

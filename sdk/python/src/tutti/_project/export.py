@@ -2,27 +2,28 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from types import ModuleType
 from typing import Any
 
 from tutti._api.workflow import Workflow
 from tutti._compile.definition import Compiled, compile_workflow
-from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle, has_data_step_code
+from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, Precompressed, build_bundle, has_data_step_code, package_archive, precompress
 from tutti._project.environment import describe_environment
 from tutti._project.imports import Imports, scan_imports
 from tutti._project.layout import ProjectFiles, find_root, import_directories, list_files
-from tutti._project.lock import LOCK_NAME, Lock, UnusableWorkspaceLock, find_lock
+from tutti._project.lock import LOCK_NAME, Lock, UnusableWorkspaceLock, find_lock, script_metadata
 from tutti._project.metadata import metadata_files
 from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._project.workspace import Workspace, find_workspace, source_directory
 from tutti._runtime.runner import IMPORT_PATHS_FILE
 from tutti._trace.frames import function_location, is_user_file
 from tutti._values.names import module_of_file, resolve
-from tutti.errors import DefinitionError
+from tutti.errors import DefinitionError, TuttiError
 
 
 @dataclass
@@ -121,17 +122,29 @@ def _may_run_data_steps(compiled: Compiled) -> bool:
 
 
 class Bundler:
-    """`listings` has the files of projects that are already listed. Bundles have `omitted` files only if steps require them."""
-
-    def __init__(self, listings: Mapping[str, ProjectFiles] | None = None, omitted: Collection[str] = ()) -> None:
-        self._listings = listings or {}
-        self._omitted = omitted
+    def __init__(self) -> None:
+        self._listings: dict[str, ProjectFiles] = {}
+        self._precompressed: Precompressed = {}
         self._imports: dict[object, Imports] = {}
         self._bundles: dict[object, Bundle] = {}
         self._locks: dict[tuple[str, str | None], tuple[Lock | None, list[str]]] = {}
 
+    def prepare(self, paths: Sequence[str], definitions: Collection[str]) -> list[str]:
+        """Does the work that the bundles of a project's workflow files share, without loading any. Returns the files that they can have."""
+        roots = {path: find_root(path) for path in paths}
+        self._listings = {root: list_files(root) for root in set(roots.values())}
+        files = [(root, file) for root, listed in self._listings.items() for file in listed.included]
+        self._precompressed = precompress((root, file) for root, file in files if file not in definitions)
+        for for_data_steps in (False, True):
+            package_archive(for_data_steps)
+        for root in {root for path, root in roots.items() if script_metadata(path) is None}:
+            with contextlib.suppress(TuttiError, OSError):  # Only a workflow that needs the lock fails.
+                self._lock(root, None, find_workspace(root))
+        return [file for _, file in files]
+
     def _lock(self, root: str, path: str | None, workspace: Workspace | None) -> tuple[Lock | None, list[str]]:
         """The lock, and warnings."""
+        path = path if path and script_metadata(path) is not None else None  # Only a script has its own.
         if (root, path) not in self._locks:
             try:
                 self._locks[root, path] = find_lock(root, path, workspace), []
@@ -139,7 +152,8 @@ class Bundler:
                 self._locks[root, path] = None, [str(error)]
         return self._locks[root, path]
 
-    def link(self, compiled: Compiled) -> Exported:
+    def link(self, compiled: Compiled, omitted: frozenset[str] = frozenset()) -> Exported:
+        """The bundle has `omitted` files only if steps require them."""
         code, workflow = compiled.code, compiled.workflow
         if not code.bundled_params:
             return Exported(compiled)
@@ -170,11 +184,12 @@ class Bundler:
         outside = _workspace_files(workspace, imports.files - files, lock, left_out) if workspace else {}
         # Only a project, which has listings, has so many bundles that their size matters.
         for_data_steps = _may_run_data_steps(compiled) or not self._listings
-        contents = (path, frozenset(files), frozenset(generated.items()), frozenset(outside), frozenset(left_out), for_data_steps)
+        contents = (path, frozenset(files), frozenset(generated.items()), frozenset(outside), frozenset(left_out), omitted, for_data_steps)
         if contents not in self._bundles:
             # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
             self._bundles[contents] = build_bundle(root, files, generated, whole_project=path is not None, outside=outside, left_out=left_out,
-                                                   omitted=self._omitted, listed=self._listings.get(root), for_data_steps=for_data_steps)
+                                                   omitted=omitted, listed=self._listings.get(root), for_data_steps=for_data_steps,
+                                                   precompressed=self._precompressed)
         bundle = self._bundles[contents]
         code.link(root, bundle.sha256, imports.preload)
         if not code.python_settings:

@@ -14,17 +14,21 @@ from tutti._project.export import Exported
 FORMAT = 1
 
 
-def manifest_entry(exported: Exported, path: pathlib.Path) -> dict[str, Any]:
+def manifest_entry(exported: Exported, out: pathlib.Path) -> dict[str, Any]:
     compiled, bundle = exported.compiled, exported.bundle
-    path.write_text(json.dumps(compiled.definition, indent=2), encoding="utf-8")
     blobs = []
     if bundle:
-        archive = path.with_name(f"{bundle.sha256}.zip")
+        archive = out / f"{bundle.sha256}.zip"
         if not archive.exists():
             archive.write_bytes(bundle.data)
         blobs.append({"sha256": bundle.sha256, "size": len(bundle.data), "path": str(archive)})
-    return {"id": compiled.workflow.id, "definition": compiled.definition, "definition_file": str(path), "blobs": blobs,
+    return {"id": compiled.workflow.id, "definition": compiled.definition, "blobs": blobs,
             "pins": [{"pointer": pointer, "workflow": child} for pointer, child in compiled.version_pointers()]}
+
+
+def _entry_with_file(exported: Exported, path: pathlib.Path) -> dict[str, Any]:
+    path.write_text(json.dumps(exported.compiled.definition, indent=2), encoding="utf-8")
+    return manifest_entry(exported, path.parent) | {"definition_file": str(path)}
 
 
 def write_manifest(exported: list[Exported], named: Mapping[str, Workflow[..., Any]], directory: str) -> dict[str, Any]:
@@ -34,7 +38,7 @@ def write_manifest(exported: list[Exported], named: Mapping[str, Workflow[..., A
     called = {child.id for entry in exported for child in entry.compiled.subworkflows}
     top_level = {workflow.id for workflow in named.values()} - called
     manifest = {"format": FORMAT, "main": top_level.pop() if len(top_level) == 1 else None, "names": list(named),
-                "workflows": [manifest_entry(entry, out / f"workflow-{index}.json") for index, entry in enumerate(exported)]}
+                "workflows": [_entry_with_file(entry, out / f"workflow-{index}.json") for index, entry in enumerate(exported)]}
     for bundle in {entry.bundle.sha256: entry.bundle for entry in exported if entry.bundle}.values():
         print(bundle.summary(), file=sys.stderr)
     for notice in dict.fromkeys(notice for entry in exported for notice in entry.notices):

@@ -35,21 +35,28 @@ def _name_of(path: str) -> str:
 
 
 class References:
-    def __init__(self, files: Iterable[str], definitions: Iterable[str]) -> None:
+    """Parses each module once, however many of the `workflow_files` lead to it."""
+
+    def __init__(self, files: Iterable[str], definitions: Iterable[str], workflow_files: Iterable[str]) -> None:
         self._definitions = frozenset(definitions)
         modules = {path for path in (*files, *self._definitions) if path.endswith(".py")}
-        self._by_name = {_ANY_MODULE: modules}
+        packages = [path for path in modules if path.endswith("/__init__.py")]
+        by_name = {_ANY_MODULE: modules}
         for path in modules | self._definitions:
-            self._by_name.setdefault(_name_of(path), set()).add(path)
+            by_name.setdefault(_name_of(path), set()).add(path)
+        self._uses: dict[str, set[str]] = {}
+        pending = set(workflow_files)
+        while pending:
+            if (path := pending.pop()).endswith(".py") and path not in self._uses:
+                # Importing a module also runs the packages around it.
+                around = {package for package in packages if path.startswith(package.removesuffix("__init__.py"))}
+                self._uses[path] = around.union(*(by_name.get(name, ()) for name in _mentioned_names(path)))
+                pending |= self._uses[path]
 
     def unused_by(self, path: str) -> frozenset[str]:
         reached, pending = {path}, [path]
         while pending:
-            if (current := pending.pop()).endswith(".py"):
-                # Importing a module also runs the packages around it.
-                packages = {package for package in self._by_name[_ANY_MODULE]
-                            if package.endswith("/__init__.py") and current.startswith(package.removesuffix("__init__.py"))}
-                found = packages.union(*(self._by_name.get(name, ()) for name in _mentioned_names(current))) - reached
-                reached |= found
-                pending += found
+            found = self._uses.get(pending.pop(), set()) - reached
+            reached |= found
+            pending += found
         return self._definitions - reached
