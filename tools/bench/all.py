@@ -56,6 +56,7 @@ BENCHMARKS = {
     "airflow-dags": script("python.py --workloads mixed --mixed 100 --systems tutti-dags,airflow", 400),
     "python-large": script("python.py --large 100000", 600),
     "warm": script("warm.py", 240),
+    "commands": script("commands.py", 60),
     "metaflow": Benchmark("build/metaflow/bin/python tools/bench/metaflow_foreach.py --bin {bin}", 130, PROGRAMS),
     "sources-webhook": script("sources.py webhook", 30),
     "sources-idle": script("sources.py idle", 190),
