@@ -28,7 +28,7 @@ test('a gate of the Python SDK becomes a label, or a tag if nothing is upstream'
 });
 
 test('a mapped Airflow task shows the trigger rule of its hidden expansion', () => {
-  const python = { value: { function: { value: 'tutti_airflow.step:expand' } } };
+  const python = { value: { function: { value: 'tutti._dags.step:expand' } } };
   const expand = step('b.expand', { b: 'true' }, { params: { python }, trigger_rule: 'ALL_DONE' });
   expect(
     linesOf([

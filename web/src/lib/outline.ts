@@ -1,5 +1,6 @@
 // The steps of a definition as its author wrote them: without generated steps, and with conditions.
 import type { Params, StepBody } from '../api/types';
+import { airflowRoleOf, taskTitleOf } from './airflow';
 import { neighborsOf, type Edge } from './dag';
 import { unwrapSteps } from './steps';
 
@@ -15,14 +16,14 @@ const isGate = (step: Step) =>
   !!step.params?.condition?.expression &&
   successorsOf(step).some(([, condition]) => condition === 'condition');
 
-/** Whether the Python SDK or the Airflow importer added the step. Definitions have no field for it. */
+/** Whether the Python SDK or the Airflow package added the step. Definitions have no field for it. */
 export function isGenerated(step: Step) {
   if (step.signal_dependencies?.length || step.signal_outputs?.length) return false;
   if (isNoOp(step)) return isGate(step) || !!step.params?.tutti_fingerprint;
   const name = String((step.params?.python?.value as Params | undefined)?.function?.value);
   return (
-    ['tutti._runtime.plan:identity', 'tutti_airflow.step:expand'].includes(name) ||
-    (name.startsWith('tutti_airflow.') && !!step.hook_for)
+    name === 'tutti._runtime.plan:identity' ||
+    ['expand', 'on_crash'].includes(airflowRoleOf(step.params) ?? '')
   );
 }
 
@@ -124,5 +125,8 @@ export function outlineOf<S extends Step>(
         (step) => !isGenerated(step) && step.id,
       ),
     );
-  return { steps: steps.map((step) => ({ ...step, tag: tagOf(step) })), edges };
+  return {
+    steps: steps.map((step) => ({ ...step, tag: tagOf(step), title: taskTitleOf(step) })),
+    edges,
+  };
 }

@@ -1,5 +1,6 @@
 import { useId, type ReactNode } from 'react';
 import type { Param, Params } from '../api/types';
+import { isDagInternal } from '../lib/airflow';
 import {
   choicesOf,
   defaultText,
@@ -23,6 +24,7 @@ interface Props {
 /** A field for each param. `readParams` turns the texts into values and errors. */
 export function ParamFields({ params, prefix = '', ...form }: Props) {
   return Object.entries(params).map(([key, param]) => {
+    if (isDagInternal([key, param])) return null;
     const name = prefix + key;
     const entries = entriesOf(param);
     if (entries) return <ParamFields key={name} {...form} params={entries} prefix={`${name}.`} />;

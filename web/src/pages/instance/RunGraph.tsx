@@ -41,11 +41,12 @@ export const RunGraph = memo(function RunGraph({ run, base, workflow }: Props) {
   const withData = run.steps
     .filter(({ type, status }) => status === 'SUCCEEDED' && /^(sql|copy|spark|dbt)$/i.test(type))
     .slice(0, DATA_FACTS_MAX);
-  const nodes = steps.map(({ id, type, tag }): GraphNode => {
+  const nodes = steps.map(({ id, type, tag, title }): GraphNode => {
     const step = progress.get(id);
     return {
       id,
       tag,
+      title,
       kind: kindOf(id),
       href: `${base}/${encodeURIComponent(id)}`,
       icon: <TypeIcon type={type} />,

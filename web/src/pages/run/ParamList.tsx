@@ -1,4 +1,5 @@
 import type { Param, Params, WorkflowInstance } from '../../api/types';
+import { isDagInternal } from '../../lib/airflow';
 import { bytes } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { Linked } from '../../ui/Linked';
@@ -28,8 +29,9 @@ export function paramsOf(run?: WorkflowInstance): Params {
   );
 }
 
-export const isBuiltIn = ([name, { source }]: [string, Param]) =>
-  !!source?.startsWith('SYSTEM') ||
+export const isBuiltIn = ([name, param]: [string, Param]) =>
+  isDagInternal([name, param]) ||
+  !!param.source?.startsWith('SYSTEM') ||
   /^(maestro_|tutti_(context|fingerprint|run)$)/.test(name) ||
   name === 'loop_index';
 

@@ -21,7 +21,7 @@ import { useStep } from './useStep';
 export default function StepPage(view: StepView) {
   const { place, run, step, loop } = view;
   const { attempt: number, stream, q } = useUrlQuery();
-  const { last, shown, hasLog, failed, params, reasons, description } = useStep(view);
+  const { last, shown, hasLog, failed, params, reasons, title, description } = useStep(view);
   const words = placeWords(place);
   const logFlags = [
     !!place.run && last && `--run=${last.workflow_run_id}`,
@@ -42,7 +42,7 @@ export default function StepPage(view: StepView) {
       cli={hasLog ? cli('logs', ...words, ...logFlags) : cli('get', ...words)}
     >
       <div className="title">
-        <h1>{step.step_id}</h1>
+        <h1>{title}</h1>
         <Status badge status={shownStepStatus(step)} of="step" />
         <span className="soft cut">
           {typeWord(step.type)}

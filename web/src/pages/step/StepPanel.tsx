@@ -69,7 +69,7 @@ function Children({ place, run, step }: StepView) {
 export function StepPanel({ view, isExplained, canClose }: Props) {
   const { place, run, step } = view;
   const url = useUrlQuery();
-  const { last, shown, hasLog, failed, params, reasons, description, steps } = useStep(view);
+  const { last, shown, hasLog, failed, params, reasons, title, description, steps } = useStep(view);
   const { hasResults } = useStepResults(hasLog ? shown.data : undefined);
   const panes: Record<string, string> = {
     log: hasLog ? 'Log' : 'Events',
@@ -86,7 +86,7 @@ export function StepPanel({ view, isExplained, canClose }: Props) {
       <header className="row">
         <TypeIcon type={step.type} />
         <div className="grow">
-          <h2>{step.step_id}</h2>
+          <h2>{title}</h2>
           <p className="note">
             {typeWord(step.type)}
             {step.start_time && step.end_time && ` · ${duration(step.end_time - step.start_time)}`}

@@ -1,6 +1,7 @@
 import { useApi } from '../../api/queries';
 import { attemptPath } from '../../api/routes';
 import type { Params, ProcessUsage, StepInstance } from '../../api/types';
+import { airflowRoleOf } from '../../lib/airflow';
 import { bytes, clockSeconds, duration } from '../../lib/format';
 import { isRecord } from '../../lib/json';
 import { hrefWith } from '../../lib/url';
@@ -10,6 +11,7 @@ import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { ParamList } from '../run/ParamList';
 import { Log } from './Log';
+import { TaskValues } from './TaskValues';
 import { WorkerJob } from './WorkerJob';
 
 /** Tabs for the first and the last attempt, and for those around the one that is shown. */
@@ -122,23 +124,27 @@ export function Facts({
       ),
     );
   const outputs = part(true);
+  const isTask = airflowRoleOf(params) === 'run' && Object.keys(outputs).length > 0;
   return (
     <div>
       <Query params={params} />
+      {isTask && <TaskValues outputs={outputs} />}
       <Panel title="Inputs" aside="value and source">
         <ParamList params={part(false)} />
       </Panel>
-      <Panel title="Outputs">
-        {Object.keys(outputs).length ? (
-          <ParamList params={outputs} />
-        ) : (
-          <p className="pad soft">
-            {end_time
-              ? 'The attempt finished without outputs.'
-              : 'Outputs appear when the step finishes.'}
-          </p>
-        )}
-      </Panel>
+      {!isTask && (
+        <Panel title="Outputs">
+          {Object.keys(outputs).length ? (
+            <ParamList params={outputs} />
+          ) : (
+            <p className="pad soft">
+              {end_time
+                ? 'The attempt finished without outputs.'
+                : 'Outputs appear when the step finishes.'}
+            </p>
+          )}
+        </Panel>
+      )}
       {withEvents && (
         <Panel
           className="grow"

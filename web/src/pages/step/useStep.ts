@@ -1,5 +1,6 @@
 import { useApi, useLastRead } from '../../api/queries';
 import { attemptPath, stepPath } from '../../api/routes';
+import { taskTitleOf } from '../../lib/airflow';
 import { hasEnded, statusOf } from '../../lib/status';
 import { runsProcess, unwrapSteps } from '../../lib/steps';
 import { useUrlQuery } from '../../lib/url';
@@ -33,6 +34,7 @@ export function useStep(view: StepView) {
   });
   useLastRead(`${stepPath(run, step.step_id)}/why`, hasEnded(run.status));
   const steps = unwrapSteps(details?.runtime_workflow.steps ?? []);
+  const definition = steps.find(({ id }) => id === step.step_id);
   return {
     last,
     shown,
@@ -41,6 +43,7 @@ export function useStep(view: StepView) {
     failed: kind === 'fail',
     params: { ...paramsOf(details), ...shown.data?.params },
     reasons: why.data?.reasons ?? [],
-    description: steps.find(({ id }) => id === step.step_id)?.description,
+    title: (definition && taskTitleOf(definition)) ?? step.step_id,
+    description: definition?.description,
   };
 }

@@ -65,7 +65,8 @@ export function collapse(
       return !group.isOpen;
     });
     boxOf.set(node.id, closed ?? node.id);
-    if (!closed) items.set(node.id, { title: nameIn(node.id, parent), ...node, parent });
+    if (!closed)
+      items.set(node.id, { ...node, title: node.title ?? nameIn(node.id, parent), parent });
   }
   for (const item of items.values())
     item.kind ??= URGENCY.find((kind) => item.members?.some((node) => node.kind === kind));
