@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from manifest_harness import Project, flow
 
 JOBS = """
   owner: ana
@@ -55,9 +56,19 @@ def test_a_setting_without_effect_is_rejected(node, old, new, message):
     assert done.returncode != 0 and message in done.stderr
 
 
-def test_a_rule_after_a_subworkflow_with_an_approval_gets_a_warning(node):
+def test_a_rule_after_a_subworkflow_with_an_approval_must_require_its_success(node):
     node.push("workflow: {id: review, owner: ana, jobs: [job: {id: gate, approval: {prompt: Ship}}]}")
     parent = """tutti: 1\nworkflow: {id: reviewed, owner: ana, dag: sequential,
         jobs: [subworkflow: {id: review, version: default}, job: {id: ship, type: noop, trigger_rule: all_done}]}"""
-    assert "without the approval" in node.push(parent).stderr
-    assert "without the approval" not in node.push(parent.replace("all_done", "all_done, requires_success: [review]")).stderr
+    assert "without the approval" in node.tutti("push", node.file(parent), code=4).stderr
+    node.push(parent.replace("all_done", "all_done, requires_success: [review]"))
+
+
+@pytest.mark.parametrize("target", [{}, {"environment": "pr-1"}])
+def test_a_deployment_cannot_add_an_approval_that_a_rule_would_bypass(node, target):
+    project = Project(node)
+    jobs = "subworkflow: {id: call, workflow_id: PROJECT.review}, job: {id: ship, type: noop, trigger_rule: all_done}"
+    files = {"review.yaml": flow("review"), "parent.yaml": "tutti: 1\n" + flow("parent", "dag: sequential", jobs)}
+    project.deploy(files)
+    files["review.yaml"] = flow("review", job="job: {id: gate, approval: {prompt: Ship}}")
+    assert "without the approval" in project.errors(files, **target)[0]

@@ -15,9 +15,11 @@
 #include "runtime/dsl/changes.hpp"
 #include "runtime/engine/plan/push_plan.hpp"
 #include "runtime/engine/source/state.hpp"
+#include "runtime/engine/views/approvals/rule_checks.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/workflow/retention_policy.hpp"
 #include "runtime/model/connections/public_view.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <fmt/format.h>
 
@@ -94,7 +96,30 @@ public:
     return changes;
   }
 
+  /// Includes unchanged workflows, because their subworkflows may have gained an approval.
+  void check_trigger_rules() {
+    engine::views::pending_workflows pending;
+    for (const auto& object : draft_.objects)
+      if (const auto* workflow = deployed_workflow(object)) {
+        pending.emplace(object.name, workflow);
+        pending.emplace(model::plain_name(object.name), workflow);
+      }
+    for (std::size_t index = 0; index < draft_.objects.size(); ++index)
+      if (const auto* workflow = deployed_workflow(draft_.objects[index]))
+        if (const auto ok = engine::views::check_rules_against_approvals(deps_.rows,
+                                                                         workflow->steps, pending);
+            !ok)
+          draft_.reject(index, ok.error());
+  }
+
 private:
+  static const model::workflow* deployed_workflow(const engine::project_object& object) {
+    const auto* push = std::get_if<engine::push_definition>(&object.definition);
+    return push && (object.is_written() || object.action == engine::object_action::unchanged)
+             ? &push->request.workflow
+             : nullptr;
+  }
+
   bool is_ignored(const std::string& path) const {
     const auto& ignored = draft_.manifest.ignored;
     for (auto end = path.find('/'); end != std::string::npos; end = path.find('/', end + 1))
@@ -266,6 +291,7 @@ result<boost::json::array> check_deployment(const api_deps& deps, const request&
   if (auto ok = engine::compare_objects(deps.rows, draft.target, draft.objects); !ok)
     return ok.error();
   auto changes = checks.check_objects();
+  checks.check_trigger_rules();
   if (draft.failure)
     return *draft.failure;
   return changes;

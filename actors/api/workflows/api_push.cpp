@@ -24,7 +24,7 @@
 #include "runtime/dsl/locations.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/engine/trial/definition.hpp"
-#include "runtime/engine/views/approvals/rule_warnings.hpp"
+#include "runtime/engine/views/approvals/rule_checks.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/params/timed_evaluator.hpp"
 
@@ -124,6 +124,9 @@ push_verdict judge(const submission& x, const params::expression_evaluator& lang
       && verdict.invalid->details.empty())
     if (auto size = size_mistake(x.body, x.deps->limits.definition_max_bytes))
       verdict.invalid->details.push_back(std::move(*size));
+  if (!verdict.invalid && !verdict.unfit)
+    if (auto ok = engine::views::check_rules_against_approvals(x.deps->rows, x.body.workflow.steps); !ok)
+      verdict.invalid = ok.error();
   return verdict;
 }
 
@@ -215,8 +218,6 @@ std::vector<std::string> warnings_of_steps(const submission& x) {
                                    properties && properties->owner ? properties->owner->name : "");
   std::ranges::move(approver_warnings(x.asked, x.body), std::back_inserter(out));
   std::ranges::move(identity_warnings(*x.deps, x.body.workflow), std::back_inserter(out));
-  std::ranges::move(engine::views::bypassed_approval_warnings(x.deps->rows, x.body.workflow.steps),
-                    std::back_inserter(out));
   if (!x.owner_warning.empty())
     out.push_back(x.owner_warning);
   return out;

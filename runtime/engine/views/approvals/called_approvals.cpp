@@ -96,18 +96,28 @@ result<called_approvals> approval_marker::find_in_workflow(const model::step& ca
   const auto [known, is_new] = by_version_.try_emplace({id, version});
   if (!is_new)
     return known->second;
-  const auto state = read_workflow(from_, id);
-  if (!state || !*state)
-    return state ? result<called_approvals>{known->second} : state.error();
-  const auto number = version_number_of(**state, version);
-  auto stored = read_version(from_, id,
-                             number != 0 ? number : version_number_of(**state, "default"));
-  if (!stored || !*stored)
-    return stored ? result<called_approvals>{known->second} : stored.error();
-  const auto found = mark_body((*stored)->workflow.steps, nullptr, true);
+  auto steps = called_steps(id, version);
+  const auto found = steps ? mark_body(*steps, nullptr, true) : steps.error();
   if (found)
     known->second = *found;
   return found;
+}
+
+result<std::vector<model::step>> approval_marker::called_steps(const std::string& id,
+                                                               const std::string& version) const {
+  const auto state = read_workflow(from_, id);
+  if (!state)
+    return state.error();
+  const auto number = *state ? version_number_of(**state, version) : 0;
+  if (pending_ != nullptr && pending_->contains(id) && version != std::to_string(number))
+    return pending_->at(id)->steps;
+  if (!*state)
+    return std::vector<model::step>{};
+  auto stored = read_version(from_, id,
+                             number != 0 ? number : version_number_of(**state, "default"));
+  if (!stored)
+    return stored.error();
+  return *stored ? std::move((*stored)->workflow.steps) : std::vector<model::step>{};
 }
 
 result<called_approvals> approval_marker::find_in_runs(const model::step& step,

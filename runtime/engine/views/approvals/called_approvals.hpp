@@ -18,11 +18,16 @@ struct called_approvals {
   bool has_computed_id = false; ///< only its runs show which workflows it calls
 };
 
+/// The definitions that a deployment is about to store, by the ID with which steps call them.
+using pending_workflows = std::map<std::string, const model::workflow*>;
+
 /// Gives each subworkflow step whose workflow has an approval, at any depth, a body with one. The
 /// rules for a loop with approvals then apply to it. The marked steps must never run.
 class approval_marker {
 public:
-  explicit approval_marker(const shard_reader& from) : from_(from) {}
+  explicit approval_marker(const shard_reader& from, const pending_workflows* pending = nullptr)
+    : from_(from),
+      pending_(pending) {}
 
   /// Returns an element for each step. `run` may be null; its attempts show the computed IDs.
   result<std::vector<called_approvals>> mark(std::vector<model::step>& steps,
@@ -33,9 +38,13 @@ private:
   result<called_approvals> mark_body(std::vector<model::step>& steps, const run_context* run,
                                      bool is_subworkflow);
   result<called_approvals> find_in_workflow(const model::step& caller);
+  /// Empty if there is no such workflow.
+  result<std::vector<model::step>> called_steps(const std::string& id,
+                                                const std::string& version) const;
   result<called_approvals> find_in_runs(const model::step& step, const run_context& run);
 
   const shard_reader& from_;
+  const pending_workflows* pending_;
   std::map<std::pair<std::string, std::string>, called_approvals> by_version_;
   int depth_ = 0;
   int run_count_ = 0;
