@@ -109,3 +109,22 @@ TEST_CASE("a default stands in for an output of a subworkflow, but not for its s
   CHECK(w.step_param("a", "u") == R"("none")");
   CHECK(w.run() == "FAILED");
 }
+
+TEST_CASE("a default applies inside a loop to an upstream step without params") {
+  world w{true};
+  w.push(sequential_jobs("{job: {id: s, type: noop}}, {foreach: {id: f, loop_params: {i: [1]}, "
+                         "jobs: [foreach: {id: g, loop_params: {k: [1]}, jobs: ["
+                         + reading_job("string", "getFromStepOrDefault('s', 'x', 'none')")
+                         + "]}]}}"));
+  // On a node, the rows of the step may not be applied yet, so the run must pass it to the loop.
+  auto is_passed = false;
+  w.hold_back = [&](const engine::entity_id& to, const engine::message& sent) {
+    if (const auto* start = std::get_if<engine::start_step>(&sent); start && to.step_id == "f")
+      is_passed = start->upstream && start->upstream->size() == 1;
+    return false;
+  };
+  w.start();
+  CHECK(is_passed);
+  REQUIRE(w.run() == "SUCCEEDED");
+  CHECK(w.step_param("a", "v", w.iteration("g", 1, w.iteration("f", 1))) == R"("none")");
+}

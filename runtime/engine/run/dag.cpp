@@ -195,6 +195,7 @@ bool asks(const model::signal_output_definition& x) {
 bool asks(const model::step& x) {
   auto& successors = x.transition.successors;
   return (x.params && asks(*x.params)) || (x.run_if && asks(*x.run_if))
+         || (x.steps && std::ranges::any_of(*x.steps, [](auto& y) { return asks(y); }))
          || std::any_of(successors.begin(), successors.end(),
                         [](auto& y) { return asks(y.second); })
          || (x.signal_dependencies
