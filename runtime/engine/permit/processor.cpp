@@ -203,6 +203,7 @@ private:
     std::pair<std::string, std::string> unread; ///< a range of keys
     std::deque<std::pair<std::int64_t, attempt_name>> places{};
     bool over = false;
+    std::size_t passed_count = 0; ///< requests that were out of reach
   };
 
   /// The request that a tag would serve next is the first of `line`.
@@ -366,17 +367,19 @@ private:
       use.usage.hold(*finished.share, ctx_.now);
   }
 
+  /// Whether the permits that loops and subworkflows leave are too few for the request.
+  bool is_out_of_reach(const std::string& name, const tag_request& wish) {
+    const auto& use = tag(name).now;
+    const auto limit = use.limit();
+    return limit
+           && use.parents > *limit - std::min(wish.weight(name), std::max<std::int64_t>(*limit, 1));
+  }
+
   /// Until when the request may reserve permits; 0 if it may not. It must not hold back the steps
   /// below the loops and subworkflows that it waits for, nor wait for a tag whose limit is 0.
   time_ms reservable_until(const tag_request& wish) {
-    const auto is_out_of_reach = [this, &wish](const std::string& name) {
-      const auto& use = tag(name).now;
-      return use.limit() && use.parents
-                              > *use.limit()
-                                  - std::min(wish.weight(name),
-                                             std::max<std::int64_t>(*use.limit(), 1));
-    };
-    return wish.share && std::none_of(wish.tags.begin(), wish.tags.end(), is_out_of_reach)
+    const auto is_blocked = [&](const std::string& name) { return is_out_of_reach(name, wish); };
+    return wish.share && std::none_of(wish.tags.begin(), wish.tags.end(), is_blocked)
              ? reservation_end(wish.share->promote_time, ctx_.now)
              : 0;
   }
@@ -528,9 +531,12 @@ private:
       return turn{name, line, wish.share ? wish.share->priority : 0, promoted};
     };
     const auto all = rows::tag_places(name, false);
-    const auto regular = turn_in(
-      filled_line(name, by_age ? all : rows::tag_class_places(name, best->priority, best->owner)),
-      false);
+    auto* preferred
+      = filled_line(name, by_age ? all : rows::tag_class_places(name, best->priority, best->owner));
+    // All requests of the preferred class may be out of reach.
+    if (preferred == nullptr && use.parents > 0 && use.heavy_waiting > 0)
+      preferred = filled_line(name, all);
+    const auto regular = turn_in(preferred, false);
     auto* line = use.shares.may_promote() ? filled_line(name, all) : nullptr;
     if (line == nullptr)
       return regular;
@@ -550,8 +556,12 @@ private:
       }
       // The rows do not show who has left with this very message.
       const auto& first = request(line.places.front().second).now;
-      if (first && !first->held && first->missing == name)
-        return &line;
+      if (first && !first->held && first->missing == name) {
+        // A heavy request that waits for a loop must not block steps that the loop may wait for.
+        if (!is_out_of_reach(name, *first) || line.passed_count == looked_at_max)
+          return &line;
+        ++line.passed_count;
+      }
       line.places.pop_front();
     }
     return nullptr;
