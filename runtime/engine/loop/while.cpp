@@ -3,6 +3,7 @@
 #include "runtime/engine/approval/asked_again.hpp"
 #include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/machine/processor.hpp"
+#include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <algorithm>
@@ -220,22 +221,44 @@ result<model::param_map> params_of_step(const instance_memory& mem, const std::s
   return load_step_params(step_entity(spec.workflow_id, spec.instance_id, run_id, step_id), reader);
 }
 
+bool has_skipped_itself(const instance_memory& mem, std::size_t at) {
+  const auto by_job = [](const auto& step) {
+    return step.details && step.details->propagates_skip && step.start_time != 0;
+  };
+  if (mem.steps[at].in_dag)
+    return by_job(mem.steps[at].brief);
+  const auto* kept = find_carried(mem.run->spec, mem.run->workflow->workflow.steps[at].id);
+  return kept != nullptr && by_job(*kept);
+}
+
 } // namespace
 
-result<model::value_map> values_after(const instance_memory& mem, const row_reader& reader) {
+result<next_loop_values> values_after(const instance_memory& mem, const row_reader& reader) {
   auto values = mem.run->spec.loop_values;
   if (values.empty())
-    return values;
+    return next_loop_values{};
   auto& steps = mem.run->workflow->workflow.steps;
+  auto has_skip = false;
+  auto has_value = false;
   for (auto at : order_of_steps(mem.run->workflow->dag)) {
-    if (!steps[at].params && !steps[at].sub_type)
+    const auto is_skipped = has_skipped_itself(mem, at);
+    has_skip = has_skip || is_skipped;
+    if (is_skipped || (!steps[at].params && !steps[at].sub_type))
       continue;
     auto params = params_of_step(mem, steps[at].id, reader);
     if (!params)
       return params.error();
+    for (const auto& entry : values)
+      has_value = has_value || params->contains(entry.first);
     advance_while(values, *params);
   }
-  return values;
+  return next_loop_values{std::move(values), has_skip && !has_value};
+}
+
+bool has_stalled_iteration(const iterations_ended& report) {
+  return std::ranges::any_of(report.outcomes, [](const auto& group) {
+    return (group.outcomes & stalled_iteration_bit) != 0;
+  });
 }
 
 } // namespace tutti::engine

@@ -29,8 +29,19 @@ void terminate_while(const while_state& loop, const terminate_run& how, outcome&
 /// Whether a run is an iteration of a while.
 bool is_round_of_while(const run_context& run);
 
+/// Stored, beside the `outcome_bit`s in the report of an iteration. See `is_stalled`.
+inline constexpr outcome_set stalled_iteration_bit = outcome_bit::unapproved << 1U;
+
+struct next_loop_values {
+  model::value_map values{};
+  bool is_stalled = false; ///< a job has skipped its step, and no other step has set a value
+};
+
 /// The loop values behind an iteration: of each parameter, the value of the last step that has one
-/// of that name, those that an earlier run of the iteration has completed included.
-result<model::value_map> values_after(const instance_memory& iteration, const row_reader& rows);
+/// of that name, those that an earlier run of the iteration has completed included. A step that
+/// its job has skipped has no values.
+result<next_loop_values> values_after(const instance_memory& iteration, const row_reader& rows);
+
+bool has_stalled_iteration(const iterations_ended& report);
 
 } // namespace tutti::engine

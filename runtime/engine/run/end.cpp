@@ -149,17 +149,18 @@ void run_processor::tell_parent() {
   if (is_round_of_while(*mem_.run) && mem_.state.status != run_status::succeeded)
     news.values = spec.loop_values;
   else if (is_round_of_while(*mem_.run)) {
-    auto values = values_after(mem_, *ctx_.rows);
-    if (values)
-      news.values = std::move(*values);
-    else
-      broken_ = values.error();
+    if (auto next = values_after(mem_, *ctx_.rows)) {
+      news.values = std::move(next->values);
+      news.outcomes = next->is_stalled ? stalled_iteration_bit : 0;
+    } else {
+      broken_ = next.error();
+    }
   }
   auto to = workflow_entity(spec.workflow_id);
   news.hooks_failed = hooks_failed();
   if (spec.iteration) {
     news.cause = failure_for_parent();
-    news.outcomes = outcomes_for_loop(mem_, ctx_);
+    news.outcomes |= outcomes_for_loop(mem_, ctx_);
     news.with_errors = news.status == run_status::succeeded && has_ignored_failure();
     if (news.with_errors || news.status != run_status::succeeded)
       name_failed_job(mem_, news);

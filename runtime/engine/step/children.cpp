@@ -1,3 +1,4 @@
+#include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/loop/dropped.hpp"
 #include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
@@ -233,6 +234,11 @@ void step_processor::on_while_iteration(const iterations_ended& x) {
     end_as_asked();
     return;
   }
+  if (has_stalled_iteration(x))
+    return fail_at_once("The loop would repeat iteration [" + std::to_string(loop.last)
+                          + "] with the same values: a job has skipped its step, and no other step "
+                            "has set a loop param. Output the loop params instead of skipping",
+                        failure_reason::invalid_step);
   if (status == model::run_status::succeeded) {
     go_round();
     return;
