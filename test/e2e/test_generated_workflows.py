@@ -58,9 +58,19 @@ def test_a_map_that_was_a_param_is_a_setting_only_in_the_strict_format(node, sha
 
 def test_a_loop_gets_the_default_for_an_output_of_a_step_with_a_relaxed_id(node):
     rows = {"rows": {"type": "STRING", "expression": "params.getFromStepOrDefault('add__1', 'rows', 'none')"}}
-    first = {"step": {"id": "add__1", "type": "NoOp", "if": "false", "transition": {"successors": {"each": "true"}}}}
+    first = {"step": {"id": "add__1", "type": "NoOp", "transition": {"successors": {"each": "true"}}}}
     push(node, "defaulted", first, loop("each", {"id": "read", "params": rows}), relaxed_step_ids=True)
     node.tutti("run", "defaulted")
+
+
+@pytest.mark.parametrize("name", ["sum", "_sum"])
+def test_a_push_finds_the_step_whose_relaxed_id_starts_with_another_id(node, name):
+    read = {"step": {"id": "read", "type": "NoOp", "params": {"got": {"type": "STRING", "expression": f"params.getFromStep('a__1.x', '{name}')"}}}}
+    for successors in ({"read": "true"}, {}):
+        source = {"step": {"id": "a__1.x", "type": "NoOp", "transition": {"successors": successors}}}
+        warnings = push(node, "prefixed", {"step": {"id": "a", "type": "NoOp"}}, source, read, relaxed_step_ids=True)
+        assert "of [a]" not in warnings
+        assert (f"reads [{name}] of [a__1.x]" in warnings) == (not successors)
 
 
 def test_relaxed_step_ids_work_in_expressions_and_commands(node):
@@ -89,6 +99,14 @@ def test_a_backfill_keeps_the_bounds_and_can_select_by_interval_start(node):
     trigger = {"cron": "0 0 * * *", "not_before": day[1] * 1000, "not_after": day[3] * 1000}
     assert backfill_times(node, trigger, "2025-01-01", "2025-01-09") == day[1:4]
     assert backfill_times(node, trigger | {"backfill_by_interval_start": True}, "2025-01-01", "2025-01-02") == day[1:3]
+
+
+def test_only_the_scheduled_time_completes_a_date_that_is_selected_by_interval_start(node):
+    push(node, "by-start", {"step": {"id": "a", "type": "NoOp"}},
+         time_triggers=[{"type": "CRON", "cron": "0 0 * * *", "backfill_by_interval_start": True}])
+    for day, hour in ((2, 0), (3, 12)):
+        node.tutti("run", "by-start", "-p", f"RUN_TS={int(dt.datetime(2025, 1, day, hour, tzinfo=dt.timezone.utc).timestamp()) * 1000}")
+    assert [slot["state"] for slot in node.get("/workflows/by-start/backfill?from=2025-01-01&to=2025-01-02")["runs"]] == ["done", "missing"]
 
 
 def test_steps_inherit_variables_by_prefix(start_node, monkeypatch):

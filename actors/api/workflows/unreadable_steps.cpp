@@ -57,6 +57,7 @@ private:
     for (std::size_t at = 0; at < steps.size(); ++at) {
       location.back() = {&steps, at};
       locations_.emplace(steps[at].id, location);
+      id_length_max_ = std::max(id_length_max_, std::string_view{steps[at].id}.size());
       if (steps[at].steps)
         locate(workflow_id, *steps[at].steps, location);
     }
@@ -93,13 +94,20 @@ private:
              : &source->second;
   }
 
+  /// Of the longest step ID that `step__param` starts with, or `npos`. With relaxed_step_ids, both
+  /// parts may contain the separator.
+  std::size_t step_id_length(const std::string& reference) const {
+    auto length = std::string::npos;
+    for (auto at = reference.find("__"); at <= id_length_max_; at = reference.find("__", at + 1))
+      if (locations_.contains(reference.substr(0, at)))
+        length = at;
+    return length;
+  }
+
   void check_references(const model::step& reader, const std::string& part,
                         const params::reference_set& references) {
     for (const auto& reference : references) {
-      // With relaxed_step_ids, the ID itself may contain the separator.
-      const auto last = reference.rfind("__");
-      const auto split = locations_.contains(reference.substr(0, last)) ? last
-                                                                        : reference.find("__");
+      const auto split = step_id_length(reference);
       const auto* source = other_step(reader, reference.substr(0, split));
       if (split == std::string::npos || source == nullptr)
         continue;
@@ -125,7 +133,7 @@ private:
     model::param condition;
     condition.expression = loop.condition;
     for (const auto& reference : params::param_references(condition))
-      if (const auto split = reference.find("__");
+      if (const auto split = step_id_length(reference);
           split != std::string::npos && other_step(loop, reference.substr(0, split)) != nullptr)
         report(loop, "",
                "its condition reads [" + reference
@@ -179,6 +187,7 @@ private:
   std::map<std::string, step_location> locations_;
   std::map<const std::vector<model::step>*, engine::dag> graphs_;
   std::vector<std::string> found_;
+  std::size_t id_length_max_ = 0;
   std::size_t limit_;
 };
 
