@@ -61,7 +61,7 @@ public:
     if (properties != nullptr && whole_durations_ && present_member(*properties, "retention"))
       expand_retention(properties->at("retention"));
     if (auto* workflow = object_member(request, "workflow")) {
-      expand_trigger_durations(*workflow);
+      expand_time_triggers(*workflow);
       expand_times(*workflow, properties);
       expand_owner(*workflow, path{"workflow"});
     }
@@ -198,7 +198,7 @@ private:
         expand_duration(member.value(), path{backoff_path, member.key()});
   }
 
-  void expand_trigger_durations(boost::json::object& workflow) const {
+  void expand_time_triggers(boost::json::object& workflow) const {
     auto* all = workflow.if_contains("time_triggers");
     const path root{"workflow"};
     const path list{root, "time_triggers"};
@@ -209,7 +209,18 @@ private:
         if (auto* value = trigger ? trigger->if_contains(name) : nullptr;
             value && value->is_string())
           expand_duration(*value, path{item, name});
+      if (trigger != nullptr)
+        warn_about_interval_zone(*trigger, item);
     }
+  }
+
+  /// Unlike in `schedule`, the zone does not apply to `start` either.
+  void warn_about_interval_zone(boost::json::object& trigger, const path& where) const {
+    const auto* zone = present_member(trigger, "timezone");
+    if (zone != nullptr && *zone != "UTC" && present_member(trigger, "interval") != nullptr)
+      in_.out.hint(unknown_place, path{where, "timezone"},
+                   "timezone has no effect on an interval, which has its dates in UTC; for a local "
+                   "time of day, use a cron trigger");
   }
 
   void expand_duration(boost::json::value& value, const path& where) const {

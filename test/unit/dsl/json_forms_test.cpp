@@ -86,3 +86,14 @@ TEST_CASE("the member tutti also applies to the durations of long forms") {
   CHECK(dsl::expand_short_forms(request, &hints));
   CHECK(hints.size() == 1);
 }
+
+TEST_CASE("the time zone of an interval in time_triggers gets a warning") {
+  auto request = *model::parse_text(R"({"workflow": {"time_triggers": [
+    {"type": "CRON", "cron": "0 6 * * *", "timezone": "Asia/Tokyo"},
+    {"type": "INTERVAL", "interval": "1d", "timezone": "UTC"},
+    {"type": "INTERVAL", "interval": "1d", "timezone": "Asia/Tokyo"}]}})");
+  std::vector<dsl::mistake> hints;
+  REQUIRE(dsl::expand_short_forms(request, &hints));
+  REQUIRE(hints.size() == 1);
+  CHECK(hints.front().path == "workflow.time_triggers[2].timezone");
+}
