@@ -165,6 +165,9 @@ bool json_members::take_strictly(const shaped_key& key, const entry& item,
     strict::read_declared_params(item, where_, params, in_.out);
   else if (!key.fits(item.value) && is_fixed_key(key.name, kind_))
     return false;
+  else if (key.home == member_home::defaults && !item.value.entries.empty()
+           && !key.fits(item.value))
+    report_invalid_defaults(item.value, here, in_.out);
   else if (!key.fits(item.value))
     member_reader{item, here, in_.out}.wrong(
       key.example.empty() ? "another value" : "a value such as " + std::string{key.example});

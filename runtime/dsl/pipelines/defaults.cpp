@@ -25,6 +25,15 @@ bool fits_default(const entry& item) {
   return !is_map || item.value.kind == node_kind::map;
 }
 
+std::string expected_default(const std::string& key) {
+  if (key == "reuse")
+    return "true or false for reuse";
+  if (key == "retry")
+    return "a value such as {errors: 1} for retry";
+  return key == "secrets" ? "a value such as {TOKEN: {secret: NAME}} for secrets"
+                          : "a map for " + key;
+}
+
 /// The defaults as a shell job, so that each key is read exactly as it is in a job.
 entry as_shell_job(entry item) {
   auto& entries = item.value.entries;
@@ -44,6 +53,13 @@ entry as_shell_job(entry item) {
 
 bool is_defaults(const node& value) {
   return has_only_keys(value, defaults_words) && std::ranges::all_of(value.entries, fits_default);
+}
+
+void report_invalid_defaults(const node& value, const path& where, report& out) {
+  refuse_other_keys(value, defaults_words, where, out);
+  for (const auto& item : value.entries)
+    if (const auto& key = item.key.text; !fits_default(item))
+      member_reader{item, path{where, key}, out}.wrong(expected_default(key));
 }
 
 void read_defaults(const entry& item, const path& where, reading& in,

@@ -11,6 +11,9 @@ inline constexpr std::string_view defaults_words[]
 
 bool is_defaults(const node& value);
 
+/// Reports each entry that keeps a map from being defaults.
+void report_invalid_defaults(const node& value, const path& where, report& out);
+
 /// Reads the defaults, and applies them to the steps.
 void read_defaults(const entry& item, const path& where, reading& in,
                    std::vector<model::step>& steps);

@@ -128,6 +128,13 @@ TEST_CASE("an unknown key of the strict format comes with a suggestion") {
   CHECK(is_rejected_with("tutti: 2\nworkflow: {id: w, jobs: []}", "only version"));
 }
 
+TEST_CASE("the error for an invalid default names its key") {
+  CHECK(is_rejected_with(strict_keys("defaults: {shell: bash, reuse: maybe}"),
+                         "true or false for reuse"));
+  CHECK(is_rejected_with(strict_keys("defaults: {retry: 3}"), "defaults.retry"));
+  CHECK(is_rejected_with(strict_keys("defaults: {env: prod}"), "defaults.env"));
+}
+
 TEST_CASE("a setting that would have no effect is an error in the strict format") {
   for (const auto* keys :
        {"schedule: nightly", "{catchup: false, schedule: '@daily'}", "catchup: latest",
