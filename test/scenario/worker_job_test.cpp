@@ -294,3 +294,20 @@ TEST_CASE("a lease that fires late gets one grace period after each heartbeat") 
   w.freeze(60'000);
   CHECK(w.offer().job.fence == 2);
 }
+
+TEST_CASE("each environment has its own queue of a worker type") {
+  worker_world w;
+  for (const std::string prefix : {"", "env--sales--pr-1.", "env--sales--pr-2."}) {
+    const run_at run{1, 0, prefix + "sales.wf"};
+    w.push("jobs: [foreach: {id: f, loop_params: {i: [1]}, jobs: [job: {id: a, type: Worker, "
+           "sub_type: spark}]}]",
+           {.workflow = run.workflow});
+    w.start(run.workflow);
+    CHECK(w.offer().type == prefix + "spark");
+    auto foreign = w.offer();
+    foreign.type = prefix.empty() ? "env--sales--pr-1.spark" : "spark";
+    CHECK(w.report(foreign, report_status::succeeded) == report_verdict::refused);
+    CHECK(w.accepts(report_status::succeeded));
+    CHECK(w.run(run) == "SUCCEEDED");
+  }
+}
