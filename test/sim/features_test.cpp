@@ -23,6 +23,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"unlisted-events", "which it does not list"},
   {"forgotten-repairs", "is not stale"},
   {"hidden-failures", "breaks its rule"},
+  {"forgotten-rejections", "past a missing approval"},
   {"partial-rollups", "without all parts"},
   {"no-preconditions", "differs from its plan"},
   {"unguarded-pushes", "differs from its plan"},

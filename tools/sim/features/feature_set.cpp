@@ -42,6 +42,7 @@ constexpr std::array feature_entries{
   feature_entry{{"rules", "hidden-failures"}, make_rules},
   feature_entry{{"environments", "leaky-environments"}, make_environments},
   feature_entry{{"projects", "no-slot-limit"}, make_projects},
+  feature_entry{{"nested-rules", "forgotten-rejections"}, make_nested_rules},
 };
 
 constexpr time_ms feature_poll_ms = 250;
