@@ -272,6 +272,13 @@ bool key_rule::has_dates_of_day(const model::param_map& params, std::int64_t day
       planned = *next - delay;
   }
   const auto run_ts = requested_run_ts(params);
+  // Such a scheduled run stands for the start of its interval, and any other run for its own time.
+  if (planned && std::ranges::any_of(triggers, [](const trigger_times* trigger) {
+        return trigger->definition->backfill_by_interval_start.value_or(false);
+      }))
+    return run_ts && std::ranges::any_of(triggers, [&](const trigger_times* trigger) {
+             return trigger->times.next(*run_ts - 1) == *run_ts;
+           });
   // Before the scheduled time, the latest data interval is that of the day before.
   if (run_ts || !has_requested_date(params))
     return !planned || run_ts.value_or(now) >= *planned || !date_uses{definition_}.has_interval();
