@@ -81,6 +81,23 @@ def test_values_from_the_moment_of_the_import_are_not_written(tutti, tmp_path, m
     assert "invalid" not in report
 
 
+def test_passwords_from_files_and_options_are_not_written(tutti, tmp_path, monkeypatch):
+    monkeypatch.setenv("AIRFLOW__SHOP__KEY", "hunter2")
+    values = {"outside": "open('token').read()", "inside": "open('dags/secrets.yaml').read()", "option": "conf.get('shop', 'key')",
+              "table": "open('dags/table').read()", "zone": "pendulum.timezone('Asia/Tokyo').name"}
+    files = {"token": "hunter2", "dags/secrets.yaml": "hunter2", "dags/table": "orders"} | {
+        f"dags/{name}.py": "import pendulum\nfrom airflow.configuration import conf\nfrom airflow.sdk import DAG\n"
+                           "from airflow.providers.standard.operators.bash import BashOperator\n"
+                           f"with DAG('{name}'): BashOperator(task_id='a', bash_command='echo ' + {value})" for name, value in values.items()}
+    (tmp_path / "dags").mkdir()
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    tutti("import", "airflow", "dags", code=4)
+    written = {name: (tmp_path / f"workflows/{name}.yaml").read_text() for name in values}
+    assert [name for name, text in written.items() if "hunter2" in text or "exit 1" not in text] == ["table", "zone"]
+    assert "reads other files" in written["table"] and "TODO" not in written["zone"]
+
+
 def test_settings_that_are_left_out_and_invalid_files_are_reported(tutti, tmp_path):
     report = tutti("import", "airflow", DAGS / "settings.py", "-o", "text", code=4)
     for text in ("ended (fails)", "future (fails)", "relative (fails)", "parameter stage", "queue is", "pool_slots is", "fail_fast is",

@@ -6,7 +6,7 @@ from typing import Any
 
 from tutti._airflow.tasks import Job
 
-_CAUSE = "the DAG file computes from the clock, a Variable, a connection or the environment"
+_CAUSE = "the DAG file computes from the clock, a Variable, a connection, a file, an option or the environment"
 _FREE_TEXT = ("command", "env", "working_dir", "run_as", "description", "params")
 
 
@@ -35,7 +35,8 @@ def remove_frozen_values(keys: dict[str, Any], jobs: list[Job], other_keys: dict
     keys["params"] = keys.get("params", {}) | dict.fromkeys(sorted(params), "TODO")
     others = {job.keys["id"]: job for job in other_jobs}
     if other_keys is None:
-        todo.append("the DAG does not load with other Variables, connections and environment variables and no network, so its commands are left out")
+        todo.append("the DAG does not load with other Variables, connections and environment variables, or without the network "
+                    "and files that may have passwords, so its commands are left out")
     elif others.keys() != {job.keys["id"] for job in jobs}:
         todo.append(f"check the list of jobs, which {_CAUSE}")
     for job in jobs:

@@ -1,4 +1,4 @@
-"""What DAG files read while they load: the clock, the environment, Variables and connections.
+"""What DAG files read while they load: the clock, the environment, Variables, connections, Airflow's options and other files.
 
 Airflow reads these again for each task. A second load with other values shows which parts of a DAG depend on them."""
 
@@ -15,9 +15,11 @@ import sys
 import time
 import traceback
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any
 from unittest import mock
 
+from tutti._project.layout import may_hold_credentials
 from tutti._trace.frames import is_user_file
 
 _SHIFT = datetime.timedelta(days=500, hours=7, minutes=11, seconds=13)
@@ -25,7 +27,8 @@ _SHIFT = datetime.timedelta(days=500, hours=7, minutes=11, seconds=13)
 _OTHER_CHARACTERS = str.maketrans(string.ascii_letters + string.digits, string.ascii_letters[1:] + "a" + string.ascii_letters[:10])
 _GETTERS = [("airflow.sdk", "Variable", "get"), ("airflow.models", "Variable", "get"), ("airflow.sdk", "Connection", "get"),
             ("airflow.models", "Connection", "get_connection_from_secrets"), ("airflow.sdk", "BaseHook", "get_connection")]
-_OUTSIDE_EVENTS = frozenset({"socket.connect", "socket.getaddrinfo", "socket.gethostbyname", "socket.sendto", "subprocess.Popen", "os.system"})
+_OUTSIDE_EVENTS = frozenset({"socket.connect", "socket.getaddrinfo", "socket.gethostbyname", "socket.sendto", "subprocess.Popen", "os.system",
+                             "sqlite3.connect"})
 
 
 def other_value(value: Any) -> Any:
@@ -81,25 +84,58 @@ def _is_called_by_dag_file() -> bool:
 
 
 class Inputs:
-    def __init__(self) -> None:
+    def __init__(self, directories: list[Path]) -> None:
+        """The files in `directories` are source code, like the DAG files themselves."""
+        self._directories = directories
+        self._is_loading = False
         self.read_by: dict[str, set[str]] = {}
         """The kinds of input that each file has read, besides the clock."""
         self._values: dict[str, Any] = {}
         self._is_changed = False
         sys.addaudithook(self._keep_inside)
+        sys.addaudithook(self._check_file)
 
     @contextlib.contextmanager
     def intercepted(self, is_changed: bool) -> Iterator[None]:
         """The first load gets the real values. The second gets others, and therefore no network and no programs."""
         with contextlib.ExitStack() as patches:
-            for patch in [*self._getter_patches(), self._environment_patch(), *(_later_clock() if is_changed else ())]:
+            for patch in [*self._getter_patches(), *self._option_patches(), self._environment_patch(), *(_later_clock() if is_changed else ())]:
                 patches.enter_context(patch)
-            patches.enter_context(mock.patch.object(self, "_is_changed", is_changed))
+            patches.enter_context(mock.patch.multiple(self, _is_changed=is_changed, _is_loading=True))
             yield
 
     def _keep_inside(self, event: str, _: object) -> None:
         if self._is_changed and event in _OUTSIDE_EVENTS and any(is_user_file(frame.filename) for frame in traceback.extract_stack()):
             raise RuntimeError(f"{event} is not available in the second load of the import")
+
+    def _check_file(self, event: str, arguments: tuple[Any, ...]) -> None:
+        """The content of a file cannot be altered without knowing its format, so the second load cannot read one that may have a password."""
+        if event != "open" or not self._is_loading or isinstance(arguments[0], int) or arguments[2] & os.O_WRONLY:
+            return
+        # The values of `load_dotenv` are altered as environment variables. Warnings and tracebacks read source code.
+        callers = (frame.f_code.co_name for frame, _ in traceback.walk_stack(sys._getframe()))
+        if not _is_called_by_dag_file() or not {"load_dotenv", "getlines"}.isdisjoint(callers):
+            return
+        path = Path(os.fsdecode(arguments[0])).resolve()
+        if not is_user_file(str(path)) or "zoneinfo" in path.parts:
+            return
+        self._record("other files")
+        if self._is_changed and (may_hold_credentials(path.name) or not any(map(path.is_relative_to, self._directories))):
+            raise RuntimeError(f"{path} is not available in the second load of the import")
+
+    def _option_patches(self) -> Iterator[Any]:
+        def read(real: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+            value = real(*args, **kwargs)
+            if not _is_called_by_dag_file():
+                return value
+            self._record("Airflow's options")
+            return other_value(value) if self._is_changed else value
+
+        for module in ("airflow.configuration", "airflow.sdk.configuration"):
+            with contextlib.suppress(ImportError, AttributeError):  # It depends on Airflow's version.
+                conf = importlib.import_module(module).conf
+                for method in ("get", "get_mandatory_value", "getboolean", "getfloat", "getint", "getjson", "getsection", "as_dict", "getlist"):
+                    yield mock.patch.object(conf, method, functools.partial(read, getattr(conf, method)))
 
     def _record(self, kind: str) -> None:
         for frame, _ in traceback.walk_stack(sys._getframe()):

@@ -35,8 +35,9 @@ def load_dags(path: str | None) -> tuple[list[LoadedDag], dict[str, str]]:
         configured = Path(importlib.import_module("airflow.settings").DAGS_FOLDER).resolve()
         source = Path(path).resolve() if path else configured
         # DAG files import their helpers from the DAG directory.
-        sys.path += [str(source if source.is_dir() else source.parent), str(configured)]
-        inputs, known = Inputs(), set(sys.modules)
+        directories = [source if source.is_dir() else source.parent, configured]
+        sys.path += map(str, directories)
+        inputs, known = Inputs(directories), set(sys.modules)
         with inputs.intercepted(is_changed=False):
             bag = bag_type(dag_folder=str(source))
         for name in set(sys.modules) - known:  # The helper modules must run again too.

@@ -47,7 +47,7 @@ def convert_dag(loaded: LoadedDag, workflow_id: str, owner: str) -> Conversion:
     other_keys, other_jobs, _ = _draft(loaded.second, workflow_id, owner) if loaded.second else (None, [], [])
     todo += remove_frozen_values(keys, jobs, other_keys, other_jobs)
     if loaded.inputs:
-        todo.append(f"check the conditions in the DAG file, which reads {' and '.join(loaded.inputs)} when it loads")
+        todo.append(f"check the values and conditions of the DAG file, which reads {' and '.join(loaded.inputs)} when it loads")
     lines = [f"# TODO: {item}" for item in todo]
     if left_out := descriptive_settings(loaded.dag):
         lines.append(f"# Left out, with no effect on runs: {', '.join(left_out)}")

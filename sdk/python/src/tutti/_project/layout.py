@@ -21,6 +21,10 @@ _PRIVATE = IgnoreRules().extended("", _EXCLUSIONS["credentials"])
 _REPORTED = _PRIVATE.extended("", _EXCLUSIONS["reported"])
 
 
+def may_hold_credentials(name: str) -> bool:
+    return _REPORTED.ignores(f"/{name.lower()}", False)
+
+
 def _ancestors(directory: str) -> Iterator[str]:
     """The directory and those above it, up to the top of its repository."""
     while True:
