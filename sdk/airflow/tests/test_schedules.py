@@ -5,8 +5,10 @@ import itertools
 
 import pendulum
 import pytest
+from airflow.providers.standard.operators.empty import EmptyOperator
 from airflow.sdk import DAG, CronDataIntervalTimetable, CronTriggerTimetable, DeltaDataIntervalTimetable, MultipleCronTriggerTimetable
 from airflow.serialization.encoders import coerce_to_core_timetable, encode_timetable
+from airflow.serialization.serialized_objects import DagSerialization
 from airflow.timetables.base import TimeRestriction
 from tutti_airflow.internals.timetables import Timetable, describe_schedule, from_ms, to_ms
 from tutti_airflow.model import Findings
@@ -63,3 +65,22 @@ def test_cron_schedules_agree_when_the_clocks_change(node, cron, kind, zone, day
     MultipleCronTriggerTimetable("0 3 * * 1", "30 4 1 * *", timezone="Asia/Tokyo")], ids=str)
 def test_other_schedules_agree(node, schedule):
     assert_agreement(node, schedule, "Europe/Berlin", "2025-03-30", days=100)
+
+
+@pytest.mark.parametrize("years", list(itertools.product([None, 2031], [None, 2030, 2032], [None, 2029])), ids=str)
+def test_the_schedule_ends_with_its_last_task(years):
+    end, *task_ends = (year and pendulum.datetime(year, 1, 1) for year in years)
+    with DAG("ending", schedule="@daily", end_date=end) as dag:
+        for number, task_end in enumerate(task_ends):
+            EmptyOperator(task_id=f"task{number}", end_date=task_end)
+    latest = DagSerialization.from_dict(DagSerialization.to_dict(dag))._time_restriction.latest
+    assert describe_schedule(dag, encode_timetable(dag.timetable), Findings()).time_triggers[0].get("not_after") == (latest and to_ms(latest))
+
+
+@pytest.mark.parametrize("days", [-100, -2, 30])
+def test_data_intervals_without_catchup_have_the_phase_of_the_first_run(days):
+    dag = DAG("phase", schedule=DeltaDataIntervalTimetable(datetime.timedelta(weeks=1)), start_date=pendulum.today("UTC").add(days=days, hours=6))
+    first = coerce_to_core_timetable(dag.timetable).next_dagrun_info(
+        last_automated_data_interval=None, restriction=TimeRestriction(dag.start_date, None, False))
+    schedule = describe_schedule(dag, encode_timetable(dag.timetable), Findings())
+    assert Timetable(DagSpec(timetable=schedule.timetable, anchor_ms=schedule.anchor_ms)).fires_at(to_ms(first.run_after))

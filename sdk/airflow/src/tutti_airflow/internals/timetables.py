@@ -108,12 +108,14 @@ def _add_triggers(schedule: Schedule, dag: Any) -> None:
     timetable = Timetable(DagSpec(timetable=schedule.timetable))
     core = timetable.parts[0]
     start = min(filter(None, [dag.start_date, *(task.start_date for task in dag.tasks)]), default=None)
-    end = max(filter(None, [dag.end_date, *(task.end_date for task in dag.tasks)]), default=None)
+    ends = [task.end_date for task in dag.tasks]
+    end = max(filter(None, [dag.end_date, *ends]), default=None) if all(ends) else dag.end_date
     if delta := getattr(core, "_delta", None):
         if not isinstance(delta, datetime.timedelta) or delta.total_seconds() < 60 or delta.microseconds:
             raise Rejected(f"the schedule {delta!r} is not supported: use a cron expression, or a timedelta of at least one minute")
-        # Without catch-up, Airflow aligns data intervals with the epoch.
-        schedule.anchor_ms = to_ms(start) if start and (dag.catchup or not timetable.has_intervals) else 0
+        # Without catch-up, Airflow aligns data intervals with the epoch, unless `start_date` is after the start of the latest one.
+        follows_start = start and (dag.catchup or not timetable.has_intervals or core._skip_to_latest(start) == start)
+        schedule.anchor_ms = to_ms(start) if start and follows_start else 0
         triggers = [{"type": "INTERVAL", "interval": f"{int(delta.total_seconds())}s", "start": schedule.anchor_ms, "every_minute": True}]
     else:
         triggers = list(map(_cron_trigger, timetable.parts))
@@ -122,7 +124,7 @@ def _add_triggers(schedule: Schedule, dag: Any) -> None:
                 raise Rejected(f'the cron expressions "{first}" and "{second}" have times in common, which would start two runs')
     common: dict[str, Any] = {"catchup": "all" if dag.catchup else "latest", "backfill_by_interval_start": timetable.has_intervals}
     for name, date, align in (("not_before", start, core._align_to_next), ("not_after", end, core._align_to_prev)):
-        if date:
+        if date and (name == "not_after" or date > _EPOCH):
             common[name] = timetable.fire_time(to_ms(align(_moment(to_ms(date))))) if timetable.has_intervals else to_ms(date)
     schedule.time_triggers = [trigger | common for trigger in triggers]
 
