@@ -5,6 +5,8 @@ from __future__ import annotations
 import hashlib
 import re
 
+from tutti._values.params import is_free_name
+
 STATE_WORKFLOW = "airflow-state"
 VARIABLES = "airflow/variables/"
 CONNECTIONS = "airflow/connections/"
@@ -25,6 +27,7 @@ SPEC_PARAM = "airflow_dag"
 INITIATOR_PARAM = "airflow_initiator"
 CONF_PARAM = "conf"
 RUN_PARAM = "dag_run"
+_TAKEN_PARAMS = (CONF_PARAM, RUN_PARAM, "priority", "run_status", "run_message", "failed_step", "failure_message", "failure_log")
 
 # Suffixes of the steps that Tutti adds to a task.
 _EXPAND = ".expand"
@@ -45,6 +48,11 @@ def _unescaped(text: str, mark: str) -> str:
 
 def workflow_id(prefix: str, dag_id: str) -> str:
     return dag_id if dag_id.startswith(prefix) else prefix + dag_id
+
+
+def is_dag_param(name: str) -> bool:
+    """Whether a workflow parameter with this name belongs to the DAG, and not to Tutti."""
+    return is_free_name(name) and not name.isupper() and name not in _TAKEN_PARAMS and not name.startswith(("airflow_", "tutti_", "maestro_"))
 
 
 def step_id(task_id: str) -> str:

@@ -8,6 +8,8 @@ import os
 from dataclasses import dataclass, field, fields
 from typing import Any
 
+from tutti_airflow import names
+
 FOLDER_FILE = ".tutti/airflow.json"
 PARENT_FILE = "parent.json"  # In the bundled copy of this package.
 # A node unpacks a bundle once for each workflow, except the package `tutti`. Only code in there can be preloaded for all DAGs.
@@ -39,6 +41,10 @@ class DagSpec:
     def from_json(cls, text: str) -> DagSpec:
         stored = json.loads(text)
         return cls(**{one.name: stored[one.name] for one in fields(cls) if one.name in stored})
+
+    @classmethod
+    def of_workflow(cls, definition: dict[str, Any]) -> DagSpec:
+        return cls.from_json(definition.get("params", {}).get(names.SPEC_PARAM, {}).get("value", "{}").replace("$$", "$"))
 
 
 @dataclass

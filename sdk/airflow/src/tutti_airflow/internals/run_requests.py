@@ -64,7 +64,7 @@ def _trigger(attempt: Attempt, request: Any) -> Any:
         if request.reset_dag_run:
             raise Rejected(f"reset_dag_run is not supported. Run: tutti restart {target.workflow_id} {existing.instance.number} --from-beginning")
         return comms.ErrorResponse(error=comms.ErrorType.DAGRUN_ALREADY_EXISTS)
-    target.start(request.run_id, date, request.conf or {})
+    target.start(request.run_id, date, to_ms(request.run_after) if request.run_after else time.time_ns() // 1_000_000, request.conf or {})
     if request.note:
         print(f"Note for the run {request.run_id}: {request.note}")
     return comms.OKResponse(ok=True)

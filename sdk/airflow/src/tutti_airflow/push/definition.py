@@ -8,14 +8,12 @@ import math
 import re
 from typing import Any
 
-from tutti._values.params import is_free_name
 from tutti_airflow import names
 from tutti_airflow.model import Dag, Findings
 from tutti_airflow.push.steps import SCALAR_TYPES, Json, StepWriter, expression, literal
 from tutti_airflow.run.asset_join import holds, signals_in
 from tutti_airflow.spec import DagSpec
 
-_TAKEN_PARAMS = (names.CONF_PARAM, names.RUN_PARAM, "priority", "run_status", "run_message", "failed_step", "failure_message", "failure_log")
 _NAME = re.compile(r"[\w .,:@&='(){}+\[\]/-]{1,256}", re.ASCII)
 
 
@@ -53,8 +51,7 @@ def _spec(dag: Dag, file: str, prefix: str, findings: Findings) -> DagSpec:
     usual = list(collections.Counter(tuple(task.window) for task in tasks).most_common(1)[0][0])
     windows = {task.id: task.window for task in tasks if task.window != usual}
     findings.warnings += [f'task "{task_id}": outside its own start_date and end_date, it is skipped instead of absent' for task_id in windows]
-    params = {name: _declared_value(value) for name, value in dag.params.items()
-              if is_free_name(name) and not name.isupper() and name not in _TAKEN_PARAMS and not name.startswith(("airflow_", "tutti_", "maestro_"))}
+    params = {name: _declared_value(value) for name, value in dag.params.items() if names.is_dag_param(name)}
     findings.warnings += [f'the param "{name}" can be set only through conf, because its name is reserved in Tutti'
                           for name in dag.params if name not in params]
     return DagSpec(
@@ -83,6 +80,8 @@ def workflows_of(dag: Dag, file: str, prefix: str, settings: Json, assets: dict[
     params = {name: literal(value) for name, value in spec.params.items() if value is not None} | {
         names.CONF_PARAM: literal("{}"),
         names.RUN_PARAM: literal("{}"),
+        # The server looks for this name. Without it, a start that sets only RUN_DATE would count as the run of that day.
+        "airflow_dates_from": literal("RUN_TS") | {"mode": "CONSTANT"},
         names.SPEC_PARAM: literal(spec.to_json()) | {"mode": "CONSTANT"},
         names.INITIATOR_PARAM: expression("STRING", "params.getFromInstance('INITIATOR_TYPE')") | {"mode": "CONSTANT"}}
     writer, condition = StepWriter(dag, prefix, settings, findings), dag.schedule.asset_condition

@@ -46,9 +46,10 @@ class DagRun:
             run_type, interval = "scheduled" if initiator == "TIME" else "backfill", timetable.scheduled_interval(time)
             return cls(instance, f"{run_type}__{stamp}", run_type, time, interval[0], interval)
         run_id, run_type = requested.get("run_id", f"manual__{stamp}"), requested.get("run_type", "manual")
+        run_after = requested.get("run_after", time)
         if requested.get("undated"):
-            return cls(instance, run_id, run_type, time, None, None)
-        return cls(instance, run_id, run_type, time, time, timetable.manual_interval(time))
+            return cls(instance, run_id, run_type, run_after, None, None)
+        return cls(instance, run_id, run_type, run_after, time, timetable.manual_interval(run_after))
 
 
 def _request_id(run_id: str) -> str:
@@ -68,7 +69,7 @@ class History:
 
     @functools.cached_property
     def spec(self) -> DagSpec:
-        return DagSpec.from_json(self.definition.get("params", {}).get(names.SPEC_PARAM, {}).get("value", "{}").replace("$$", "$"))
+        return DagSpec.of_workflow(self.definition)
 
     def is_paused(self) -> bool:
         return bool(self._server.call("GET", *self._path, "overview").get("paused"))
@@ -109,9 +110,9 @@ class History:
             return [run for run in map(self.with_run_id, dict.fromkeys(run_ids)) if run and (not dates or run.logical_date in dates)]
         return list(filter(None, map(self.with_logical_date, dict.fromkeys(dates))) if dates else self.before(None, undated=True))
 
-    def start(self, run_id: str, date: int | None, conf: dict[str, Any]) -> None:
+    def start(self, run_id: str, date: int | None, run_after: int, conf: dict[str, Any]) -> None:
         if self.spec.dag_id:
-            requested = {"run_id": run_id, "run_type": "operator_triggered", "undated": date is None}
+            requested = {"run_id": run_id, "run_type": "operator_triggered", "undated": date is None, "run_after": run_after}
             params = {name: {"type": "STRING", "value": escape(json.dumps(value))}
                       for name, value in ((names.RUN_PARAM, requested), (names.CONF_PARAM, conf))}
         else:

@@ -22,6 +22,7 @@ _TASK_STATES = {
     "UNSATISFIED": "skipped",
     "NOT_CREATED": None,
 }
+_SET_BY_START = ("LAUNCH", "RESTART", "SUBWORKFLOW")
 FINISHED = ("success", "failed", "skipped", "upstream_failed")
 
 
@@ -51,8 +52,11 @@ class Instance:
     def params(self) -> dict[str, Any]:
         if self._known_params is not None:
             return self._known_params
-        run = self.server.call("GET", *self.path)
-        return {name: param.get("evaluated_result") for name, param in run.get("params", {}).items()} | {"RUN_TS": self.summary["run_ts"]}
+        return {name: param.get("evaluated_result") for name, param in self._stored_params.items()} | {"RUN_TS": self.summary["run_ts"]}
+
+    @functools.cached_property
+    def _stored_params(self) -> Any:
+        return self.server.call("GET", *self.path).get("params", {})
 
     @functools.cached_property
     def spec(self) -> DagSpec:
@@ -69,8 +73,14 @@ class Instance:
         return value
 
     def conf(self) -> dict[str, Any]:
-        changed = {name: self.params[name] for name, default in self.spec.params.items() if self.params.get(name, default) != default}
-        return self.json_param(names.CONF_PARAM) | changed
+        """Has each parameter that the start has set, also if it is undeclared or has its default value."""
+        own = {name: value for name, value in self.params.items() if self.spec.dag_id and names.is_dag_param(name)}
+        values = {name: value for name, value in own.items() if value != self.spec.params.get(name, value)}
+        # Only the whole run has the sources of its parameters, and it is large.
+        is_triggered = self.params.get(names.INITIATOR_PARAM) in ("TIME", "SIGNAL")
+        if unclear := own.keys() - (self.spec.params if is_triggered else values).keys():
+            values |= {name: own[name] for name in sorted(unclear) if self._stored_params.get(name, {}).get("source") in _SET_BY_START}
+        return self.json_param(names.CONF_PARAM) | values
 
     def state(self) -> str:
         return run_state(self.server.call("GET", *self.path, "status")["status"])
