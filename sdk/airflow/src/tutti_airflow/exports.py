@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -34,9 +35,17 @@ def _read(path: Path, command: str) -> dict[str, Any]:
 
 
 def read_variables(path: Path) -> dict[str, str]:
-    """The strings that `airflow variables import` would store."""
-    values = {key: entry["value"] if isinstance(entry, dict) and "value" in entry else entry for key, entry in _read(path, "variables").items()}
-    return {key: value if isinstance(value, str) else json.dumps(value, indent=2) for key, value in values.items()}
+    """The strings that the Variables had, apart from the formatting of JSON, which an export does not keep."""
+    # Older versions export a value such as {"value": 1, "unit": "s"} without a wrapper. A wrapper always has both fields.
+    values = _read(path, "variables")
+    for key, entry in values.items():
+        if isinstance(entry, dict) and entry.keys() == {"value", "description"}:
+            values[key] = entry["value"]
+        elif isinstance(entry, dict) and entry.keys() == {"value"}:
+            print(f'warning: the Variable "{key}" is read as a JSON object. To use only its "value", add a "description"', file=sys.stderr)
+    for key in (key for key, value in values.items() if isinstance(value, float)):
+        print(f'warning: the Variable "{key}" is exported as a number, which turns 3.10 into 3.1. Check it, and put it in quotes', file=sys.stderr)
+    return {key: value if isinstance(value, str) else json.dumps(value, indent=2, ensure_ascii=False) for key, value in values.items()}
 
 
 def read_connections(path: Path) -> dict[str, str]:

@@ -10,6 +10,7 @@ from typing import Any, TextIO
 
 from tutti_airflow import exports, names
 from tutti_airflow.errors import Rejected
+from tutti_airflow.run.stores import Store
 from tutti_airflow.server import Server
 
 _NAME_CHARS_MAX = 200
@@ -52,6 +53,10 @@ def run(args: argparse.Namespace, output: TextIO) -> int:
         server = Server()
         for name, value in secrets.items():
             server.call("PUT", "secrets", name=name, body={"value": value})
+        # A value that a task has set would hide a secret that is loaded with the same value as before.
+        changes = Store(server, prefix + names.STATE_WORKFLOW, "variables")
+        for key in variables.keys() & changes.all().keys() if variables else ():
+            changes.delete(key)
         for tag, limit in limits.items():
             if limit is None:
                 server.call("DELETE", "tag-permits", tag=tag)
