@@ -26,6 +26,8 @@ REJECTED = [
     ("", "Variable.set('a', 'b')", "PutVariable"),
     ("", "import absent_module", "absent_module"),
     ("", "pass", "no tasks"),
+    ("", "os._exit(0)", "exited with code 0"),
+    ("dagrun_timeout=datetime.timedelta(days=200)", "f(1)", "at most 120 days"),
 ]
 
 
@@ -61,6 +63,14 @@ def test_a_bad_file_is_rejected_without_showing_values(tmp_path, read, content, 
     with pytest.raises(Rejected, match=message) as caught:
         read(path)
     assert "s3cret" not in str(caught.value)
+
+
+def test_a_variable_keeps_its_fields_and_characters(tmp_path, capsys):
+    limit = {"value": 1, "unit": "€"}
+    (path := tmp_path / "file").write_text(json.dumps({"bare": limit, "wrapped": {"value": limit, "description": None}, "version": 3.10}))
+    values = exports.read_variables(path)
+    assert values["bare"] == values["wrapped"] == '{\n  "value": 1,\n  "unit": "€"\n}'
+    assert '"version" is exported as a number' in capsys.readouterr().err
 
 
 def test_load_writes_nothing_if_a_file_is_bad(node):

@@ -5,6 +5,8 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import subprocess
+import tempfile
 import textwrap
 from pathlib import Path
 from typing import Any, TextIO
@@ -22,10 +24,33 @@ def _lines(entry: dict[str, Any]) -> str:
     return "".join(f"{level}: {message}\n" for level in ("error", "warning") for message in entry[f"{level}s"])
 
 
+def _validate(files: list[Path], *options: str) -> dict[Path, list[str]] | None:
+    done = subprocess.run([os.environ.get("TUTTI_PROGRAM", "tutti"), "validate", "-o", "json", *options, *files], capture_output=True, check=False)
+    return {Path(one["file"]): one["errors"] for one in json.loads(done.stdout) if one["errors"]} if done.stdout.startswith(b"[") else None
+
+
+def _check_definitions(compilation: Compilation) -> None:
+    """Adds the errors for which the server would reject a push."""
+    with tempfile.TemporaryDirectory() as directory:
+        findings: dict[Path, Findings] = {}
+        for one in compilation.parsed:
+            for body in compilation.definitions[one.dag_id] if one.dag_id and not one.findings.errors else ():
+                (file := Path(directory, f"{len(findings)}.json")).write_text(json.dumps(body, separators=(",", ":")))
+                findings[file] = one.findings
+        if (errors := _validate(list(findings)) if findings else {}) is None:
+            raise Rejected("tutti validate cannot check the workflows of the DAGs")
+        # The server may have higher limits than the defaults.
+        if errors and (confirmed := _validate(list(errors), "--remote")) is not None:
+            errors = confirmed
+    for file, messages in errors.items():
+        findings[file].errors += messages
+
+
 def run(args: argparse.Namespace, output: TextIO) -> int:
     compilation = Compilation(Path(os.path.abspath(args.path)), f"{args.project}." if args.project else "")
     if not compilation.parsed:
         raise Rejected(f"{args.path} has no DAGs")
+    _check_definitions(compilation)
     dags = [{"dag_id": one.dag_id, "file": os.path.relpath(one.file), "tasks": len(one.dag.tasks) if one.dag else 0,
              "runs": not one.findings.errors and not compilation.findings.errors, **_messages(one.findings)} for one in compilation.parsed]
     report = {"dags": dags, **_messages(compilation.findings)}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 from collections.abc import Callable, Iterator
@@ -10,8 +11,9 @@ from typing import Any
 
 from airflow import settings
 from airflow.dag_processing.importers import get_importer_registry
-from airflow.sdk import Asset, BaseOperator, plugins_manager
+from airflow.sdk import DAG, Asset, BaseOperator, plugins_manager
 from airflow.sdk.configuration import conf
+from airflow.sdk.definitions import decorators
 from airflow.sdk.execution_time import task_runner
 from airflow.sdk.listener import get_listener_manager
 from airflow.serialization.encoders import encode_asset_like
@@ -65,23 +67,31 @@ def check_plugins(lookup: Lookup, findings: Findings) -> None:
         findings.errors.append("task_instance_mutation_hook is not supported. Use task_policy")
 
 
-def parse(files: list[str], lookup: Lookup) -> Iterator[Parsed]:
+def fill_caches() -> None:
+    """Does the work that the process of each file would otherwise repeat."""
+    parsing.new_bag()
+    with contextlib.suppress(Exception):  # Each DAG reports the error.
+        with DAG("rehearsal", auto_register=False) as dag:
+            decorators.task(to_ms)(None)
+        dag.validate()
+        DagSerialization.serialize_dag(dag)
+
+
+def parse(file: str, lookup: Lookup) -> Iterator[Parsed]:
     bag = parsing.new_bag()
-    for file in files:
-        task_runner.SUPERVISOR_COMMS = _ParseSupervisor(lookup, of_file := Findings())
-        bag.import_errors.clear()
-        dags = sorted({id(dag): dag for dag in bag.process_file(file, safe_mode=False)}.values(), key=lambda dag: dag.dag_id)
-        of_file.errors += [f'the file defines the DAG "{dag.dag_id}" twice' for dag in dags if bag.dags[dag.dag_id] is not dag]
-        of_file.errors += [f"Airflow cannot import the file: {error.strip()}" for error in bag.import_errors.values()]
-        if not os.path.isfile(file):
-            of_file.errors.append("the file cannot be read")
-        elif re.search(rb"^\s*from airflow\S*\.hitl import [\s\w(,]*request_input", Path(file).read_bytes(), re.MULTILINE):
-            of_file.errors.append("request_input is not supported, like all human-in-the-loop operators")
-        if not dags and (of_file.errors or of_file.warnings):
-            yield Parsed(file, None, of_file)
-        for dag in dags:
-            findings = Findings(list(of_file.errors), list(of_file.warnings))
-            yield Parsed(file, dag.dag_id, findings, _describe_dag(dag, findings))
+    task_runner.SUPERVISOR_COMMS = _ParseSupervisor(lookup, of_file := Findings())
+    dags = sorted({id(dag): dag for dag in bag.process_file(file, safe_mode=False)}.values(), key=lambda dag: dag.dag_id)
+    of_file.errors += [f'the file defines the DAG "{dag.dag_id}" twice' for dag in dags if bag.dags[dag.dag_id] is not dag]
+    of_file.errors += [f"Airflow cannot import the file: {error.strip()}" for error in bag.import_errors.values()]
+    if not os.path.isfile(file):
+        of_file.errors.append("the file cannot be read")
+    elif re.search(rb"^\s*from airflow\S*\.hitl import [\s\w(,]*request_input", Path(file).read_bytes(), re.MULTILINE):
+        of_file.errors.append("request_input is not supported, like all human-in-the-loop operators")
+    if not dags and (of_file.errors or of_file.warnings):
+        yield Parsed(file, None, of_file)
+    for dag in dags:
+        findings = Findings(list(of_file.errors), list(of_file.warnings))
+        yield Parsed(file, dag.dag_id, findings, _describe_dag(dag, findings))
 
 
 def _describe_dag(dag: Any, findings: Findings) -> Dag | None:
@@ -101,7 +111,8 @@ def _describe_dag(dag: Any, findings: Findings) -> Dag | None:
         id=dag.dag_id, name=dag.dag_display_name, description=dag.description or "", tags=sorted(dag.tags), graph_digest=parsing.graph_digest(dag),
         tasks={task.task_id: _describe_task(task) for task in dag.tasks},
         groups={name: sorted(task.task_id for task in group.iter_tasks()) for name, group in dag.task_group_dict.items()},
-        params={name: dag.params.get_param(name).value for name in dag.params}, schedule=schedule,
+        params={name: value if type(value := dag.params.get_param(name).value) in (str, int, float, bool) else None for name in dag.params},
+        schedule=schedule,
         assets={asset["name"]: asset for asset in _assets([*used, *filter(None, [schedule.asset_condition])], findings)},
         max_active_runs=dag.max_active_runs, max_active_tasks=dag.max_active_tasks, fail_fast=dag.fail_fast,
         timeout_seconds=dag.dagrun_timeout.total_seconds() if dag.dagrun_timeout else None,

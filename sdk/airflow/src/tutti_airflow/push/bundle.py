@@ -8,7 +8,7 @@ import importlib.util
 import json
 import re
 import sys
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any
 
@@ -17,12 +17,14 @@ from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, build_bundle
 from tutti._project.layout import list_files
 from tutti._project.lock import LOCK_NAME, find_lock
 from tutti_airflow.push.folder import Folder
+from tutti_airflow.push.isolation import ParsedFile, loaded_modules
 from tutti_airflow.spec import BUNDLE_MARKER, ENTRY_PACKAGE, FOLDER_FILE, PARENT_FILE, FolderSpec, ParentSpec
 
 _AIRFLOW_FILES = re.compile(r"(airflow\.(cfg|db.*)|airflow_settings\.yaml|webserver_config\.py|.*passwords?\.(txt|json\.generated))")
 _CHANGES_STATE = re.compile(rb"Variable\.(set|update|delete)|asset_state_store")
 # A file that does this may rely on importing a library afterwards.
 _PREPARES_IMPORTS = re.compile(rb"environ\[[^\]]*\]\s*=[^=]|environ\.(update|setdefault)|putenv|load_dotenv|sys\.path\.insert")
+_INSTALLED = re.compile(r"/(site|dist)-packages/")
 _NEVER_PRELOADED = {"__future__", "__main__", "antigravity", "this", "tutti", "tutti_airflow"}
 _ENTRY_MODULES = {
     "__init__.py": b"import sys\nsys.path.insert(0, __path__[0] + '/lib')\n",
@@ -32,9 +34,9 @@ _ENTRY_MODULES = {
 
 
 class Contents:
-    def __init__(self, folder: Folder, dag_files: list[str], omitted: Collection[str]) -> None:
-        """Call it after the files are parsed."""
+    def __init__(self, folder: Folder, dag_files: list[str], omitted: Collection[str], parsed: Iterable[ParsedFile]) -> None:
         self._folder = folder
+        self._modules = {*loaded_modules().items(), *(module for file in parsed for module in file.modules.items())}
         listings = [list_files(str(directory)) for directory in folder.directories()]
         listed = {file for listing in listings for file in listing.included} - set(omitted)
         private = {file for file in listed if _AIRFLOW_FILES.fullmatch(Path(file).name)}
@@ -61,24 +63,26 @@ class Contents:
             generated[LOCK_NAME] = self.lock.content
         return build_bundle(str(folder.home), self._files, generated, whole_project=False, left_out=self._left_out)
 
+    def lacks(self, path: str) -> bool:
+        return self._is_own(path) and path not in self._files and Path(path).is_file()
+
     def _is_own(self, path: str) -> bool:
-        return path.startswith(f"{self._folder.home}/") and "-packages/" not in path and not path.startswith(f"{sys.base_prefix}/lib")
+        return path.startswith(f"{self._folder.home}/") and not _INSTALLED.search(path) and not path.startswith(f"{sys.base_prefix}/lib")
 
     def _imported_files(self) -> list[str]:
-        files = [getattr(module, "__dict__", {}).get("__file__") for name, module in list(sys.modules.items())
-                 if name.partition(".")[0] not in _NEVER_PRELOADED]
-        return [file for file in files if isinstance(file, str) and self._is_own(file) and Path(file).is_file()]
+        return [file for name, file in self._modules
+                if name.partition(".")[0] not in _NEVER_PRELOADED and self._is_own(file) and Path(file).is_file()]
 
     def _libraries(self) -> list[str]:
         """The installed modules that the files import, also inside functions."""
-        wanted, prepared = set(), set()
+        wanted, prepared, loaded = set(), set(), {name for name, _ in self._modules}
         for source in self._sources:
-            wanted |= (found := _imports(source))
+            wanted |= (found := _imports(source, loaded))
             if _PREPARES_IMPORTS.search(source):
                 prepared |= {name.partition(".")[0] for name in found} - {"airflow"}
         packages = {name for name in {name.partition(".")[0] for name in wanted} - prepared - _NEVER_PRELOADED if self._is_library(name)}
         # Decorators such as `@task.bash` import their providers on demand.
-        wanted |= {name for name in sys.modules if re.fullmatch(r"airflow\.providers\..*\.decorators\..*", name)}
+        wanted |= {name for name in loaded if re.fullmatch(r"airflow\.providers\..*\.decorators\..*", name)}
         return sorted(name for name in wanted if name.partition(".")[0] in packages and "example_dags" not in name)
 
     def _is_library(self, name: str) -> bool:
@@ -88,7 +92,7 @@ class Contents:
         return False
 
 
-def _imports(source: bytes) -> set[str]:
+def _imports(source: bytes, loaded: set[str]) -> set[str]:
     try:
         nodes = list(ast.walk(ast.parse(source)))
     except (SyntaxError, ValueError):
@@ -96,4 +100,4 @@ def _imports(source: bytes) -> set[str]:
     plain = {alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names}
     froms = [(node.module, alias.name) for node in nodes if isinstance(node, ast.ImportFrom) and node.module and not node.level
              for alias in node.names]
-    return plain | {f"{module}.{name}" if f"{module}.{name}" in sys.modules else module for module, name in froms}
+    return plain | {f"{module}.{name}" if f"{module}.{name}" in loaded else module for module, name in froms}

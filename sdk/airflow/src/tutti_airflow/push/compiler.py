@@ -6,6 +6,7 @@ import functools
 import gc
 import os
 import sys
+import time
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any
@@ -16,9 +17,12 @@ from tutti_airflow.errors import Rejected
 from tutti_airflow.model import Dag, Findings, Parsed
 from tutti_airflow.push import definition
 from tutti_airflow.push.bundle import Contents
+from tutti_airflow.push.discovery import pushed_files
 from tutti_airflow.push.folder import Folder
+from tutti_airflow.push.isolation import ParsedFile, Parser
 from tutti_airflow.push.steps import Json
 from tutti_airflow.server import Server
+from tutti_airflow.spec import DagSpec
 
 # The variables that name export files, for the values that DAG files read while they are parsed.
 _EXPORTS = {names.VARIABLES: ("Variable", "TUTTI_AIRFLOW_VARIABLES", exports.read_variables),
@@ -33,9 +37,10 @@ class Compilation:
         self._find = functools.cache(Server(retry_seconds=0).find)
         files = {kind: os.path.abspath(os.environ[variable]) for kind, (_, variable, _) in _EXPORTS.items() if os.environ.get(variable)}
         self._values = {kind: _EXPORTS[kind][2](Path(file)) for kind, file in files.items()}
-        self.parsed = self._parse(path, candidates)
+        self.parsed, by_file = self._parse(path, candidates, omitted)
         assets = self._assets()
-        self.contents = Contents(self.folder, [one.file for one in self.parsed if os.path.isfile(one.file)], [*omitted, *files.values()])
+        self.contents = Contents(self.folder, [one.file for one in self.parsed if os.path.isfile(one.file)], [*omitted, *files.values()],
+                                 by_file.values())
         self.bundle = self.contents.pack(version, assets)
         self.findings.warnings += [f"{file} is packed although it may hold credentials. List it in .tuttiignore" for file in self.contents.reported]
         if own_code := self.folder.options_with_own_code():
@@ -46,9 +51,12 @@ class Compilation:
                                            "default_interpreter": None if self.contents.lock else sys.executable}
         self.definitions: dict[str, list[Json]] = {}
         for one in self.parsed:
+            one.findings.warnings += [f"the file reads {os.path.relpath(file)}, which tasks do not get: it is ignored, or outside the DAG folder"
+                                      for file in sorted(by_file[one.file].read) if self.contents.lacks(file)]
             if one.dag and not one.dag.tasks:
                 one.findings.errors.append("the DAG has no tasks")
             elif one.dag:
+                self._keep_phase(one.dag, one.findings)
                 bodies = definition.workflows_of(one.dag, os.path.relpath(one.file, self.folder.dags), prefix, settings, assets, one.findings)
                 self._compare_with_server(one.dag, bodies[-1], one.findings)
                 self.definitions[one.dag.id] = bodies
@@ -56,7 +64,7 @@ class Compilation:
     def has_errors(self) -> bool:
         return bool(self.findings.errors) or any(one.findings.errors for one in self.parsed)
 
-    def _parse(self, path: Path, candidates: list[str] | None) -> list[Parsed]:
+    def _parse(self, path: Path, candidates: list[str] | None, omitted: Collection[str]) -> tuple[list[Parsed], dict[str, ParsedFile]]:
         os.environ["AIRFLOW__LOGGING__LOGGING_LEVEL"] = "CRITICAL"
         environment.prepare()
         environment.locate(str(self.folder.home), str(self.folder.dags))
@@ -67,13 +75,18 @@ class Compilation:
         gc.enable()
         sys.dont_write_bytecode = True
         describe.check_plugins(self._lookup, self.findings)
+        describe.fill_caches()
+        gc.freeze()
+        discovered = describe.dag_files(str(self.folder.dags))
+        parser = Parser(lambda file: describe.parse(file, self._lookup), discovered)
         if not path.is_dir():
-            return list(describe.parse([str(path)], self._lookup))
-        files = [file for file in describe.dag_files(str(self.folder.dags)) if Path(file).is_relative_to(path) and "-packages/" not in file
-                 and (candidates is None or file in candidates or file.endswith(".zip"))]
+            return parser.dags_in([str(path)]), parser.files
+        # In a project, the patterns of its project file have selected the candidates.
+        files = [file for file in discovered if Path(file).is_relative_to(path) and file not in omitted
+                 and (not self._prefix or candidates is None or file in candidates or file.endswith(".zip"))]
         self.findings.warnings += [f"{file} is not searched for DAGs, because it is outside {self.folder.dags}" for file in candidates or ()
                                    if not any(map(Path(file).is_relative_to, [*self.folder.directories(), self.folder.home / "tests"]))]
-        return list(describe.parse(files, self._lookup))
+        return parser.dags_in(pushed_files(self.folder, files, candidates or (), self.findings)), parser.files
 
     def _select(self, dag_id: str) -> None:
         found = [one.dag_id for one in self.parsed if one.dag_id]
@@ -107,10 +120,33 @@ class Compilation:
         listed = (self._on_server("secrets", prefix=secret, first=1) or {}).get("elements", ())
         # In an environment, the stored name has a prefix that ends at its first dot.
         is_stored = any(secret in (one["name"], one["name"].partition(".")[2]) for one in listed)
+        if kind == names.VARIABLES and not is_stored:
+            set_by_task = self._on_server("workflows", self._prefix + names.STATE_WORKFLOW, "state", key=f"variables/{key}")
+            is_stored = bool(set_by_task and set_by_task["elements"])
         # With a default in place of the stored value, the schedule or the graph could be wrong.
         (findings.errors if is_stored else findings.warnings).append(
             f'the file reads the {noun} "{key}" while it is parsed, and a push cannot read secrets. Set {variable} to a file that has it')
         return None
+
+    def _keep_phase(self, dag: Dag, findings: Findings) -> None:
+        """Airflow counts a `timedelta` from the previous run. If each push counted from a computed `start_date`, the DAG might never run."""
+        trigger = next(iter(dag.schedule.time_triggers), {})
+        if "interval" not in trigger or trigger["start"] > time.time() * 1000:
+            return
+        stored = self._on_server("workflows", names.workflow_id(self._prefix, dag.id), "versions", "default")
+        previous: Json = next(iter(stored["workflow"].get("time_triggers", ())), {}) if stored else {}
+        if previous.get("interval") == trigger["interval"] and (spec := DagSpec.of_workflow(stored["workflow"])).dag_id:
+            # The same phase, but not after `start_date`, so that a backfill reaches all dates.
+            start, period = spec.anchor_ms, int(trigger["interval"].removesuffix("s")) * 1000
+            is_unchanged = (start - trigger["start"]) % period == 0
+            dag.schedule.anchor_ms = trigger["start"] = start if start <= trigger["start"] else start % period
+            if is_unchanged:
+                return
+        elif trigger["catchup"] == "all":
+            return
+        origin = time.strftime("%A %Y-%m-%d %H:%M UTC", time.gmtime(trigger["start"] // 1000))
+        findings.warnings.append(f"the timedelta schedule counts from {origin}, so its times can differ from those in Airflow. "
+                                 "To choose the times, use a cron expression")
 
     def _compare_with_server(self, dag: Dag, body: Json, findings: Findings) -> None:
         workflow = body["workflow"]

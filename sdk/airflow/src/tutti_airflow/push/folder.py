@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,6 +21,9 @@ STEP_SETTINGS = {"interpreter": str, "env": dict, "node_labels": dict, "job_memo
                  "kubernetes": dict}
 _SETTINGS = STEP_SETTINGS | {"queues": dict, "preload": list, "platform_retries": int, "shared_state": bool}
 _TYPE_NAMES = {str: "a string", dict: "a table", int: "an integer", list: "an array", bool: "true or false"}
+# Tutti replaces these options, or the components that read them.
+_WITHOUT_EFFECT = re.compile(r"AIRFLOW_(HOME|CONFIG|_(DATABASE|CELERY|KUBERNETES_EXECUTOR)__.*|_LOGGING__(REMOTE_LOGGING|BASE_LOG_FOLDER)"
+                             r"|_CORE__(DAGS_FOLDER|PLUGINS_FOLDER|EXECUTOR|PARALLELISM|DEFAULT_POOL_TASK_SLOT_COUNT))")
 _BESIDE_DAGS = ("plugins", "include", "config")
 
 
@@ -58,14 +62,16 @@ class Folder:
     def apply_environment(self) -> list[str]:
         """Gives this process the Airflow settings that tasks will have, and returns warnings about the others."""
         own = self.settings.get("env", {})
-        unused = sorted(name for name in os.environ if name.startswith("AIRFLOW__") and name not in own)
+        unused = sorted(name for name in os.environ if name.startswith(("AIRFLOW__", "AIRFLOW_VAR_", "AIRFLOW_CONN_")) and name not in own)
         for name in unused:
             del os.environ[name]
         home = Path(os.environ.get("AIRFLOW_HOME") or "~/airflow").expanduser()
         files = {self.home / "airflow.cfg", Path(os.environ.get("AIRFLOW_CONFIG") or home / "airflow.cfg")}
         unused += sorted(str(file) for file in files if file.is_file())
         os.environ.update(own)
-        return [f"not applied: {', '.join(unused)}. Put the settings that DAGs need under [env] in {SETTINGS_FILE}"] if unused else []
+        warnings = [f"{name} in {SETTINGS_FILE} has no effect on Tutti" for name in own if _WITHOUT_EFFECT.fullmatch(name)]
+        remedy = f"Put the settings that DAGs need under [env] in {SETTINGS_FILE}, and store Variables and connections with tutti airflow load"
+        return [f"not applied: {', '.join(unused)}. {remedy}", *warnings] if unused else warnings
 
 
 def _dags_above(file: Path, root: Path) -> Path:

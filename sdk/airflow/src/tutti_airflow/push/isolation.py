@@ -1,0 +1,104 @@
+"""Parses each DAG file in a process of its own, as Airflow does. Otherwise a file could change the modules or defaults of the next one."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import os
+import pickle
+import sys
+import tempfile
+import traceback
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass, field
+from typing import IO, Any, NoReturn
+
+from tutti_airflow.model import Findings, Parsed
+
+# These are slow to import, so the parent imports them after the first file that needs them.
+_SHARED_LIBRARIES = ("airflow", "numpy", "pandas")
+
+
+@dataclass
+class ParsedFile:
+    dags: list[Parsed]
+    modules: dict[str, str] = field(default_factory=dict)  # The files of the modules that it has imported.
+    read: set[str] = field(default_factory=set)  # The other files that it has opened.
+
+
+class _PlainPickler(pickle.Pickler):
+    """A setting can be a member of the file's own enum, which the parent cannot import."""
+
+    def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, str):
+            return str, (str.__str__(value),)
+        return (int, (int(value),)) if isinstance(value, int) else NotImplemented
+
+
+def loaded_modules() -> dict[str, str]:
+    return {name: str(getattr(module, "__dict__", {}).get("__file__") or "") for name, module in list(sys.modules.items())}
+
+
+class Parser:
+    def __init__(self, parse: Callable[[str], Iterable[Parsed]], dag_files: Collection[str]) -> None:
+        """`dag_files` are all that Airflow would parse in the folder."""
+        self._parse, self._dag_files = parse, dag_files
+        self.files: dict[str, ParsedFile] = {}
+
+    def dags_in(self, files: list[str]) -> list[Parsed]:
+        found = [one for file in files for one in self._file(file).dags if not self._is_imported(one)]
+        first_files: dict[str, str] = {}
+        for one in found:
+            if one.dag_id and (first := first_files.setdefault(one.dag_id, one.file)) != one.file:
+                one.findings.errors.append(f"{os.path.relpath(first)} also defines this DAG")
+        return found
+
+    def _is_imported(self, one: Parsed) -> bool:
+        """A file that imports a name from another DAG file also registers the DAGs of that file."""
+        others = map(self._file, sorted(set(self._file(one.file).modules.values()).intersection(self._dag_files) - {one.file}))
+        return bool(one.dag_id) and any(_identity(one) in map(_identity, other.dags) for other in others if one.file not in other.modules.values())
+
+    def _file(self, file: str) -> ParsedFile:
+        if file not in self.files:
+            for name in next(reversed(self.files.values())).modules if self.files else ():
+                if name.partition(".")[0] in _SHARED_LIBRARIES and "example_dags" not in name:
+                    with contextlib.suppress(Exception):  # The file that needs the module reports the error.
+                        importlib.import_module(name)
+            self.files[file] = self._in_child(file)
+        return self.files[file]
+
+    def _in_child(self, file: str) -> ParsedFile:
+        sys.stdout.flush()
+        with tempfile.TemporaryFile() as channel:
+            if (child := os.fork()) == 0:
+                self._report(file, channel)
+            code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+            channel.seek(0)
+            if code == 0 and (data := channel.read()):
+                result: ParsedFile = pickle.loads(data)
+                return result
+        return ParsedFile([Parsed(file, None, Findings([f"the process that parsed the file exited with code {code}"]))])
+
+    def _report(self, file: str, channel: IO[bytes]) -> NoReturn:
+        known, opened = set(sys.modules), set()
+
+        def record(event: str, arguments: tuple[Any, ...]) -> None:
+            if event == "open" and isinstance(arguments[0], (str, os.PathLike)) and not str(arguments[0]).endswith(".pyc"):
+                opened.add(os.path.abspath(arguments[0]))
+
+        try:
+            sys.addaudithook(record)
+            dags = list(self._parse(file))
+            modules = {name: path and os.path.abspath(path) for name, path in loaded_modules().items() if name not in known}
+            _PlainPickler(channel).dump(ParsedFile(dags, modules, opened - set(modules.values())))
+            channel.flush()
+            sys.stdout.flush()
+            os._exit(0)
+        except Exception:
+            traceback.print_exc()
+        finally:
+            os._exit(1)
+
+
+def _identity(one: Parsed) -> tuple[object, ...]:
+    return one.dag_id, one.dag and (one.dag.graph_digest, one.dag.schedule.timetable, one.dag.schedule.asset_condition)

@@ -1,0 +1,105 @@
+"""Which DAGs of a folder are pushed, with which settings, and what the ways to start them pass to their tasks."""
+
+import json
+
+import pytest
+from airflow_harness import HEADER, load, make_folder, results, start, tutti
+
+TEAM = "import sys; sys.path.insert(0, os.path.dirname(__file__)); import team\n"
+RUNS = """
+from airflow.providers.standard.operators.trigger_dagrun import TriggerDagRunOperator
+
+@task
+def show(dag_run=None):
+    return [dag_run.conf, str(dag_run.logical_date.date()), dag_run.data_interval_end > dag_run.logical_date + datetime.timedelta(days=9)]
+
+@task
+def advance():
+    Variable.set("mark", Variable.get("mark") + "+")
+    return Variable.get("mark")
+
+with DAG("configured", params={"count": 3, "other": 1}): show()
+with DAG("intervals", schedule=CronDataIntervalTimetable("@daily", "UTC"), is_paused_upon_creation=True): show()
+with DAG("dated", schedule="@daily", is_paused_upon_creation=True): EmptyOperator(task_id="a")
+with DAG("triggering"): TriggerDagRunOperator(task_id="a", trigger_dag_id="intervals", logical_date="2025-03-10")
+with DAG("marking"): advance()
+"""
+
+
+def dag(name, arguments="", before=""):
+    return f"{HEADER}{before}\nwith DAG('{name}', {arguments}): EmptyOperator(task_id='a')\n"
+
+
+def write(root, files):
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+def trigger(node, name):
+    return node.get(f"/workflows/{name}/versions/latest")["workflow"]["time_triggers"][0]
+
+
+def test_check_and_push_find_the_same_dags(node, tmp_path):
+    write(tmp_path, {
+        "tutti-airflow.toml": '[env]\nAIRFLOW__CORE__DAG_DISCOVERY_SAFE_MODE = "false"\nAIRFLOW__CORE__PARALLELISM = "2"',
+        ".tuttiignore": "dags/old/", "dags/old/broken.py": "import airflow; DAG(", "dags/.tuttiignore": "stays.py",
+        "dags/stays.py": dag("stays", before="TABLE = 1"), "dags/importing.py": dag("importing", before="from stays import TABLE"),
+        "dags/.gitignore": "scratch.py", "dags/scratch.py": dag("scratch"), "dags/data-packages/a.py": dag("packages"), "shared/a.py": dag("linked"),
+        "include/factory.py": dag("made"), "dags/made.py": "import include.factory", "stage": "prod",
+        "dags/reading.py": dag("reading", before="(pathlib.Path(__file__).parents[1] / 'stage').read_text()")})
+    (tmp_path / "dags/link").symlink_to("../shared")
+    done = tutti(node, "push", tmp_path / "dags", AIRFLOW_VAR_LOCAL="1")
+    checked = json.loads(tutti(node, "airflow", "check", tmp_path / "dags").stdout)["dags"]
+    assert {one["workflow_id"] for one in json.loads(done.stdout)} == {one["dag_id"] for one in checked} == {
+        "importing", "packages", "linked", "made", "reading"}
+    for text in ("scratch.py is not searched", "stage, which tasks do not get", "PARALLELISM in", "AIRFLOW_VAR_LOCAL"):
+        assert text in done.stderr
+
+
+def test_a_file_does_not_change_the_next_one(node, tmp_path):
+    for hour in (1, 2):
+        write(tmp_path / f"dags/team{hour}", {"team.py": f"import enum\nCRON = '0 {hour} * * *'\nclass Tag(str, enum.Enum): OWN = 'own'",
+                                              "a.py": dag(f"team{hour}", "schedule=team.CRON, tags=[team.Tag.OWN]", TEAM)})
+    tutti(node, "push", tmp_path / "dags")
+    assert [trigger(node, name)["cron"] for name in ("team1", "team2")] == ["0 1 * * *", "0 2 * * *"]
+    write(tmp_path, {"dags/twin.py": dag("team1")})
+    assert "also defines this DAG" in tutti(node, "airflow", "check", tmp_path / "dags", code=4).stdout
+
+
+def test_a_moving_start_date_does_not_postpone_the_next_run(node, tmp_path):
+    starts = []
+    for day in (1, 2):
+        write(tmp_path, {"dags/a.py": dag("weekly", f"schedule=datetime.timedelta(weeks=1), start_date=datetime.datetime(2025, 1, {day})")})
+        assert "counts from Wednesday 2025-01-01" in tutti(node, "push", tmp_path / "dags").stderr
+        starts.append(trigger(node, "weekly")["start"])
+    assert starts[0] == starts[1]
+
+
+@pytest.fixture(scope="module")
+def runs(node, tmp_path_factory):
+    tutti(node, "push", make_folder(tmp_path_factory.mktemp("runs"), runs=RUNS))
+    return node
+
+
+def test_conf_has_all_parameters_of_the_start(runs):
+    assert results(runs, "configured", start(runs, "configured", count=3, region="north"))["show"][0] == {"count": 3, "region": "north"}
+    assert results(runs, "configured", start(runs, "configured"))["show"][0] == {}
+    runs.run("tutti: 1\nworkflow: {id: configuring, owner: ana, jobs: [{subworkflow: {id: configured, params: {region: south}}}]}")
+    assert results(runs, "configured", 3)["show"][0] == {"region": "south"}
+
+
+def test_the_interval_of_a_triggered_run_follows_run_after(runs):
+    results(runs, "triggering", start(runs, "triggering"))
+    assert results(runs, "intervals")["show"][1:] == ["2025-03-10", True]
+
+
+def test_run_date_does_not_complete_a_logical_date(runs):
+    results(runs, "dated", start(runs, "dated", RUN_DATE=20250310))
+    assert "1 missing" in tutti(runs, "backfill", "dated", "--from", "2025-03-10", "--to", "2025-03-10", "--dry-run", "-o", "text").stdout
+
+
+def test_loading_a_variable_again_replaces_the_value_of_a_task(runs):
+    for _ in range(2):
+        load(runs, variables={"mark": "start"})
+        assert results(runs, "marking", start(runs, "marking"))["advance"] == "start+"
