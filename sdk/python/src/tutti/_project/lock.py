@@ -15,7 +15,7 @@ from tutti._project.workspace import Workspace, project_table
 from tutti.errors import TuttiError
 
 LOCK_NAME = "pylock.toml"
-_OWN_PACKAGES = ("tutti-workflows", "tutti-server")
+_OWN_PACKAGES = ("tutti-workflows", "tutti-server", "tutti-airflow")
 _METADATA = re.compile(r"^# /// script[ \t]*\n(?:#(?: .*)?\n)*?# ///[ \t]*$", re.MULTILINE)
 _OWN_REQUIREMENT = re.compile(r"""(["'])tutti[-_.](?:workflows|server)(?![\w.-])(?:(?!\1).)*\1(?![ \t]*=)[ \t]*,?""", re.IGNORECASE)
 _OWN_SOURCE = re.compile(r"""^# ["']?tutti[-_](?:workflows|server)["']?[ \t]*=.*\n""", re.MULTILINE)
