@@ -8,6 +8,7 @@ import re
 import sys
 from typing import Any, TextIO
 
+from tutti.errors import ApiError
 from tutti_airflow import exports, names
 from tutti_airflow.errors import Rejected
 from tutti_airflow.run.stores import Store
@@ -40,6 +41,17 @@ def _limits(pools: dict[str, dict[str, Any]]) -> dict[str, int | None]:
     return {name: None if pool["slots"] < 0 else pool["slots"] for name, pool in pools.items()}
 
 
+def _reset(changes: Store, keys: set[str]) -> None:
+    """A value that a task has set would hide a secret that is loaded with the same value as before."""
+    try:
+        for key in keys.intersection(changes.all()):
+            changes.delete(key)
+    except ApiError as error:
+        if error.status != 403:
+            raise
+        print(f"warning: cannot reset the Variables that tasks have set: {error}", file=sys.stderr)
+
+
 def run(args: argparse.Namespace, output: TextIO) -> int:
     """Checks all files before the first write."""
     if not (args.variables or args.connections or args.pools):
@@ -53,10 +65,8 @@ def run(args: argparse.Namespace, output: TextIO) -> int:
         server = Server()
         for name, value in secrets.items():
             server.call("PUT", "secrets", name=name, body={"value": value})
-        # A value that a task has set would hide a secret that is loaded with the same value as before.
-        changes = Store(server, prefix + names.STATE_WORKFLOW, "variables")
-        for key in variables.keys() & changes.all().keys() if variables else ():
-            changes.delete(key)
+        if variables:
+            _reset(Store(server, prefix + names.STATE_WORKFLOW, "variables"), set(variables))
         for tag, limit in limits.items():
             if limit is None:
                 server.call("DELETE", "tag-permits", tag=tag)
