@@ -36,6 +36,7 @@ SYSTEMS: dict[str, Callable[[Site, list[Workflow], argparse.Namespace], System]]
     "tutti-reuse": lambda site, workflows, args: Tutti(site, workflows, args.bin, reuse=True),
     "tutti-dags": lambda site, workflows, args: DagsOnTutti(site, workflows, args.bin),
     "airflow": lambda site, workflows, _: Airflow(site, workflows),
+    "airflow-preloaded": lambda site, workflows, _: Airflow(site, workflows, preload=True),
     "prefect": lambda site, workflows, _: Prefect(site, workflows, tuned=True),
     "prefect-served": lambda site, workflows, _: ServedPrefect(site, workflows),
     "prefect-default": lambda site, workflows, _: Prefect(site, workflows, tuned=False),
@@ -124,9 +125,9 @@ def run_large(args: argparse.Namespace) -> int:
 
 def install_systems(systems: list[str]) -> None:
     install.python_environment("python")
-    if {"airflow", "tutti-dags"} & set(systems):
+    if {"airflow", "airflow-preloaded", "tutti-dags"} & set(systems):
         install.python_environment("airflow")
-    if {"airflow", "prefect", "prefect-served"} & set(systems):
+    if {"airflow", "airflow-preloaded", "prefect", "prefect-served"} & set(systems):
         install.postgresql()
 
 
@@ -143,7 +144,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", type=lambda path: pathlib.Path(path).resolve(), default=ROOT / "build/release/bin")
     parser.add_argument("--systems", default="tutti,tutti-reuse,airflow,prefect,prefect-served",
-                        help="default: %(default)s; also tutti-dags, prefect-default and metaflow")
+                        help="default: %(default)s; also tutti-dags, airflow-preloaded, prefect-default and metaflow")
     parser.add_argument("--workloads", default=",".join(SIZES), help="default: %(default)s")
     for name, size in SIZES.items():
         parser.add_argument(f"--{name.replace('_', '-')}", type=int, default=size, metavar="WORKFLOWS" if name == "mixed" else "STEPS",

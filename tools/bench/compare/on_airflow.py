@@ -38,7 +38,7 @@ def write_dags(site: Site, workflows: list[Workflow]) -> None:
 
 
 class Airflow:
-    def __init__(self, site: Site, workflows: list[Workflow]) -> None:
+    def __init__(self, site: Site, workflows: list[Workflow], *, preload: bool = False) -> None:
         airflow, port = install.python_environment("airflow").with_name("airflow"), free_port()
         self.site, self.url, self.run_id = site, f"http://127.0.0.1:{port}", ""
         settings = SETTINGS | {"DATABASE__SQL_ALCHEMY_CONN": postgresql.start(site, "psycopg2"), "API__PORT": str(port),
@@ -48,7 +48,12 @@ class Airflow:
         site.call(airflow, "db", "migrate")
         site.start(airflow, "api-server")
         site.start(airflow, "dag-processor")
-        site.start(airflow, "scheduler", "--skip-serve-logs")
+        variables = {}
+        if preload:  # The scheduler forks the workers, which fork the tasks.
+            libraries = sorted({call.step.library for workflow in workflows for call in workflow.calls} - {""})
+            file = site.write("preload/airflow_local_settings.py", "".join(f"import {name}\n" for name in libraries) + "__all__ = []\n")
+            variables["PYTHONPATH"] = str(file.parent)
+        site.start(airflow, "scheduler", "--skip-serve-logs", env=site.variables | variables | site.overrides)
         self.token = site.wait_for("Airflow's API server", lambda: request(f"{self.url}/auth/token"))["access_token"]
         site.wait_for("Airflow to parse the files", lambda: self._parsed_count() == len(workflows))
 
