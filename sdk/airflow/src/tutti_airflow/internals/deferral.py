@@ -38,6 +38,10 @@ def describe(message: Any) -> dict[str, Any]:
             "deadline": None if timeout is None else time.time() + timeout.total_seconds()}
 
 
+def needs_process(deferred: dict[str, Any]) -> bool:
+    return deferred["trigger"] not in (_TIME_TRIGGER, *_POLLING_TRIGGERS)
+
+
 @contextlib.contextmanager
 def _waiting_instead_of_sleeping(trigger: Any, deadline: float) -> Iterator[None]:
     async def sleep(seconds: float) -> None:
@@ -69,22 +73,22 @@ def _kill(trigger: Any) -> None:
     thread.join()
 
 
-def await_event(deferred: dict[str, Any], ti: Any, supervisor: Supervisor) -> tuple[dict[str, Any], Any]:
-    """Returns how to resume the task, and the event if there is one. Raises `Wait`."""
+def await_event(deferred: dict[str, Any], ti: Any, supervisor: Supervisor, *, may_exit: bool) -> tuple[dict[str, Any], Any]:
+    """Returns how to resume the task, and the event if there is one. With `may_exit`, it can raise `Wait`."""
     deadline = deferred["deadline"] or math.inf
     try:
         trigger = import_string(deferred["trigger"])(**deserialize(deferred["arguments"]))
         trigger.task_instance = ti
         supervisor.on_kill = lambda: _kill(trigger)
-        if deferred["trigger"] == _TIME_TRIGGER:
+        if may_exit and deferred["trigger"] == _TIME_TRIGGER:
             if (until := min(trigger.moment.timestamp(), deadline)) > time.time():
                 raise Wait(until)
             if until < deadline:  # A late call does not turn an event into a timeout.
                 deadline = math.inf
-        with _waiting_instead_of_sleeping(trigger, deadline) if deferred["trigger"] in _POLLING_TRIGGERS else contextlib.nullcontext():
+        with _waiting_instead_of_sleeping(trigger, deadline) if may_exit and deferred["trigger"] in _POLLING_TRIGGERS else contextlib.nullcontext():
             event = asyncio.run(asyncio.wait_for(_first_event(trigger), None if deadline == math.inf else deadline - time.time()))
         kwargs = serialize(deserialize(deferred["kwargs"] or {}) | {"event": event.payload})
-    except Exception as error:
+    except (Exception, SystemExit, asyncio.CancelledError) as error:
         failure = ({"error": TriggerFailureReason.TRIGGER_TIMEOUT.value} if time.time() >= deadline else
                    {"error": TriggerFailureReason.TRIGGER_FAILURE.value, "traceback": traceback.format_exception(error)})
         return {"next_method": TRIGGER_FAIL_REPR, "next_kwargs": failure}, None

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import json
 import math
+import threading
+import time
 import types
 from typing import Any
 
@@ -21,6 +22,7 @@ from tutti_airflow.internals.session import Session, log
 from tutti_airflow.internals.timetables import from_ms, to_ms
 from tutti_airflow.run import outputs
 from tutti_airflow.run.attempt import Attempt
+from tutti_airflow.run.instance import TaskInstance as FinishedTask
 
 _RETRY_SECONDS_MAX = 86_400
 _OUT_OF_WINDOW = {"status": "skipped", "reason": "The logical date is outside the task's start_date and end_date"}
@@ -30,7 +32,19 @@ def run_task(attempt: Attempt) -> None:
     if not attempt.is_in_window():
         attempt.report(_OUT_OF_WINDOW)
         return
-    session, deferred = Session(attempt), json.loads(attempt.earlier_call.get("deferred", "null"))
+    attempt.start_try()
+    try:
+        _run(Session(attempt))
+    except SystemExit as request:  # The launcher would take `sys.exit(0)` for a success.
+        raise AirflowException(f"the task has called sys.exit({request.code!r})") from request
+    finally:
+        # Airflow does not wait for the threads that a task leaves behind.
+        vars(threading)["_shutdown"] = lambda: None
+
+
+def _run(session: Session) -> None:
+    attempt = session.attempt
+    deferred = attempt.unpack(attempt.earlier_call.get("deferred", "null"))
     progress = {"start": session.start_ms, "pokes": attempt.earlier_call.get("pokes", 0)}
     try:
         while True:
@@ -38,10 +52,13 @@ def run_task(attempt: Attempt) -> None:
             if state != "deferred":
                 break
             deferred = deferral.describe(message)
+            session.check_requests()
+            if deferral.needs_process(deferred) and attempt.can_store(deferred):
+                raise deferral.Wait(time.time())  # After the loss of a node, the next call repeats only the trigger, and not `execute`.
             session.dag = session.parse()  # The task must not see what it has changed in its operator.
     except deferral.Wait as wait:
         reason = f"Deferred to {deferred['trigger'].rpartition('.')[2]}"
-        attempt.reschedule(wait.until_ms, reason, progress | {"deferred": json.dumps(deferred)}, keep_xcoms=True)
+        attempt.reschedule(wait.until_ms, reason, progress | {"deferred": attempt.pack(deferred)}, keep_xcoms=True)
         return
     except AirflowTaskTerminated:
         session.check_requests()
@@ -62,7 +79,8 @@ def run_task(attempt: Attempt) -> None:
 
 
 def _execute(session: Session, deferred: dict[str, Any] | None) -> tuple[str, Any, BaseException | None]:
-    resumption, event = deferral.await_event(deferred, session.task_instance(), session.supervisor) if deferred else ({}, None)
+    resumption, event = ({}, None) if deferred is None else deferral.await_event(
+        deferred, session.task_instance(), session.supervisor, may_exit=session.attempt.can_store(deferred))
     try:
         get_listener_manager().hook.on_starting(component=task_runner.TaskRunnerMarker())
     except Exception:
@@ -74,7 +92,10 @@ def _execute(session: Session, deferred: dict[str, Any] | None) -> tuple[str, An
     else:
         state, message, error = task_runner.run(ti, context, log)
     context["exception"] = error
-    task_runner.finalize(ti, state, context, log, error)
+    try:
+        task_runner.finalize(ti, state, context, log, error)
+    except BaseException:  # Such as `SystemExit`. Airflow has recorded the state by now.
+        log.exception("A callback has ended the task")
     return state.value, message, error
 
 
@@ -151,15 +172,13 @@ def report_crashes(attempt: Attempt) -> None:
     """Calls the failure callbacks of task instances whose own process could not."""
     loop = attempt.spec.loops.get(attempt.task_id)
     task_ids = [task_id for task_id, other in attempt.spec.loops.items() if other == loop] or [attempt.task_id]
-    crashed = [one for task_id in task_ids for one in attempt.instance.task_instances(task_id, [outputs.STATE])
+    crashed = [one for task_id in task_ids for one in attempt.instance.task_instances(task_id)
                if one.state == "failed" and one.outputs.values.get(outputs.STATE) != "failed"]
     if not crashed:
         return
     session = Session(attempt)
     for one in crashed:
-        attempt.task_id, attempt.map_index = one.task_id, one.map_index
-        ti = session.task_instance()
-        ti.state, error = TaskInstanceState.FAILED, AirflowException(attempt.instance.params["failure_message"])
+        ti, error = _finished_instance(session, one), AirflowException(attempt.instance.params["failure_message"])
         context = _context(ti) | {"exception": error}
         _call_all(ti.task.on_failure_callback, context)
         if ti.task.email_on_failure:
@@ -170,16 +189,23 @@ def call_dag_callbacks(attempt: Attempt) -> None:
     """The context is that of the failed task, or else of the last one."""
     session, params = Session(attempt), attempt.instance.params
     has_succeeded = params["run_status"] == "SUCCEEDED"
-    session.run_fields["state"] = "success" if has_succeeded else "failed"
-    if (failed := attempt.spec.renamed.get(params["failed_step"], params["failed_step"])) in session.dag.task_dict:
-        attempt.task_id = failed
-    candidates = attempt.instance.task_instances(attempt.task_id)
-    chosen = next((one for one in candidates if one.state == "failed"), candidates[-1])
-    attempt.map_index, attempt.xcoms = chosen.map_index, chosen.outputs.xcoms()
-    ti = session.task_instance()
-    ti.state = TaskInstanceState(chosen.state or "upstream_failed")
+    session.run_fields.update(state="success" if has_succeeded else "failed", end_date=from_ms(session.start_ms))
+    failed = [task_id for task_id in session.dag.task_dict if names.step_id(attempt.spec.loops.get(task_id, task_id)) == params["failed_step"]]
+    candidates = [one for task_id in failed or [attempt.task_id] for one in attempt.instance.task_instances(task_id)]
+    ti = _finished_instance(session, next((one for one in candidates if one.state == "failed"), candidates[-1]))
     reason = "success" if has_succeeded else "timed_out" if params["run_status"] == "TIMED_OUT" else "task_failure"
     _call_all(session.dag.on_success_callback if has_succeeded else session.dag.on_failure_callback, _context(ti) | {"reason": reason})
+
+
+def _finished_instance(session: Session, finished: FinishedTask) -> Any:
+    """An instance of a mapped task gets the times of its loop."""
+    attempt = session.attempt
+    attempt.act_as(finished)
+    step = attempt.instance.steps().get(names.step_id(attempt.spec.loops.get(finished.task_id, finished.task_id)), {})
+    ti = session.task_instance()
+    ti.state = TaskInstanceState(finished.state or "upstream_failed")
+    ti.start_date, ti.end_date = (from_ms(step.get(name) or session.start_ms) for name in ("start_time", "end_time"))
+    return ti
 
 
 def _call_all(callbacks: Any, context: Any) -> None:

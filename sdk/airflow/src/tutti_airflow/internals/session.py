@@ -76,14 +76,14 @@ class Session:
     def task_instance(self, **resumption: Any) -> Any:
         attempt = self.attempt
         task = self.dag.task_dict[attempt.task_id]
-        retries = task.retries or 0
-        context = TIRunContext(dag_run=self.run_fields, max_tries=retries, should_retry=attempt.try_number <= retries,
+        max_tries = attempt.earlier_tries + (task.retries or 0)
+        context = TIRunContext(dag_run=self.run_fields, max_tries=max_tries, should_retry=attempt.try_number <= max_tries,
                                task_reschedule_count=attempt.earlier_call.get("pokes", 0), **resumption)
         identity = f"{attempt.instance.path} {self.run_fields['clear_number']} {task.task_id} {attempt.map_index} {attempt.try_number}"
         return task_runner.RuntimeTaskInstance.model_construct(
             id=uuid.uuid5(uuid.NAMESPACE_URL, identity), dag_id=task.dag_id, task_id=task.task_id, run_id=attempt.run.run_id,
             try_number=attempt.try_number, map_index=attempt.map_index, dag_version_id=uuid.UUID(attempt.spec.graph_digest * 2), queue=task.queue,
-            task=task, _ti_context_from_server=context, max_tries=retries, start_date=from_ms(self.start_ms),
+            task=task, _ti_context_from_server=context, max_tries=max_tries, start_date=from_ms(self.start_ms),
             state=TaskInstanceState.RUNNING, bundle_instance=LocalDagBundle(name="dags-folder", path=settings.DAGS_FOLDER))
 
     def _prepare(self, ti: Any, *arguments: Any) -> Any:

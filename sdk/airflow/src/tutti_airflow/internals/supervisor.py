@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import mmap
 import os
 import sys
 import threading
@@ -22,6 +23,7 @@ REJECTED = {
                     "Tutti has no human-in-the-loop operators"),
     "GetTaskBreadcrumbs": "turn off Airflow's Sentry integration",
 }
+_REJECTION_BYTES_MAX = 4096
 
 
 class Supervisor:
@@ -31,8 +33,13 @@ class Supervisor:
         self._attempt = attempt
         self._pid = os.getpid()
         self._lock = threading.RLock()
-        self.rejection: Rejected | None = None
+        self._rejection = mmap.mmap(-1, _REJECTION_BYTES_MAX)  # Shared with the forks of the task, whose failures it may ignore.
         self.on_kill: Callable[[], object] = lambda: None
+
+    @property
+    def rejection(self) -> Rejected | None:
+        """Of the first request that has failed."""
+        return Rejected(self._rejection[:].rstrip(b"\0").decode(errors="replace")) if self._rejection[0] else None
 
     def send(self, msg: Any) -> Any:
         kind = type(msg).__name__
@@ -44,11 +51,12 @@ class Supervisor:
             with self._lock:
                 return HANDLERS[kind](self._attempt, msg)
         except TuttiError as error:
+            if not self.rejection:
+                self._rejection.write((str(error) or kind).encode(errors="replace")[:_REJECTION_BYTES_MAX])
             if is_outage(error):
                 # The task must not continue without the response, and must keep its retries.
                 self._attempt.report_outage(error)
                 self.kill(1)
-            self.rejection = self.rejection or Rejected(str(error))
             # Airflow would turn an ordinary exception into a missing value, and use its default.
             raise AirflowTaskTerminated(str(error)) from None
 

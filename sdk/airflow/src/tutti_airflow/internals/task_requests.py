@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import operator
 import re
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -15,34 +16,43 @@ from tutti_airflow.errors import Rejected
 from tutti_airflow.internals.run_requests import find_run, history
 from tutti_airflow.internals.timetables import from_ms
 from tutti_airflow.run import outputs
-from tutti_airflow.run.attempt import Attempt
+from tutti_airflow.run.attempt import Attempt, Readers
 
 
-def _values(attempt: Attempt, request: Any, map_index: int | None = None) -> Iterator[Any]:
+def _by_run(attempt: Attempt, request: Any, map_index: int | None) -> Iterator[Readers]:
+    """The latest run first."""
     if (run := find_run(attempt, request.dag_id, request.run_id)) is None:
         return
-    yield from attempt.xcom_values(run, request.task_id, request.key, map_index)
+    yield attempt.xcom_readers(run, request.task_id, request.key, map_index)
     if getattr(request, "include_prior_dates", False):
         for earlier in history(attempt, request.dag_id).before(run.logical_date or run.run_after, undated=True):
-            yield from attempt.xcom_values(earlier, request.task_id, request.key, map_index)
+            yield attempt.xcom_readers(earlier, request.task_id, request.key, map_index)
+
+
+def _sequence(attempt: Attempt, request: Any) -> list[Callable[[], Any]]:
+    """By map index. Airflow defines no order between runs, and usually returns the oldest first."""
+    found = [item for readers in reversed(list(_by_run(attempt, request, None))) for item in readers.items()]
+    return [read for _, read in sorted(found, key=operator.itemgetter(0))]
 
 
 def _index(request: Any) -> int:
     return -1 if request.map_index is None else int(request.map_index)
 
 
+def _get(attempt: Attempt, request: Any) -> Any:
+    values = (read() for readers in _by_run(attempt, request, _index(request)) for read in readers.values())
+    return comms.XComResult(key=request.key, value=next(values, None))
+
+
 def _get_item(attempt: Attempt, request: Any) -> Any:
     try:
-        return comms.XComSequenceIndexResult(root=list(_values(attempt, request))[request.offset])
+        return comms.XComSequenceIndexResult(root=_sequence(attempt, request)[request.offset]())
     except IndexError:
         return comms.ErrorResponse(error=comms.ErrorType.XCOM_NOT_FOUND)
 
 
 def _get_slice(attempt: Attempt, request: Any) -> Any:
-    values = list(_values(attempt, request))
-    if request.include_prior_dates:  # Airflow defines no order between runs, and usually returns the oldest first.
-        values.reverse()
-    return comms.XComSequenceSliceResult(root=values[request.start:request.stop:request.step])
+    return comms.XComSequenceSliceResult(root=[read() for read in _sequence(attempt, request)[request.start:request.stop:request.step]])
 
 
 def _own_xcoms(attempt: Attempt, request: Any) -> dict[str, Any]:
@@ -58,10 +68,13 @@ def _set(attempt: Attempt, request: Any) -> None:
     if not request.key:
         raise ValueError("the key of an XCom must not be empty")
     _own_xcoms(attempt, request)[request.key] = json.loads(json.dumps(request.value, allow_nan=False))
+    if request.key != "return_value":  # The report follows immediately.
+        attempt.checkpoint(request.key)
 
 
 def _delete(attempt: Attempt, request: Any) -> None:
     _own_xcoms(attempt, request).pop(request.key, None)
+    attempt.checkpoint(request.key)
 
 
 def _mask(attempt: Attempt, request: Any) -> None:
@@ -76,8 +89,8 @@ def _first_start(attempt: Attempt, request: Any) -> Any:
 
 
 HANDLERS: dict[str, Callable[[Attempt, Any], Any]] = {
-    "GetXCom": lambda attempt, request: comms.XComResult(key=request.key, value=next(_values(attempt, request, _index(request)), None)),
-    "GetXComCount": lambda attempt, request: comms.XComCountResponse(len=len(list(_values(attempt, request)))),
+    "GetXCom": _get,
+    "GetXComCount": lambda attempt, request: comms.XComCountResponse(len=len(_sequence(attempt, request))),
     "GetXComSequenceItem": _get_item,
     "GetXComSequenceSlice": _get_slice,
     "SetXCom": _set,

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import os
+from collections.abc import Callable
 from typing import Any
 
 from tutti._runtime.server import StepServer
@@ -12,6 +14,20 @@ from tutti_airflow.run import outputs
 from tutti_airflow.run.history import DagRun
 from tutti_airflow.run.instance import FINISHED, Instance, TaskInstance
 from tutti_airflow.server import Server
+
+Readers = dict[int, Callable[[], Any]]  # The XComs of a task with one key, by map index.
+
+_RESTARTS_MAX = 50
+_CHECKPOINT_CHARS_MAX = 16 << 10
+_CHECKPOINT_KEYS_MAX = 100
+_TRIGGER_CHARS_MAX = 6 << 10  # With its escapes, this fits in the state beside the XComs.
+
+
+def _readers(instances: list[TaskInstance], key: str) -> Readers:
+    def read(one: TaskInstance) -> Any:
+        return one.outputs.xcom(key)[0]
+
+    return {one.map_index: functools.partial(read, one) for one in instances if one.outputs.has_xcom(key)}
 
 
 class Attempt:
@@ -22,6 +38,7 @@ class Attempt:
         self.spec, self.run = self.instance.spec, DagRun.of(self.instance)
         self.task_id = task_id
         self.map_index: int = params.get("airflow_index", -1)
+        self.earlier_tries = 0  # Those before the latest restart.
         self.try_number: int = params.get("airflow_retries", 0) + 1
         self.earlier_call: dict[str, Any] = json.loads(os.environ.get("TUTTI_CALL_STATE") or "{}")
         self.xcoms = outputs.Outputs(self.earlier_call.get("xcoms", {}), self.server.read_blob).xcoms()
@@ -30,6 +47,8 @@ class Attempt:
         self.skipped_tasks: set[str] = set()
         self.signals: list[dict[str, Any]] = []
         self._finished: dict[tuple[object, ...], list[TaskInstance]] = {}
+        self._readers: dict[tuple[object, ...], Readers] = {}
+        self._checkpoint: dict[str, Any] = {}
         # Airflow passes no parameters as variables, and a task may clear or change its environment.
         self._environment = {name: os.environ[name] for name in ("TUTTI_OUTPUT", "TUTTI_MASK_FILE", "TUTTI_STEP_UUID")}
         self.uuid = self._environment["TUTTI_STEP_UUID"]
@@ -44,28 +63,77 @@ class Attempt:
     def shares_iteration_with(self, task_id: str) -> bool:
         return "airflow_index" in self.instance.params and self.spec.loops.get(task_id) == self.spec.loops[self.task_id]
 
-    def xcom_values(self, run: DagRun, task_id: str, key: str, map_index: int | None) -> list[Any]:
-        """Of one map index, or of all in order."""
-        found: dict[int, list[Any]] = {}
+    def start_try(self) -> None:
+        """Continues the count of tries after a restart. Tasks derive the names of external jobs from it."""
+        self.earlier_tries = self._count_earlier_tries()
+        self.try_number += self.earlier_tries
+        if self.try_number > 1:
+            self.outputs[outputs.TRY] = self.try_number
+        if self.outputs or self.xcoms:
+            self.checkpoint(*self.xcoms)
+
+    def _count_earlier_tries(self) -> int:
+        for run_number in range(self.instance.summary["workflow_run_id"] - 1, 0, -1)[:_RESTARTS_MAX]:
+            earlier = Instance(self.server, self.instance.workflow_id, self.instance.number, self.instance.params)
+            earlier.path = (*earlier.path[:-1], str(run_number))
+            for one in earlier.task_instances(self.task_id, [outputs.STATE, outputs.TRY]):
+                if one.map_index == self.map_index and (one.state == "failed" or outputs.STATE in one.outputs.values):
+                    return int(one.outputs.values.get(outputs.TRY, 1))
+        return 0
+
+    def act_as(self, finished: TaskInstance) -> None:
+        """For a hook that calls the callbacks of a task instance."""
+        self.task_id, self.map_index, self.xcoms = finished.task_id, finished.map_index, finished.outputs.xcoms()
+        self.try_number = finished.outputs.values.get(outputs.TRY, 1)
+
+    def xcom_readers(self, run: DagRun, task_id: str, key: str, map_index: int | None) -> Readers:
+        """Of one map index, or of all."""
         if run is self.run and task_id == self.task_id:
-            found[self.map_index] = [self.xcoms[key]] if key in self.xcoms else []
+            own: Readers = {self.map_index: lambda: self.xcoms[key]} if key in self.xcoms else {}
         elif run is self.run and self.shares_iteration_with(task_id):
             workflow_id, number = self.instance.params["airflow_iteration"].split("/")
-            sibling = self.instance.step_at(("workflows", workflow_id, "instances", number, "runs", "latest"), task_id, self.map_index)
-            found[self.map_index] = sibling.outputs.xcom(key)
-        if map_index not in found and -1 not in found:
-            others = self._task_instances(run.instance, task_id, key)
-            found = {one.map_index: one.outputs.xcom(key) for one in others if map_index in (None, one.map_index)} | found
-        return [value for index in sorted(found) if map_index in (None, index) for value in found[index]]
+            own = _readers([self.instance.step_at(("workflows", workflow_id, "instances", number, "runs", "latest"), task_id, self.map_index)], key)
+        else:
+            return self._stored_readers(run.instance, task_id, key, map_index)
+        others = {} if self.map_index in (-1, map_index) else self._stored_readers(run.instance, task_id, key, map_index)
+        return {index: read for index, read in others.items() if index != self.map_index} | (own if map_index in (None, self.map_index) else {})
 
-    def _task_instances(self, instance: Instance, task_id: str, key: str) -> list[TaskInstance]:
+    def _stored_readers(self, instance: Instance, task_id: str, key: str, map_index: int | None) -> Readers:
         """Airflow requests the items of a mapped task one by one."""
-        if found := self._finished.get(cache_key := (instance.path, task_id, key)):
-            return found
-        found = instance.task_instances(task_id, outputs.names_of_xcom(key))
-        if instance is self.instance and all(one.state in FINISHED for one in found):
-            self._finished[cache_key] = found
-        return found
+        if (found := self._finished.get(cache_key := (instance.path, task_id, key))) is None:
+            found = instance.task_instances(task_id, outputs.names_of_xcom(key))
+            if instance is self.instance and all(one.state in FINISHED for one in found):
+                self._finished[cache_key] = found
+        if (readers := self._readers.get((*cache_key, map_index))) is None:
+            selected = [one for one in found if map_index in (None, one.map_index)]
+            if key != "return_value" and task_id != self.task_id and any(one.state == "running" for one in selected):
+                print(f'WARNING - The task "{task_id}" is running, so its XCom "{key}" is not visible yet')
+            readers = _readers(selected, key)
+            if cache_key in self._finished:
+                self._readers[(*cache_key, map_index)] = readers
+        return readers
+
+    def checkpoint(self, *changed_keys: str) -> None:
+        """Leaves the small XComs as the outputs of a process that is killed. A cleanup task may need them."""
+        if len(self._checkpoint) >= _CHECKPOINT_KEYS_MAX and self._checkpoint.keys().isdisjoint(changed_keys):
+            return
+        for key in changed_keys:
+            self._checkpoint.pop(key, None)
+            if key in self.xcoms and len(json.dumps(self._checkpoint | {key: self.xcoms[key]})) <= _CHECKPOINT_CHARS_MAX:
+                self._checkpoint[key] = self.xcoms[key]
+        values = outputs.encode_xcoms(self._checkpoint, self.secrets, StepServer().put_bytes) | self.outputs
+        self._write({"params": outputs.typed(values), "tutti_outcome": {"keep_outputs": True}})
+
+    def can_store(self, deferred: dict[str, Any]) -> bool:
+        """The state of a step is not encrypted."""
+        return not outputs.has_secret([deferred, self.xcoms], self.secrets)
+
+    def pack(self, deferred: dict[str, Any]) -> str | dict[str, Any]:
+        text = json.dumps(deferred)
+        return text if len(text) <= _TRIGGER_CHARS_MAX else StepServer().put_bytes(text.encode())
+
+    def unpack(self, packed: str | dict[str, Any]) -> Any:
+        return json.loads(packed if isinstance(packed, str) else self.server.read_blob(packed))
 
     def mask(self, secret: str) -> None:
         if secret not in self.secrets:

@@ -13,13 +13,16 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import Any
 
+from tutti._values.secrets import Secrets
 from tutti_airflow import names
 from tutti_airflow.errors import Rejected
 
 STATE = "airflow_state"
 COUNT = "airflow_count"
+TRY = "airflow_try"  # Absent for the first try.
 MAP_INDEX = "map_index_name"
 _PLAIN, _JSON, _STORED, _TEMPLATE = "xcom_", "xcom.json.", "xcom.stored", "template."
+_RESULT, _HAS_RESULT = "return_value", "has_return_value"
 _VALUE_CHARS_MAX = 16 << 10
 _INLINE_CHARS_MAX = 24 << 10  # With its escapes, this fits in the state of a deferred task.
 _NAME_CHARS_MAX = 128
@@ -32,6 +35,12 @@ def _is_plain(value: Any) -> bool:
     return isinstance(value, int) and abs(value) < 2**63
 
 
+def has_secret(value: Any, secrets: Collection[str]) -> bool:
+    """Also in another spelling, as in the URI of a connection."""
+    known = Secrets(secret.encode(errors="replace") for secret in secrets)
+    return bool(secrets) and known.occur_in(json.dumps(value, ensure_ascii=False).encode(errors="replace"))
+
+
 def encode_xcoms(xcoms: dict[str, Any], secrets: Collection[str], store: Callable[[bytes], dict[str, Any]]) -> dict[str, Any]:
     """A value with a secret stays among the outputs, which the server masks."""
     outputs, large, size = {}, {}, 0
@@ -39,12 +48,12 @@ def encode_xcoms(xcoms: dict[str, Any], secrets: Collection[str], store: Callabl
         text, is_plain = json.dumps(value), _is_plain(value)
         name = (_PLAIN if is_plain else _JSON) + names.output_part(key)
         fits = len(text) <= _VALUE_CHARS_MAX and len(name) <= _NAME_CHARS_MAX and size + len(name) + len(text) <= _INLINE_CHARS_MAX
-        if fits or any(json.dumps(secret)[1:-1] in text for secret in secrets):
+        if fits or has_secret(value, secrets):
             outputs[name] = value if is_plain else text
             size += len(name) + len(text)
         else:
             large[key] = value
-    return outputs | ({_STORED: json.dumps(store(json.dumps(large).encode()))} if large else {})
+    return outputs | ({_STORED: json.dumps(store(json.dumps(large).encode()) | {_HAS_RESULT: _RESULT in large})} if large else {})
 
 
 def encode_templates(rendered: dict[str, Any]) -> dict[str, str]:
@@ -81,6 +90,10 @@ class Outputs:
             if name in self.values:
                 return [json.loads(self.values[name]) if name.startswith(_JSON) else self.values[name]]
         return [self._large()[key]] if key in self._large() else []
+
+    def has_xcom(self, key: str) -> bool:
+        """Reads no blob for a return value: each instance of a mapped task counts those of its upstream task."""
+        return bool((key == _RESULT and json.loads(self.values.get(_STORED, "{}")).get(_HAS_RESULT)) or self.xcom(key))
 
     def xcoms(self) -> dict[str, Any]:
         """Masked values are returned as they are stored."""
