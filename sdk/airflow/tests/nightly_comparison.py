@@ -22,17 +22,19 @@ REJECTED = {
 }
 RUNNABLE = sorted(set(example_dags.names()) - example_dags.ENDLESS - example_dags.INCOMPLETE)
 COMPARED = [name for name in RUNNABLE if name not in REJECTED]
+FILES = [*COMPARED, "edge_cases.py", "pipelines.py", "rules.py"]
 
 
 @pytest.fixture(scope="module")
 def answers(node, tmp_path_factory):
-    folder = make_folder(tmp_path_factory.mktemp("examples"), "dags/edge_cases.py", settings=WITHOUT_TRIGGERS, rules=rule_graphs.source("rules"))
+    folder = make_folder(tmp_path_factory.mktemp("examples"), "dags/edge_cases.py", "dags/pipelines.py", settings=WITHOUT_TRIGGERS,
+                         rules=rule_graphs.source("rules"))
     example_dags.copy(folder, COMPARED)
     tutti(node, "push", folder)
-    return oracle.answers(folder, [*COMPARED, "edge_cases.py", "rules.py"])
+    return oracle.answers(folder, FILES)
 
 
-@pytest.mark.parametrize("name", [*COMPARED, "edge_cases.py", "rules.py"])
+@pytest.mark.parametrize("name", FILES)
 def test_states_and_xcoms_agree_with_airflow(node, answers, name):
     assert answers[name]
     found = [f"{dag} {task}: {pair}" for dag, expected in answers[name].items() for task, pair in compare(node, dag, expected).items()]

@@ -12,6 +12,8 @@ from tutti_airflow.model import Dag, Expansion, Task
 _EARLY_RULES = ("always", "one_success", "one_failed", "one_done")
 # If all upstream tasks are skipped, or all are `upstream_failed`, a task with one of these rules gets the same state.
 _FOLLOWING_RULES = ("all_success", "one_success", "none_failed_min_one_success")
+# One more upstream task that has succeeded does not change what these rules decide.
+_NEUTRAL_RULES = ("all_success", "all_done", "none_failed", "none_skipped")
 
 
 @dataclass
@@ -58,6 +60,12 @@ def loop_errors(dag: Dag, node: Node, expansion: Expansion) -> Iterator[str]:
         yield "a mapped branch or short circuit with mapped downstream tasks is not supported. Raise AirflowSkipException instead"
 
 
+def loop_warnings(node: Node) -> Iterator[str]:
+    for task in node.tasks.values():
+        if task.can_skip and task.downstream:
+            yield f'"{task.id}" is mapped, so as in Airflow 3.3, it cannot skip its downstream tasks. Raise AirflowSkipException instead'
+
+
 def _always_succeeds(dag: Dag, task_id: str) -> bool:
     task = dag.tasks[task_id]
     return task.is_empty and not task.upstream and not task.expansion
@@ -68,15 +76,18 @@ def _group_errors(dag: Dag, node: Node, expansion: Expansion) -> Iterator[str]:
     first = roots[0]
     may_not_start = any(task_id not in expansion.inputs and not _always_succeeds(dag, task_id) for task_id in first.upstream)
     may_not_start |= any(dag.tasks[task_id].expansion for task_id in expansion.inputs)
+    succeeded = {task_id for task_id in expansion.inputs if not dag.tasks[task_id].expansion}
     for task in node.tasks.values():
         outside = task.upstream - node.tasks.keys()
+        if task not in roots and task.trigger_rule in _NEUTRAL_RULES:
+            outside -= succeeded
         if task.lifecycle or task.depends_on_past or task.window != first.window:
             yield f'"{task.id}" is a setup or teardown, or has depends_on_past or its own dates, which is not supported in a mapped group'
         elif task in roots:
             if (outside, task.trigger_rule) != (first.upstream, first.trigger_rule):
                 yield f'its first tasks "{first.id}" and "{task.id}" must have the same upstream tasks and trigger_rule'
         elif missing := outside - first.upstream:
-            yield f'only "{task.id}" depends on "{min(missing)}". Make the whole group depend on it: {min(missing)} >> group'
+            yield f'only "{task.id}" depends on "{min(missing)}". Make the group\'s first task "{first.id}" depend on it too'
         elif (outside and {task.trigger_rule, first.trigger_rule} != {"all_success"}) or (
                 may_not_start and task.trigger_rule not in _FOLLOWING_RULES):
             yield f'trigger_rule="{task.trigger_rule}" of "{task.id}" is not supported, because it would depend on tasks outside the group'

@@ -85,6 +85,7 @@ class StepWriter:
         first, step_id = node.roots[0], names.step_id(node.id)
         subject = f'{"mapped task group" if node.is_group else "task"} "{node.id}": '
         self._findings.errors += [subject + error for error in graph.loop_errors(self._dag, node, node.expansion)]
+        self._findings.warnings += [subject + warning for warning in graph.loop_warnings(node)]
         head = self._python(node.first_step, "expand", first) | entry | _transition({step_id})
         head["retry_policy"] = self._retry_policy(first.retries, first.retry_seconds)
         inputs = [self._nodes[task_id] for task_id in node.expansion.inputs]
@@ -161,5 +162,7 @@ class StepWriter:
             settings["run_as"] = task.run_as_user
         if (default := self._settings["default_interpreter"]) and not settings.keys() & {"interpreter", "kubernetes", "container"}:
             settings["interpreter"] = default
+        # Each task parses the file again, and must find the items of a set in the same order as the other tasks.
+        settings["env"] = {"PYTHONHASHSEED": "0"} | settings.get("env", {})
         settings["bundle"] = self._settings["bundle"]
         return {name: literal(value) for name, value in settings.items()} | {"python": {"type": "MAP", "value": call}}
