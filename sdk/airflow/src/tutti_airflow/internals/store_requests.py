@@ -14,7 +14,7 @@ from airflow.sdk.execution_time import comms
 from tutti_airflow import names
 from tutti_airflow.errors import Rejected
 from tutti_airflow.internals import parsing
-from tutti_airflow.run import assets, stores
+from tutti_airflow.run import assets, outputs, stores
 from tutti_airflow.run.attempt import Attempt
 
 
@@ -33,7 +33,7 @@ def _variable_keys(attempt: Attempt, request: Any) -> Any:
 
 def _change_variable(attempt: Attempt, request: Any) -> Any:
     value = getattr(request, "value", None)
-    if value and (_secrets_masker().should_hide_value_for_key(request.key) or any(secret in value for secret in attempt.secrets)):
+    if value and (_secrets_masker().should_hide_value_for_key(request.key) or outputs.has_secret(value, attempt.secrets)):
         raise Rejected(f'a task cannot set the Variable "{request.key}": it is sensitive, and would be stored without encryption')
     _variables(attempt).set(request.key, value)
     return comms.OKResponse(ok=True)

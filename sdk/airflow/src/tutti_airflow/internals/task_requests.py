@@ -18,6 +18,9 @@ from tutti_airflow.internals.timetables import from_ms
 from tutti_airflow.run import outputs
 from tutti_airflow.run.attempt import Attempt, Readers
 
+# These are also the schemes of asset URIs, which could not be sent if they were masked. Airflow itself exempts "airflow".
+_DEFAULT_PASSWORDS = {"postgres", "mysql"}
+
 
 def _by_run(attempt: Attempt, request: Any, map_index: int | None) -> Iterator[Readers]:
     """The latest run first."""
@@ -80,7 +83,7 @@ def _delete(attempt: Attempt, request: Any) -> None:
 def _mask(attempt: Attempt, request: Any) -> None:
     """Airflow decides which parts of the value are secret."""
     _secrets_masker().add_mask(request.value, request.name)
-    for pattern in list(_secrets_masker().patterns):
+    for pattern in _secrets_masker().patterns - _DEFAULT_PASSWORDS:
         attempt.mask(re.sub(r"\\(.)", r"\1", pattern, flags=re.DOTALL))
 
 
