@@ -44,7 +44,7 @@ def test_a_task_gets_params_plugins_policies_and_included_files(node):
     tutti(node, "run", "layout", "-p", "who=ana", "-p", 'conf={"count": 3}')
     shown = tutti(node, "airflow", "tasks", "layout", "-o", "text").stdout
     assert 'xcom return_value = "hello ana 3 policy from include airflow"' in shown
-    assert 'template bash_command = "echo hello ana 3 policy $(cat' in shown
+    assert 'template bash_command = echo hello ana 3 policy $(cat' in shown
     assert "new interpreter" not in tutti(node, "logs", "layout", "latest", "say__it").stderr
     assert states(node, "layout", instance := start(node, "layout", count=0)) == {"say__it": "failed"}
     assert "less than the minimum" in errors(node, "layout", instance)

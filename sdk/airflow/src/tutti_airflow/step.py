@@ -10,6 +10,7 @@ import logging
 import os
 import sys
 from collections.abc import Callable
+from types import TracebackType
 
 import tutti
 from tutti.errors import TuttiError
@@ -68,14 +69,25 @@ from tutti_airflow.internals import parsing, runner  # noqa: E402
 from tutti_airflow.run.attempt import Attempt  # noqa: E402
 
 
+def _from_own_code(frames: TracebackType | None, home: str) -> TracebackType | None:
+    """Starts at the first frame in the DAG folder. Airflow has logged the whole traceback."""
+    while frames and (not (file := frames.tb_frame.f_code.co_filename).startswith(f"{home}/") or file.startswith(f"{home}/.tutti/")):
+        frames = frames.tb_next
+    return frames
+
+
 def _call(function: Callable[[Attempt], None], task: str) -> None:
     if not _HAD_BUNDLE:
         _locate_folder()
         parsing.adopt_folder()
+    home = os.environ["AIRFLOW_HOME"]
     try:
         function(Attempt(dict(tutti.current().params), task))
     except TuttiError as error:
         vars(error).setdefault("tutti_platform", is_outage(error))
+        raise
+    except Exception as error:
+        error.with_traceback(_from_own_code(error.__traceback__, home) or error.__traceback__)
         raise
 
 

@@ -6,6 +6,7 @@ import argparse
 import json
 from typing import Any, TextIO
 
+from tutti_airflow import names
 from tutti_airflow.errors import Rejected
 from tutti_airflow.run import outputs
 from tutti_airflow.run.instance import Instance
@@ -31,9 +32,12 @@ def run(args: argparse.Namespace, output: TextIO) -> int:
     print(f"{report['state']:16} {args.dag}/{report['instance']}", file=output)
     for task in report["tasks"]:
         index = f"[{task['map_index_name'] or task['map_index']}]" if task["map_index"] >= 0 else ""
-        print(f"{task['state'] or '-':16} {task['task_id']}{index}", file=output)
-        for kind, values in (("template", task["templates"]), ("xcom", task["xcom"])):
-            for name, value in values.items():
-                text = json.dumps(value, ensure_ascii=False)
-                print(f"{'':18} {kind} {name} = {text[:_SHOWN_CHARS_MAX]}{'...' if len(text) > _SHOWN_CHARS_MAX else ''}", file=output)
+        step = "" if (step_id := names.step_id(task["task_id"])) == task["task_id"] else f" (step {step_id})"
+        print(f"{task['state'] or '-':16} {task['task_id']}{index}{step}", file=output)
+        for name, text in task["templates"].items():
+            label = f"{'':18} template {name} = "
+            print(label + text.strip("\n").replace("\n", "\n" + " " * len(label)), file=output)
+        for name, value in task["xcom"].items():
+            text = json.dumps(value, ensure_ascii=False)
+            print(f"{'':18} xcom {name} = {text[:_SHOWN_CHARS_MAX]}{'...' if len(text) > _SHOWN_CHARS_MAX else ''}", file=output)
     return 0

@@ -57,7 +57,8 @@ def encode_xcoms(xcoms: dict[str, Any], secrets: Collection[str], store: Callabl
 
 
 def encode_templates(rendered: dict[str, Any]) -> dict[str, str]:
-    return {(_TEMPLATE + names.output_part(name))[:_NAME_CHARS_MAX]: value if isinstance(value, str) and _is_plain(value) else json.dumps(value)
+    return {(_TEMPLATE + names.output_part(name))[:_NAME_CHARS_MAX]:
+            value if isinstance(value, str) and _is_plain(value.expandtabs()) else json.dumps(value)
             for name, value in rendered.items() if value not in (None, [], {})}
 
 
