@@ -55,6 +55,11 @@ def test_the_order_of_a_set_does_not_depend_on_the_process(node):
     assert results(node, "order", start(node, "order"))["tables"] == expected.split()
 
 
+def test_check_warns_about_branches_in_mapped_groups(node, tmp_path):
+    shown = tutti(node, "airflow", "check", make_folder(tmp_path, "dags/edge_cases.py")).stdout
+    assert shown.count("cannot skip other tasks") == 2
+
+
 def test_a_task_can_defer_with_large_or_secret_arguments(node):
     assert results(node, "paging", start(node, "paging")) == {"paging": 70_011}
 

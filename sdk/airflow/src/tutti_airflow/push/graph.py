@@ -62,8 +62,8 @@ def loop_errors(dag: Dag, node: Node, expansion: Expansion) -> Iterator[str]:
 
 def loop_warnings(node: Node) -> Iterator[str]:
     for task in node.tasks.values():
-        if task.can_skip and task.downstream:
-            yield f'"{task.id}" is mapped, so as in Airflow 3.3, it cannot skip its downstream tasks. Raise AirflowSkipException instead'
+        if node.is_group and task.can_skip and task.downstream:
+            yield f'"{task.id}" cannot skip other tasks from inside the group, as in Airflow 3.3. Raise AirflowSkipException instead'
 
 
 def _always_succeeds(dag: Dag, task_id: str) -> bool:
