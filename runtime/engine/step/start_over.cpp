@@ -177,8 +177,8 @@ bool targets_runs_below(const step_memory& mem) {
 
 /// A start from the beginning would drop what the restart changes in one run below the step.
 result<std::string> start_over_after(const step_memory& mem, const std::string& upstream_id) {
-  const auto reason = "The step runs from the beginning, because step [" + upstream_id
-                      + "] has run again.";
+  auto reason = "The step runs from the beginning, because step [" + upstream_id
+                + "] has run again.";
   const auto below = restart_below_step(*mem.run, mem.state.again, mem.id.step_id).restart;
   if (!below || below->restart_path.empty())
     return reason;
