@@ -146,12 +146,23 @@ void workflow_processor::add_late_events(const work_key& key, const offer_key& o
 bool workflow_processor::has_run_without(const key_record& record, const offer_key& offer) {
   const auto since = mem_.state.keys.listening_since;
   const auto* run = record.current_run();
-  if (!run || since == 0 || offer.event_time < since)
+  if (!run || since == 0)
     return false;
   const auto inputs = keys_.read<run_inputs>(
     rows::of_instance(mem_.state.workflow_id, key_row::inputs, run->instance_id));
-  return has_unread_event(inputs && !inputs->is_unread() ? *inputs : record.inputs,
-                          *offer.start.signals);
+  const auto& read = inputs && !inputs->is_unread() ? *inputs : record.inputs;
+  if (offer.event_time >= since)
+    return has_unread_event(read, *offer.start.signals);
+  // A clock that was set back makes a new event look older than the records. Its sequence number
+  // still shows that it came after the event that has started the run.
+  const auto has_later_event = [&](const auto& input) {
+    return input.is_trigger && input.read_seq_id != 0
+           && std::ranges::any_of(offer.start.signals->events, [&](const auto& event) {
+                return event.name == input.signal && event.seq_id > input.read_seq_id;
+              });
+  };
+  return run->run_id == 1 && record.launch_time >= since
+         && std::ranges::any_of(read.all, has_later_event);
 }
 
 } // namespace tutti::engine
