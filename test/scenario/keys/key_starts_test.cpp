@@ -393,6 +393,19 @@ TEST_CASE("the next run of a key lists all events that its trigger has missed") 
   }
 }
 
+TEST_CASE("a missed event is kept although the clock was set back to before the first start_on") {
+  keyed_world w;
+  w.finish_jobs();
+  w.push_consumer("wf", {"raw"});
+  w.send_day("raw", 1);
+  w.now -= 600'000;
+  miss_first_day(w);
+  w.now += 1'200'000;
+  w.send_day("raw", 1);
+  REQUIRE(w.instances() == 2);
+  CHECK(listed_events(w, 2) == "2 3");
+}
+
 TEST_CASE("a rollup that was started manually shows that it lacks partitions") {
   keyed_world w;
   declare(w, "name: raw, partitions: {hour: hourly}");
