@@ -101,6 +101,25 @@ def test_a_repeated_request_restarts_a_step_of_an_unfinished_run_once(node, plan
         eventually(lambda: statuses(node, instance) == before | {"pay": (2, "FATALLY_FAILED")})
 
 
+@pytest.mark.parametrize("target", ["instance", "step", "child"])
+def test_a_repeated_restart_is_a_duplicate_while_its_run_is_in_progress(node, target):
+    name = f"lost-response-{target}"
+    child = f"/workflows/{name}-child/instances/1"
+    push(node, f"{name}-child", WAIT)
+    push(node, name, {"subworkflow": {"id": "call", "workflow_id": f"{name}-child", "version": "latest"}})
+    instance = start(node, name)
+    eventually(lambda: statuses(node, child) == {"wait": (1, "RUNNING")})
+    node.ok("PUT", f"{instance}/actions/stop")
+    summary(node, instance, status="STOPPED")
+    path = {"instance": instance, "step": f"{instance}/steps/call", "child": child}[target] + "/actions/restart"
+    body = INCOMPLETE | {"request_id": "7C1D2E3F-51A3-4A0E-8D0C-2F6D1C9A7B42"}
+    assert node.ok("POST", path, body)["workflow_run_id"] == 2
+    assert node.ok("POST", path, body)["status"] == "DUPLICATED"
+    summary(node, child, run=2, status="IN_PROGRESS")
+    assert node.ok("POST", path, body)["status"] == "DUPLICATED"
+    assert node.call("POST", path, INCOMPLETE | {"request_id": "8c1d2e3f-51a3-4a0e-8d0c-2f6d1c9a7b42"}).status in (400, 409)
+
+
 def test_an_outdated_bypass_bulk_plan_or_loop_plan_names_the_other_user(node):
     def changed_by(method, path, body=None):
         answer = node.call(method, path, body, PROBLEM)

@@ -2,6 +2,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/runs/planned_action.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/engine/views/repeated_restart.hpp"
 #include "runtime/engine/views/restart_point.hpp"
 #include "runtime/model/durations.hpp"
 
@@ -45,6 +46,16 @@ status take_version(views::restart_point& point,
   return views::choose_version(point, name ? *name : model::written(*version));
 }
 
+result<std::optional<engine::started>>
+earlier_restart(const api_deps& deps, const action_request& action,
+                const std::optional<std::string>& request_id) {
+  if (!request_id || action.options.dry_run)
+    return std::optional<engine::started>{};
+  auto rows = deps.rows;
+  rows.visible = action.visible;
+  return views::repeated_restart(rows, action.target, *request_id, deps.now());
+}
+
 // -- an instance ----------------------------------------------------------------------------------
 
 void restart_instance(const deps_ptr& shared, const request& asked, const responder& to) {
@@ -62,6 +73,8 @@ void restart_instance(const deps_ptr& shared, const request& asked, const respon
     return to(to_response(body.error()));
   if (auto found = model::violations(*body, deps.limits); !found.empty())
     return to(to_response({ec::bad_request, validation_failure, std::move(found)}));
+  if (const auto earlier = earlier_restart(deps, *action, body->request_id); !earlier || *earlier)
+    return to(earlier ? answer_of(engine::answer{**earlier}) : to_response(earlier.error()));
   model::restart_config wanted;
   wanted.restart_path.push_back({name.workflow_id, name.instance_id, std::nullopt});
   wanted.restart_policy = wanted.downstream_policy = *body->restart_policy;
@@ -126,6 +139,8 @@ void restart_step(const deps_ptr& shared, const request& asked, const responder&
     return to(to_response(body.error()));
   if (auto found = model::violations(*body, deps.limits); !found.empty())
     return to(to_response({ec::bad_request, validation_failure, std::move(found)}));
+  if (const auto earlier = earlier_restart(deps, *action, body->request_id); !earlier || *earlier)
+    return to(earlier ? step_restarted(**earlier) : to_response(earlier.error()));
   auto wanted = restart_of_step(name, step_id, *body);
   auto from_root = body->upstream_restart_mode
                    == model::upstream_restart_mode::restart_from_inline_root;

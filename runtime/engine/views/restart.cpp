@@ -1,7 +1,9 @@
 #include "runtime/engine/approval/nested.hpp"
 #include "runtime/engine/approval/state.hpp"
+#include "runtime/engine/run/build.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/views/approvals/restart_checks.hpp"
+#include "runtime/engine/views/repeated_restart.hpp"
 #include "runtime/engine/views/restart_point.hpp"
 #include "runtime/engine/views/rows.hpp"
 
@@ -103,6 +105,39 @@ restart_point point_at(run_name run, model::restart_config config) {
 }
 
 } // namespace
+
+result<std::optional<started>> repeated_restart(const shard_reader& from, const run_name& target,
+                                                const std::string& request_id, time_ms now) {
+  const std::optional<started> none;
+  auto top = read_run(from, {target.workflow_id, target.instance_id, 0});
+  while (top && has_parent(*top)) {
+    const auto parent = top->run->initiator().ancestors.back();
+    top = run_of_node(from, {parent.workflow_id, parent.instance_id, parent.step_id});
+  }
+  if (!top && top.error().code != ec::not_found)
+    return top.error();
+  if (!top || !from.shows_workflow(top->name.workflow_id))
+    return none;
+  const auto& id = top->name.workflow_id;
+  const auto known = read_row<rows::run_reference>(from.of(workflow_entity(id)),
+                                                   rows::request(id, request_id));
+  if (!known)
+    return known.error();
+  if (!*known || (*known)->instance_id != top->name.instance_id || (*known)->run_id == 1)
+    return none;
+  const auto created = read_run(from, {id, (*known)->instance_id, (*known)->run_id});
+  if (!created)
+    return created.error();
+  return std::optional{started{.workflow_id = id,
+                               .version_id = created->run->spec.version_id,
+                               .instance_id = created->name.instance_id,
+                               .uuid = request_id,
+                               .status = start_status::duplicated,
+                               .event = initiator_event(created->run->initiator(), now),
+                               .known_instance_id = created->name.instance_id,
+                               .known_run_id = created->name.run_id,
+                               .warnings = created->run->spec.warnings}};
+}
 
 result<restart_point> find_restart_point(const shard_reader& from, model::restart_config wanted) {
   for (restart_route route;;) {
