@@ -79,6 +79,21 @@ TEST_CASE("an instance shows the status over all runs, params, steps and the tim
   CHECK(contains(page, "2025-10-09 08:53:20  WARN  hm\n"));
 }
 
+TEST_CASE("an Airflow DAG shows task IDs, and only the generated steps that need attention") {
+  const auto instance = parsed(R"({"runtime_workflow":{
+    "params":{"airflow_dag":{"value":"{\"renamed\":{\"task_1\":\"maestro_a\"}}"}},"steps":[
+    {"step":{"id":"b.expand",
+             "params":{"python":{"value":{"function":{"value":"tutti._dags.step:expand"}}}}}},
+    {"step":{"id":"c.expand",
+             "params":{"python":{"value":{"function":{"value":"tutti._dags.step:expand"}}}}}}]},
+    "aggregated_info":{"step_aggregated_views":{"task_1":{"status":"SUCCEEDED"},
+      "b.expand":{"status":"SUCCEEDED"},"c.expand":{"status":"FATALLY_FAILED"}}}})");
+  const auto page = instance_page(instance, 0, look{});
+  CHECK(contains(page, "maestro_a (step task_1)"));
+  CHECK_FALSE(contains(page, "b.expand"));
+  CHECK(contains(page, "c.expand"));
+}
+
 TEST_CASE("a step shows its attempt, definition and retries") {
   const auto page = step_page(parsed(R"({"workflow_id":"wf","workflow_instance_id":3,
     "workflow_run_id":1,"step_id":"a","step_attempt_id":2,

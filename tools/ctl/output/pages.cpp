@@ -1,5 +1,6 @@
 #include "tools/ctl/output/pages.hpp"
 
+#include "tools/ctl/output/airflow_steps.hpp"
 #include "tools/ctl/output/statuses.hpp"
 #include "tools/ctl/output/text.hpp"
 
@@ -110,7 +111,8 @@ void say_times(fact_sheet& sheet, const json_value& times, std::int64_t now_ms) 
   sheet.say("duration", span_text(start, end, now_ms));
 }
 
-std::string steps_table(const json::object& views, std::int64_t now_ms, const look& how) {
+std::string steps_table(const json::object& views, const airflow_steps& tasks, std::int64_t now_ms,
+                        const look& how) {
   table steps{{"STATUS", "STEP", "TIME", "RUN"}, {}, 0};
   // In the order in which they began; those that have not come last.
   const auto order = [](const json::key_value_pair& x) {
@@ -120,10 +122,13 @@ std::string steps_table(const json::object& views, std::int64_t now_ms, const lo
   };
   std::vector<std::reference_wrapper<const json::key_value_pair>> sorted{views.begin(),
                                                                          views.end()};
+  std::erase_if(sorted, [&](const json::key_value_pair& x) {
+    return tasks.is_hidden(std::string{x.key()}, text_of(x.value(), "status"));
+  });
   std::sort(sorted.begin(), sorted.end(), [&](auto a, auto b) { return order(a) < order(b); });
   for (const json::key_value_pair& x : sorted)
     steps.rows.push_back(
-      {text_of(x.value(), "status"), one_line(std::string{x.key()}),
+      {text_of(x.value(), "status"), one_line(tasks.title(std::string{x.key()})),
        span_text(number_of(x.value(), "start_time"), number_of(x.value(), "end_time"), now_ms),
        text_of(x.value(), "workflow_run_id")});
   return render(steps, how);
@@ -308,7 +313,7 @@ std::string instance_page(const json_value& instance, std::int64_t now_ms, const
   say_params(sheet, instance);
   if (const auto& views = object_of(aggregate, "step_aggregated_views"); !views.empty()) {
     sheet.section("Steps");
-    sheet.raw(steps_table(views, now_ms, how));
+    sheet.raw(steps_table(views, airflow_steps{instance}, now_ms, how));
   }
   say_timeline(sheet, instance);
   return sheet.page();
