@@ -174,3 +174,23 @@ test('lineage joins tables, signals and workflows, and lists the affected owners
   await expect(region(page, 'Affected if this is late')).toContainText('lin_mail');
   await node.call('DELETE', '/sources/lin_ready');
 });
+
+test('the grid and the timeline list Airflow tasks, and generated steps that fail', async ({
+  page,
+  node,
+}) => {
+  const name = { type: 'STRING', value: 'tutti._dags.step:expand' };
+  const python = { type: 'MAP', value: { function: name } };
+  const broken = { type: 'LONG', expression: '1 / (step_attempt_id - step_attempt_id)' };
+  const steps = [
+    { id: 'task_gr_e-03bb91eec816', name: 'größe' },
+    { id: 'quiet.expand', params: { python } },
+    { id: 'broken.expand', params: { python, broken } },
+  ].map((step) => ({ step: { type: 'NoOp', ...step } }));
+  await node.push({ properties: { owner: 'ana' }, workflow: { id: 'dag_rows', steps } });
+  expect(await node.run('dag_rows')).toBe('FAILED');
+  await page.goto('/w/dag_rows');
+  await expect(page.locator('.run-grid a.cut')).toHaveText(['größe', 'broken.expand']);
+  await page.goto('/w/dag_rows/1?tab=timeline');
+  await expect(page.locator('.timeline b')).toHaveText(['größe', 'broken.expand']);
+});

@@ -1,6 +1,6 @@
 // The steps of a definition as its author wrote them: without generated steps, and with conditions.
 import type { Params, StepBody } from '../api/types';
-import { airflowRoleOf, taskTitleOf } from './airflow';
+import { isAddedToTask, taskTitleOf } from './airflow';
 import { neighborsOf, type Edge } from './dag';
 import { unwrapSteps } from './steps';
 
@@ -21,10 +21,7 @@ export function isGenerated(step: Step) {
   if (step.signal_dependencies?.length || step.signal_outputs?.length) return false;
   if (isNoOp(step)) return isGate(step) || !!step.params?.tutti_fingerprint;
   const name = String((step.params?.python?.value as Params | undefined)?.function?.value);
-  return (
-    name === 'tutti._runtime.plan:identity' ||
-    ['expand', 'on_crash'].includes(airflowRoleOf(step.params) ?? '')
-  );
+  return name === 'tutti._runtime.plan:identity' || isAddedToTask(step.params);
 }
 
 function withoutParentheses(text: string): string {

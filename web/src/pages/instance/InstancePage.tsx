@@ -174,7 +174,13 @@ export default function InstancePage(view: RunView) {
         </div>
       )}
       {tab === 'timeline' && (
-        <Timeline {...view} reasons={reasons} now={now} spans={forecast.spans} />
+        <Timeline
+          {...view}
+          workflow={details.data?.runtime_workflow}
+          reasons={reasons}
+          now={now}
+          spans={forecast.spans}
+        />
       )}
       {tab === 'log' && <RunLog {...view} />}
       {tab === 'results' && <RunResults {...view} />}

@@ -1,5 +1,6 @@
 import { memo } from 'react';
 import type { Progress, Workflow } from '../../api/types';
+import { isQuietKind } from '../../lib/airflow';
 import { useCommands } from '../../lib/commands';
 import { plural } from '../../lib/format';
 import { isGenerated, outlineOf } from '../../lib/outline';
@@ -32,8 +33,7 @@ export const RunGraph = memo(function RunGraph({ run, base, workflow }: Props) {
     return hasFailures(step) ? 'fail' : statusOf(shownStepStatus(step), 'step').kind;
   };
   const all = unwrapSteps(workflow.steps).filter(({ id }) => progress.has(id));
-  // A generated step appears if it holds up the run.
-  const isQuiet = (id: string) => id !== node && ['ok', 'run', 'skip', 'idle'].includes(kindOf(id));
+  const isQuiet = (id: string) => id !== node && isQuietKind(kindOf(id));
   const { steps, edges } = outlineOf(
     all,
     (step) => !generated && isGenerated(step) && isQuiet(step.id),

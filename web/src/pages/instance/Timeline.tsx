@@ -1,5 +1,6 @@
 import type { CSSProperties } from 'react';
-import type { Reason, StepProgress } from '../../api/types';
+import type { Reason, StepProgress, Workflow } from '../../api/types';
+import { taskRowsOf } from '../../lib/airflow';
 import { clock, clockSeconds, count, day, duration, percent } from '../../lib/format';
 import { below, placeHref } from '../../lib/links';
 import { shownStepStatus, statusOf } from '../../lib/status';
@@ -31,7 +32,8 @@ export function Timeline({
   now,
   spans,
   reasons,
-}: RunView & { reasons: Reason[]; now: number; spans: Map<string, Span> }) {
+  workflow,
+}: RunView & { workflow?: Workflow; reasons: Reason[]; now: number; spans: Map<string, Span> }) {
   const { q = '' } = useUrlQuery();
   const start = run.start_time ?? run.create_time;
   const end = Math.max(
@@ -43,15 +45,16 @@ export function Timeline({
   const bar = (from: number, to: number, className: string) => (
     <i className={className} style={{ left: share(from - start), width: share(to - from) }} />
   );
-  const steps = run.steps.filter((step) =>
-    `${step.step_id} ${statusOf(shownStepStatus(step), 'step').word}`
+  const all = taskRowsOf(run.steps, workflow, (step) => [statusOf(step.status, 'step').kind]);
+  const steps = all.filter((step) =>
+    `${step.title} ${statusOf(shownStepStatus(step), 'step').word}`
       .toLowerCase()
       .includes(q.toLowerCase()),
   );
-  const isLong = run.steps.length > 15;
+  const isLong = all.length > 15;
   if (isLong) steps.sort((a, b) => Number(hasFailures(b)) - Number(hasFailures(a)));
 
-  const row = (step: StepProgress) => {
+  const row = (step: StepProgress & { title: string }) => {
     const { step_id, type, attempt, start_time, end_time, foreach } = step;
     const status = shownStepStatus(step);
     const { kind, word } = statusOf(status, 'step');
@@ -60,8 +63,8 @@ export function Timeline({
     const since = waits && reasons.find((reason) => reason.step_id === step_id)?.since;
     return (
       <a key={step_id} className="line" href={placeHref(below(place, step_id))} data-row={step_id}>
-        <b className="cut" title={step_id}>
-          {step_id}
+        <b className="cut" title={step.title}>
+          {step.title}
         </b>
         <span className="soft wide">{typeWord(type)}</span>
         <Status status={status} of="step">
@@ -95,7 +98,7 @@ export function Timeline({
         <header>
           <SearchField name="q" label="Find steps by name or status" />
           <span className="aside">
-            {count(steps.length)} of {count(run.steps.length)}
+            {count(steps.length)} of {count(all.length)}
           </span>
         </header>
       )}

@@ -1,5 +1,6 @@
 import type { CSSProperties } from 'react';
-import type { Grid, GridCell, GridRun } from '../../api/types';
+import type { Grid, GridCell, GridRun, Workflow } from '../../api/types';
+import { taskRowsOf } from '../../lib/airflow';
 import { useCommands } from '../../lib/commands';
 import { duration, moment } from '../../lib/format';
 import { runHref } from '../../lib/links';
@@ -35,18 +36,25 @@ function lookOf(cell?: GridCell | null): { kind: Kind; word: string } {
 const SHORT_STEPS_MAX = 15;
 
 /** The steps that match, each with the index of its cells. */
-function rowsOf({ steps, runs }: Grid, filter: string) {
-  const rows = steps
-    .map((step, index) => {
-      const newestFailure = runs.findIndex(({ cells }) => lookOf(cells[index]).kind === 'fail');
-      return { ...step, index, rank: newestFailure < 0 ? runs.length : newestFailure };
-    })
-    .filter(({ step_id }) => step_id.toLowerCase().includes(filter.toLowerCase()));
+function rowsOf({ steps, runs }: Grid, workflow: Workflow, filter: string) {
+  const ranked = steps.map((step, index) => {
+    const newestFailure = runs.findIndex(({ cells }) => lookOf(cells[index]).kind === 'fail');
+    return { ...step, index, rank: newestFailure < 0 ? runs.length : newestFailure };
+  });
+  const rows = taskRowsOf(ranked, workflow, ({ index }) =>
+    runs.map(({ cells }) => lookOf(cells[index]).kind),
+  ).filter(({ title }) => title.toLowerCase().includes(filter.toLowerCase()));
   return steps.length > SHORT_STEPS_MAX ? rows.sort((a, b) => a.rank - b.rank) : rows;
 }
 
+interface Props {
+  grid: Grid;
+  workflow: Workflow;
+  hasRun: boolean;
+}
+
 /** Runs from left to right, steps from top to bottom. The keyboard reaches runs by their bars. */
-export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
+export function RunGrid({ grid, workflow, hasRun }: Props) {
   const { cursor, q = '' } = useUrlQuery();
   const href = (run: GridRun, step?: string) =>
     runHref({ ...run, workflow_id: grid.workflow_id }, step);
@@ -122,15 +130,15 @@ export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
             );
           })}
         </div>
-        <VirtualRows rows={rowsOf(grid, q)} rowHeight={24}>
-          {({ step_id, type, index: i }) => (
+        <VirtualRows rows={rowsOf(grid, workflow, q)} rowHeight={24}>
+          {({ step_id, title: name, type, index: i }) => (
             <div key={step_id} className="line">
               <a
                 className={`cut ${isLoop(type) ? 'strong' : 'soft'}`}
                 href={href(grid.runs.find((run) => run.cells[i]) ?? newest, step_id)}
-                title={step_id}
+                title={name}
               >
-                {step_id}
+                {name}
               </a>
               {runs.map((run) => {
                 const { kind, word } = lookOf(run.cells[i]);
@@ -139,7 +147,7 @@ export function RunGrid({ grid, hasRun }: { grid: Grid; hasRun: boolean }) {
                     key={run.workflow_instance_id}
                     className={`cell ${kind}`}
                     href={href(run, run.cells[i] ? step_id : undefined)}
-                    title={`${run.workflow_instance_id} ${step_id}: ${word}`}
+                    title={`${run.workflow_instance_id} ${name}: ${word}`}
                     data-mark={MARKS[kind]}
                     tabIndex={-1}
                     aria-hidden="true"

@@ -175,7 +175,13 @@ function Runs({ overview, version }: Props) {
     <div className="cols">
       <div>
         <Loaded query={grid}>
-          {(data) => <RunGrid grid={data} hasRun={!!overview.latest_instance_id} />}
+          {(data) => (
+            <RunGrid
+              grid={data}
+              workflow={version.workflow}
+              hasRun={!!overview.latest_instance_id}
+            />
+          )}
         </Loaded>
         <DefinitionGraph version={version} grid={grid.data} />
       </div>
