@@ -63,6 +63,8 @@ json_result step_outputs(const shard_reader& from, const run_name& name,
     {"workflow_run_id", found->run_id},          {"step_id", text(step_id)},
     {"step_attempt_id", found->attempt.attempt}, {"status", text(model::to_string(step_status))},
     {"outputs", std::move(found->values)}};
+  if (const auto& call = found->attempt.call; call && found->attempt.is_rescheduled())
+    out["reschedule_reason"] = text(call->reason);
   if (!found->masked.empty())
     out["masked"] = std::move(found->masked);
   return json::value(std::move(out));
