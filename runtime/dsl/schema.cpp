@@ -194,6 +194,7 @@ schedule:
       params: {type: object, description: Params of the runs of this trigger}
       run_in_gap: {type: boolean, description: Also run on the day whose clock skips the time}
       every_minute: {type: boolean, description: Allow runs that are one minute apart}
+      backfill_by_interval_start: {type: boolean, description: Backfills select by interval start}
 timeTrigger:
   type: object
   required: [type]

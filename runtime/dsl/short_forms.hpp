@@ -14,8 +14,8 @@ struct form_context {
 };
 
 inline constexpr std::string_view schedule_words[]
-  = {"cron",       "every",        "timezone", "start", "fuzzy_max_delay",
-     "run_in_gap", "every_minute", "catchup",  "params"};
+  = {"cron",       "every",        "timezone", "start",  "fuzzy_max_delay",
+     "run_in_gap", "every_minute", "catchup",  "params", "backfill_by_interval_start"};
 inline constexpr std::string_view retry_words[] = {"errors", "platform", "timeouts", "backoff",
                                                    "first",  "factor",   "most",     "total"};
 

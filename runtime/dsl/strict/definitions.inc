@@ -75,6 +75,7 @@ scheduleItem:
           catchup: {$ref: catchup}
           run_in_gap: {type: boolean, description: Also run on the day whose clock skips the time}
           every_minute: {type: boolean, description: Allow runs that are one minute apart}
+          backfill_by_interval_start: {type: boolean, description: Backfills select by interval start}
 schedule: {anyOf: [{$ref: scheduleItem}, {type: array, minItems: 1, items: {$ref: scheduleItem}}]}
 time_triggers:
   type: array

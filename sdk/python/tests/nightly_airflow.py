@@ -38,7 +38,7 @@ def tutti(node, python, tmp_path):
 def test_bash_dags_run_as_they_did_in_airflow(tutti, tmp_path):
     files = json.JSONDecoder().raw_decode(tutti("import", "airflow", DAGS / "complete.py", code=4))[0]
     assert {file["dag"]: [item[:15] for item in file["todo"]] for file in files} == {
-        "delta": ["set the start o"], "intervals": ["check backfills"], "manual": [], "orders": [], "preset": []}
+        "delta": ["set the start o"], "intervals": ["check manual ru"], "manual": [], "orders": [], "preset": []}
     assert "warning" not in tutti("validate", "workflows", "-o", "text")
     orders = (tmp_path / "workflows/orders.yaml").read_text()
     for line in ("catchup: latest", "timezone: Europe/Berlin", "timeout: 2h", "retry: {errors: 2, platform: 2, timeouts: 2, backoff: 1s}",
@@ -50,7 +50,7 @@ def test_bash_dags_run_as_they_did_in_airflow(tutti, tmp_path):
     assert tutti("logs", "orders", "1", "load.shell_features") == "twö 2026-01-09 a$b prod 3\n"
     assert tutti("logs", "orders", "1", "load.file") == "counted 4\n"
     tutti("backfill", "intervals", "--from", "2026-01-09", "--to", "2026-01-09", "--wait")
-    assert tutti("logs", "intervals", "1", "dates") == "2026-01-07 2026-01-07T23:00:00+00:00 20260108T230000\n"
+    assert tutti("logs", "intervals", "1", "dates") == "2026-01-08 2026-01-08T23:00:00+00:00 20260109T230000\n"
     assert "exists" in tutti("import", "airflow", DAGS / "complete.py", code=2)
 
 

@@ -33,6 +33,9 @@ def convert_schedule(dag: Any) -> Schedule:
         advice = "use signal_triggers" if "Asset" in kind or "Dataset" in kind else "add a schedule"
         return Schedule(todo=[f"the schedule ({kind}) is not converted; {advice}"])
     schedule = Schedule(keys | {"catchup": "all" if dag.catchup else "latest"}, has_interval="DataInterval" in kind)
+    if schedule.has_interval:
+        trigger = keys["schedule"]
+        schedule.keys["schedule"] = Inline({"cron": trigger} if isinstance(trigger, str) else trigger, backfill_by_interval_start=True)
     if "Delta" in kind:
         schedule.todo.append("set the start of the schedule to the time of a run in Airflow, which keeps the rhythm of its previous runs")
     if dag.end_date:

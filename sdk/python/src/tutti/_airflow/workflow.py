@@ -35,8 +35,7 @@ def _draft(dag: Any, workflow_id: str, owner: str) -> tuple[dict[str, Any], list
     todo = schedule.todo + unconverted_settings(dag)
     todo += [f"the constraints of the parameter {name} are not converted; add a validator" for name in sorted(templates.constrained)]
     if schedule.has_interval and any(name.startswith("!") for name in templates.params):
-        todo.append("check backfills and manual runs: Tutti selects a run by the end of its data interval, "
-                    "so ds is one interval earlier than in Airflow")
+        todo.append("check manual runs: their ds is the start of the last complete data interval; to run a date, use a backfill")
     if dag.max_active_tasks > _CONCURRENCY_MAX:
         todo.append(f"max_active_tasks is limited to {_CONCURRENCY_MAX}")
     return keys, jobs, todo
