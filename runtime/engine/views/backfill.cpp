@@ -2,6 +2,7 @@
 
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/cron/data_interval.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/engine/views/rows.hpp"
@@ -258,7 +259,27 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
   }
   if (auto found = find_served_times(from, plan, (*version)->workflow); !found)
     return found.error();
+  add_interval_starts(plan.slots, (*version)->workflow, plan.asked.timezone);
   return plan;
+}
+
+void add_interval_starts(std::vector<backfill_slot>& slots, const model::workflow& definition,
+                         const std::string& timezone) {
+  const auto zone = cron::find_zone(timezone);
+  if (!zone || !definition.time_triggers)
+    return;
+  const auto& triggers = *definition.time_triggers;
+  for (auto& slot : slots) {
+    const auto position = static_cast<std::size_t>(slot.time.time_trigger);
+    if (position == 0 || position > triggers.size()
+        || !triggers[position - 1].backfill_by_interval_start.value_or(false))
+      continue;
+    const auto interval = cron::interval_of_run(cron::trigger_of(triggers[position - 1]),
+                                                slot.time.run_ts);
+    if (interval)
+      slot.interval_start
+        = backfill_label(cron::wall_time_at(*zone, interval->start / 1000).local_s, true);
+  }
 }
 
 result<std::vector<std::int64_t>> count_scheduled_times(const shard_reader& from,

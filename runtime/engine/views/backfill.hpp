@@ -31,6 +31,7 @@ struct backfill_slot {
   std::int64_t backfill_id = 0; ///< 0 = no stored backfill owns it
   bool restartable = false;     ///< it is failed or stopped, and its instance can continue
   bool removed = false;         ///< retention has removed its instance
+  std::string interval_start{}; ///< a local time; see `add_interval_starts`
 
   bool missing() const { return !served && !future; }
 
@@ -57,6 +58,10 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
 /// Fills in what has served the slots of a plan, and warns about the missing ones.
 status find_served_times(const shard_reader& from, backfill_plan& plan,
                          const model::workflow& definition);
+
+/// Sets `interval_start` in the slots whose trigger has `backfill_by_interval_start`.
+void add_interval_starts(std::vector<backfill_slot>& slots, const model::workflow& definition,
+                         const std::string& timezone);
 
 /// How often the time triggers fire between each bound and the next, at most `count_max` each.
 result<std::vector<std::int64_t>> count_scheduled_times(const shard_reader& from,

@@ -3,6 +3,7 @@
 #include "runtime/model/json.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 
 namespace tutti::engine::views {
 
@@ -34,6 +35,8 @@ const char* plan_state_name(const backfill_slot& slot) {
 
 json::object backfill_slot_json(const backfill_slot& slot, const char* state) {
   json::object out{{"time", slot.time.label}, {"run_ts", slot.time.run_ts}, {"state", state}};
+  if (!slot.interval_start.empty())
+    out["interval_start"] = slot.interval_start;
   if (slot.time.instance_id == 0 || slot.time.state == time_state::pending)
     return out;
   out["workflow_instance_id"] = slot.time.instance_id;
@@ -163,8 +166,17 @@ json_result backfill_json(const shard_reader& from, const backfill_view& view) {
   auto out = backfill_summary_json(view.workflow, view.record);
   if (*request && (*request)->request.run_params && !(*request)->request.run_params->empty())
     out["run_params"] = model::to_json(*(*request)->request.run_params);
+  auto labeled = view.slots;
+  if (*request && !view.record.spec.daily) {
+    const auto version = read_version(from, id,
+                                      std::strtoll((*request)->version.c_str(), nullptr, 10));
+    if (!version)
+      return version.error();
+    if (*version)
+      add_interval_starts(labeled, (*version)->workflow, view.record.spec.timezone);
+  }
   json::array slots;
-  for (const auto& slot : view.slots)
+  for (const auto& slot : labeled)
     slots.push_back(backfill_slot_json(slot, time_state_name(slot.time.state)));
   out["runs"] = std::move(slots);
   return json::value(std::move(out));

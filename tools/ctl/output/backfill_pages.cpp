@@ -9,13 +9,15 @@ std::string backfill_times_table(const json_value& backfill, const look& how) {
   table rows{.head = {"FROM", "TO", "RUNS", "STATE", "FIRST INSTANCE"}, .rows = {}};
   std::int64_t count = 0;
   for (const auto& x : elements_of(backfill, "runs")) {
+    // The time by which --from and --to select the run.
+    const auto time = text_of(x, member(x, "interval_start").is_null() ? "time" : "interval_start");
     if (rows.rows.empty() || rows.rows.back()[3] != text_of(x, "state")) {
-      rows.rows.push_back({text_of(x, "time"), "", "", text_of(x, "state"),
+      rows.rows.push_back({time, "", "", text_of(x, "state"),
                            text_of(x, "workflow_instance_id")
                              + (text_of(x, "removed") == "true" ? " (removed)" : "")});
       count = 0;
     }
-    rows.rows.back()[1] = text_of(x, "time");
+    rows.rows.back()[1] = time;
     rows.rows.back()[2] = std::to_string(++count);
   }
   return rows.rows.empty() ? "" : render(rows, how);
