@@ -5,6 +5,7 @@ import json
 import zoneinfo
 
 import pytest
+from harness import eventually
 from role_harness import definition, texts
 from secret_harness import Run, push_job
 
@@ -107,6 +108,32 @@ def test_only_the_scheduled_time_completes_a_date_that_is_selected_by_interval_s
     for day, hour in ((2, 0), (3, 12)):
         node.tutti("run", "by-start", "-p", f"RUN_TS={int(dt.datetime(2025, 1, day, hour, tzinfo=dt.timezone.utc).timestamp()) * 1000}")
     assert [slot["state"] for slot in node.get("/workflows/by-start/backfill?from=2025-01-01&to=2025-01-02")["runs"]] == ["done", "missing"]
+
+
+@pytest.mark.parametrize("header", ["", "tutti: 1\n"])
+def test_a_backfill_by_interval_start_shows_the_dates_that_were_requested(node, header):
+    name = f"logical{len(header)}"
+    schedule = {"cron": "0 6 * * MON-FRI", "timezone": "Europe/Berlin", "backfill_by_interval_start": True}
+    node.push(header + "workflow: " + json.dumps(OWNER | {"id": name, "schedule": schedule, "jobs": [{"job": {"id": "a", "type": "noop"}}]}))
+    shown = node.tutti("backfill", name, "--from", "2025-03-27", "--to", "2025-03-28", "--wait", "-o", "text").stdout
+    assert "2025-03-27T06:00  2025-03-28T06:00" in shown
+    for path in ("backfills/1", "backfill?from=2025-03-28&to=2025-03-28"):
+        friday = node.get(f"/workflows/{name}/{path}")["runs"][-1]
+        assert (friday["interval_start"], friday["time"]) == ("2025-03-28T06:00", "2025-03-31T06:00")
+
+
+@pytest.mark.parametrize(("is_own", "launched"), [(False, 1), (True, 3)])
+def test_a_loop_with_its_own_concurrency_keeps_the_step_limit_of_its_instance(node, is_own, launched):
+    name, each = f"own{launched}", loop("each", {"id": "nap", "type": "Sleep", "params": {"sleep_seconds": {"type": "LONG", "value": 900}}})
+    each["foreach"]["concurrency"] = 3
+    each["foreach"]["params"]["loop_params"]["value"]["i"]["value"] = [1, 2, 3, 4]
+    each["foreach"]["params"]["tutti_own_concurrency"] = {"type": "BOOLEAN", "value": is_own}
+    push(node, name, each, instance_step_concurrency=1)
+    node.ok("POST", f"/workflows/{name}/versions/active/actions/start", {"initiator": {"type": "manual"}})
+    eventually(lambda: [(tag["running"], tag["waiting"]) for tag in json.loads(node.tutti("permits", "-o", "json").stdout)["elements"]
+                        if name in tag["tag"]] == [(1, launched - 1)])
+    assert node.get(f"/workflows/{name}/instances/1/runs/1/progress")["steps"][0]["foreach"]["launched"] == launched
+    node.tutti("stop", name, 1)
 
 
 def test_steps_inherit_variables_by_prefix(start_node, monkeypatch):

@@ -7,9 +7,21 @@
 
 namespace tutti::engine {
 
+namespace {
+
+/// Lets more iterations wait than steps may run. Their steps still need the permits of the tree.
+bool has_own_concurrency(const model::step& definition) {
+  const auto* flag = definition.params ? definition.params->find("tutti_own_concurrency") : nullptr;
+  const auto* is_set = flag != nullptr && flag->literal ? flag->literal->as<bool>() : nullptr;
+  return is_set != nullptr && *is_set && definition.concurrency.has_value();
+}
+
+} // namespace
+
 std::int64_t concurrency_limit(const model::step& definition, const run_context& run,
                                const engine_options& options) {
-  const auto of_tree = run.tree_concurrency();
+  const auto of_tree = has_own_concurrency(definition) ? definition.concurrency
+                                                       : run.tree_concurrency();
   const auto inherited
     = run.properties().step_concurrency.value_or(of_tree.value_or(options.default_concurrency));
   return std::min({inherited, of_tree.value_or(inherited),
