@@ -102,6 +102,10 @@ constexpr const char* required_cases[] = {
   "trials: children",
   "trials: restarts",
   "trials: expiries",
+  "overtaking: light steps behind a step",
+  "overtaking: light steps behind a loop",
+  "while-skips: stalled loops",
+  "while-skips: continued loops",
 };
 
 /// Collects the names of the messages that reach an entity while it exists.

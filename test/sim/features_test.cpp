@@ -36,6 +36,8 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"leaky-environments", "an environment has touched production"},
   {"lost-call-state", "has the wrong state"},
   {"leaky-trials", "a trial has changed production"},
+  {"wrong-overtaking", "is blocked by a heavy one"},
+  {"forgotten-skips", "after a skip"},
 };
 
 /// Whether one of the first seeds finds the bug. They run little other work.

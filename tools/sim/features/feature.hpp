@@ -166,6 +166,7 @@ std::unique_ptr<feature> make_keys(feature_context context);
 std::unique_ptr<feature> make_keys_off(feature_context context);
 std::unique_ptr<feature> make_nested_rules(feature_context context);
 std::unique_ptr<feature> make_operations(feature_context context);
+std::unique_ptr<feature> make_overtaking(feature_context context);
 std::unique_ptr<feature> make_past(feature_context context);
 std::unique_ptr<feature> make_plans(feature_context context);
 std::unique_ptr<feature> make_projects(feature_context context);
@@ -178,5 +179,6 @@ std::unique_ptr<feature> make_shares(feature_context context);
 std::unique_ptr<feature> make_sinks(feature_context context);
 std::unique_ptr<feature> make_sources(feature_context context);
 std::unique_ptr<feature> make_trials(feature_context context);
+std::unique_ptr<feature> make_while_skips(feature_context context);
 
 } // namespace tutti::sim

@@ -14,6 +14,8 @@ namespace {
 struct feature_entry {
   feature_info info;
   std::unique_ptr<feature> (*make)(feature_context) = nullptr;
+  /// Runs only if the options name it, and so does not change what other seeds do.
+  bool is_opt_in = false;
 };
 
 constexpr std::array feature_entries{
@@ -43,6 +45,8 @@ constexpr std::array feature_entries{
   feature_entry{{"environments", "leaky-environments"}, make_environments},
   feature_entry{{"projects", "no-slot-limit"}, make_projects},
   feature_entry{{"nested-rules", "forgotten-rejections"}, make_nested_rules},
+  feature_entry{{"overtaking", "wrong-overtaking"}, make_overtaking, true},
+  feature_entry{{"while-skips", "forgotten-skips"}, make_while_skips, true},
 };
 
 constexpr time_ms feature_poll_ms = 250;
@@ -67,7 +71,8 @@ feature_set::feature_set(front& server, const world_options& options,
     random_(options.seed ^ 0xfea7ULL) {
   for (const auto& entry : feature_entries) {
     const std::string name{entry.info.name};
-    const auto is_chosen = options.features ? options.features->contains(name) : random_() % 3 == 0;
+    const auto is_chosen = options.features ? options.features->contains(name)
+                                            : !entry.is_opt_in && random_() % 3 == 0;
     if (is_chosen || name == options.broken_feature)
       waiting_.push_back(name);
   }
