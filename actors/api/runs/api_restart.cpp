@@ -2,7 +2,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/runs/planned_action.hpp"
 #include "actors/http/errors.hpp"
-#include "runtime/engine/views/repeated_restart.hpp"
+#include "runtime/engine/views/across_runs/repeated_restart.hpp"
 #include "runtime/engine/views/restart_point.hpp"
 #include "runtime/model/durations.hpp"
 

@@ -3,7 +3,7 @@
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/views/approvals/restart_checks.hpp"
-#include "runtime/engine/views/repeated_restart.hpp"
+#include "runtime/engine/views/across_runs/repeated_restart.hpp"
 #include "runtime/engine/views/restart_point.hpp"
 #include "runtime/engine/views/rows.hpp"
 
