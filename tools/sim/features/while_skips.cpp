@@ -28,11 +28,11 @@ public:
     enqueue_push(R"(tutti: 1
 workflow: {id: while-skips, owner: sim, run_strategy: parallel, jobs: [
   while: {id: lone, loop_params: {n: 0}, condition: n < 3, jobs: [
-    job: {id: skipping_lone_poll, type: shell, command: work},
+    job: {id: skipping_lone_poll, type: shell, script: work},
     job: {id: lone_nap, type: sleep, sleep_seconds: 2}]},
   while: {id: counted, loop_params: {n: 0}, condition: n < 3, jobs: [
     job: {id: add, type: noop, params: {'!n<long>': n + 1}, transition: [skipping_counted_poll]},
-    job: {id: skipping_counted_poll, type: shell, command: work, params: {n: 9}},
+    job: {id: skipping_counted_poll, type: shell, script: work, params: {n: 9}},
     job: {id: counted_nap, type: sleep, sleep_seconds: 2}]}]})");
     enqueue_start(while_skips_workflow);
   }
