@@ -117,8 +117,6 @@ private:
     json::object out{{"status", model::to_string(step_status)}, {"outputs", json::object{}}};
     if (attempt->skip && step_status == model::step_status::unsatisfied)
       out["skipped"] = true;
-    if (const auto& call = attempt->call; call && attempt->is_rescheduled())
-      out["reschedule_reason"] = call->reason;
     if (attempt->repeat)
       out["loop_values"] = plain_values_json(attempt->repeat->values);
     if (!attempt->has_params)
