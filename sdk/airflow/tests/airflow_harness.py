@@ -88,6 +88,11 @@ def states(node, dag, instance=1):
     return {task["task_id"]: task["state"] for task in finished(node, dag, instance)["tasks"]}
 
 
+def current_states(node, dag, instance=1):
+    with mock.patch.dict(os.environ, _credentials(node)):
+        return [task["state"] for task in describe(Server(), dag, instance)["tasks"]]
+
+
 def waiting(node, dag, instance=1):
     """The steps that wait without a process."""
     return [one["step_id"] for one in node.get(f"/workflows/{dag}/instances/{instance}/runs/latest/why")["reasons"] if one["reason"] == "rescheduled"]

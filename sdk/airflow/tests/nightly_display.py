@@ -13,6 +13,9 @@ with DAG("shown"):
     BashOperator(task_id="größe", bash_command="true " + "x" * 300 + "\\n\\techo {{ 6 * 7 }}")
     task(task_id="divide")(lambda: 1 / 0)()
 
+with DAG("listed"):
+    BashOperator.partial(task_id="zählen", on_failure_callback=print).expand(bash_command=["false"])
+
 with DAG("encoded"):
     task(task_id="large")(lambda: [Connection.get("odd").get_uri(), "x" * 20_000])()
     task(task_id="variable")(lambda: Variable.set("address", Connection.get("odd").get_uri()))()
@@ -37,6 +40,12 @@ def test_the_cli_shows_whole_templates_step_ids_and_short_tracebacks(node):
     assert "INFO - 42" in tutti(node, "logs", "shown", 1, re.search(r"größe \(step (.*)\)", text)[1]).stdout
     traceback = node.get("/workflows/shown/instances/1/runs/1/steps/divide/attempts/1")["traceback"]
     assert re.findall(r'File ".*/(.*)",', traceback) == ["display.py"]
+
+
+def test_get_lists_tasks_without_generated_steps(node):
+    finished(node, "listed", start(node, "listed"))
+    steps = tutti(node, "get", "listed", "-o", "text").stdout.partition("\nSteps\n")[2].partition("\n\n")[0]
+    assert [line.split()[1] for line in steps.splitlines()] == ["STEP", "zählen"]
 
 
 def test_the_web_ui_knows_the_entry_point():

@@ -25,8 +25,10 @@ def produce(task_reschedule_count=None):
     print("key", Variable.get("api_key"))
     return PokeReturnValue(task_reschedule_count == 1, [Variable.get("letter") * 20_000])
 
-@task(queue="remote")
+@task(queue="remote", retries=1, retry_delay=datetime.timedelta(0), on_retry_callback=lambda context: os.environ.update(RETRIED="1"))
 def measure(text):
+    if "RETRIED" not in os.environ:  # After a crash, the next try calls the callback.
+        os._exit(1)
     return text[0] + str(len(text))
 
 @task(outlets=[Asset("sizes"), Asset("names")])

@@ -4,7 +4,7 @@ import json
 import shutil
 
 import pytest
-from airflow_harness import HERE, errors, finished, load, milliseconds, results, start, states, tutti, waiting
+from airflow_harness import HERE, current_states, errors, finished, load, milliseconds, results, start, states, tutti, waiting
 from harness import eventually
 
 NATIVE = """
@@ -115,6 +115,7 @@ def test_a_task_fails_if_the_graph_has_changed_since_the_push(node, shared):
 def test_backfills_and_sensors_select_runs_by_logical_date(node):
     start(node, "follower", RUN_TS=milliseconds("2026-01-02"))
     eventually(lambda: len(waiting(node, "follower")) == 2)
+    assert sorted(current_states(node, "follower")) == ["deferred", "up_for_reschedule"]
     tutti(node, "backfill", "daily", "--from", "2026-01-01", "--to", "2026-01-02")
     assert results(node, "daily", 1)["day"] == ["2026-01-01", 2, "None", None, None, None]
     assert results(node, "daily", 2)["day"] == ["2026-01-02", 3, "2026-01-01", "2026-01-01", "backfill__2026-01-02T00:00:00+00:00", "success"]

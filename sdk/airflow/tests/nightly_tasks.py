@@ -8,7 +8,7 @@ import subprocess
 
 import psutil
 import pytest
-from airflow_harness import PYTHON, errors, finished, make_folder, results, start, states, tutti
+from airflow_harness import PYTHON, current_states, errors, finished, make_folder, results, start, states, tutti
 from harness import Node, eventually
 
 
@@ -40,6 +40,20 @@ def test_cleanups_and_callbacks_get_the_xcoms_of_a_killed_task(node, shared):
     tasks = {task["task_id"]: task["xcom"] for task in finished(node, "crash", start(node, "crash"))["tasks"]}
     assert tasks["delete"] == {"return_value": "eu-2"}
     assert sorted(records(shared / "failures")) == [["region.create", 2, "eu-2", True, is_of_dag] for is_of_dag in (False, True)]
+
+
+def test_each_retry_callback_runs_once_also_after_a_crash_and_links_to_its_step(node, shared):
+    run = finished(node, "retried", start(node, "retried"))
+    assert [(task["state"], task["xcom"]) for task in run["tasks"]] == [("success", {"try": 3})] * 2
+    pages = {-1: "flaky", 0: "flaky__1/airflow_index=0/flaky__1.task"}
+    assert sorted(records(shared / "retries")) == [[index, number, "up_for_retry", number, f"{node.url}/w/retried/1.1/{page}"]
+                                                   for index, page in pages.items() for number in (1, 2)]
+
+
+def test_waiting_mapped_sensors_do_not_count_toward_max_active_tasks(node):
+    start(node, "sensors")
+    eventually(lambda: current_states(node, "sensors") == ["up_for_reschedule"] * 3, 120)
+    tutti(node, "stop", "sensors", 1)
 
 
 def test_try_number_continues_after_a_restart(node):

@@ -33,6 +33,8 @@ class Task:
     is_empty: bool
     can_skip: bool
     reports_failure: bool
+    reports_retry: bool
+    can_wait: bool  # Without a process.
     window: list[int | None]
     retries: int
     retry_seconds: float

@@ -29,6 +29,12 @@ CONF_PARAM = "conf"
 RUN_PARAM = "dag_run"
 _TAKEN_PARAMS = (CONF_PARAM, RUN_PARAM, "priority", "run_status", "run_message", "failed_step", "failure_message", "failure_log")
 
+# A parameter of the steps that have retry callbacks: `WORKFLOW/INSTANCE/RUN` of their run or iteration.
+OWN_RUN_PARAM = "airflow_own_run"
+
+# Starts the reason of a rescheduled step whose task is deferred.
+DEFERRAL_MARK = "Deferred to "
+
 # Suffixes of the steps that Tutti adds to a task.
 _EXPAND = ".expand"
 ITERATION = ".task"

@@ -66,6 +66,27 @@ with DAG("crash", on_failure_callback=on_failure):
 
     region.expand(name=["eu"]) >> [delete(), invert(1)]
 
+
+def on_retry(context):
+    ti = context["ti"]
+    record("retries", ti.map_index, ti.try_number, ti.state, ti.xcom_pull(key="try", map_indexes=ti.map_index), ti.log_url)
+    ti.xcom_push("from_callback", True)
+    sys.exit(1)
+
+
+with DAG("retried"):
+    @task(on_retry_callback=on_retry, retries=2, retry_delay=datetime.timedelta(0))
+    def flaky(crashing_try, ti=None):
+        ti.xcom_push("try", ti.try_number)
+        if ti.try_number == crashing_try:
+            os.kill(os.getpid(), signal.SIGKILL)
+        assert ti.try_number == 3
+
+    flaky(2), flaky.expand(crashing_try=[1])
+
+with DAG("sensors", max_active_tasks=1):
+    task.sensor(task_id="poll", mode="reschedule", poke_interval=3600)(lambda item: False).expand(item=[1, 2, 3])
+
 with DAG("tries"):
     @task(**ONE_RETRY)
     def submit(needed, ti=None):

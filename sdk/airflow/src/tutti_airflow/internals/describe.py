@@ -11,7 +11,7 @@ from typing import Any
 
 from airflow import settings
 from airflow.dag_processing.importers import get_importer_registry
-from airflow.sdk import DAG, Asset, BaseOperator, plugins_manager
+from airflow.sdk import DAG, Asset, BaseOperator, BaseSensorOperator, plugins_manager
 from airflow.sdk.configuration import conf
 from airflow.sdk.definitions import decorators
 from airflow.sdk.execution_time import task_runner
@@ -167,6 +167,7 @@ def _check_task(task: Any, serialized: dict[str, Any], findings: Findings) -> No
 def _describe_task(task: Any) -> Task:
     mapped = parsing.expansion_of(task)
     teardown = "REQUIRED_TEARDOWN" if task.on_failure_fail_dagrun else "TEARDOWN"
+    arguments = task.partial_kwargs if task.is_mapped else vars(task)
     return Task(
         id=task.task_id, name=task.task_display_name, operator=task.operator_name, upstream=set(task.upstream_task_ids),
         downstream=set(task.downstream_task_ids), trigger_rule=parsing.rule_of(task),
@@ -174,6 +175,8 @@ def _describe_task(task: Any) -> Task:
         expansion=None if mapped is None else Expansion(mapped.node_id, sorted({one.task_id for one in mapped.iter_mapped_dependencies()})),
         is_empty=task.inherits_from_empty_operator and not (task.on_execute_callback or task.on_success_callback or task.outlets or task.inlets),
         can_skip=task.inherits_from_skipmixin, reports_failure=bool(task.on_failure_callback or (task.email and task.email_on_failure)),
+        reports_retry=bool(task.retries and (task.on_retry_callback or (task.email and task.email_on_retry))),
+        can_wait=issubclass(task.operator_class, BaseSensorOperator) or arguments.get("deferrable") is True,
         window=[date and to_ms(date) for date in (task.start_date, task.end_date)],
         retries=task.retries or 0, retry_seconds=task.retry_delay.total_seconds(), depends_on_past=task.depends_on_past,
         pool=None if task.pool == "default_pool" else task.pool, pool_slots=task.pool_slots,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import threading
 import time
@@ -33,6 +34,7 @@ def run_task(attempt: Attempt) -> None:
         attempt.report(_OUT_OF_WINDOW)
         return
     attempt.start_try()
+    _report_crashed_try(attempt)
     try:
         _run(Session(attempt))
     except SystemExit as request:  # The launcher would take `sys.exit(0)` for a success.
@@ -40,6 +42,25 @@ def run_task(attempt: Attempt) -> None:
     finally:
         # Airflow does not wait for the threads that a task leaves behind.
         vars(threading)["_shutdown"] = lambda: None
+
+
+def _report_crashed_try(attempt: Attempt) -> None:
+    """Calls the retry callbacks of the previous try, if its own process could not. As in Airflow, their failure does not fail the task."""
+    if (crashed := attempt.crashed_try()) is None:
+        return
+    previous = Attempt(attempt.instance.params, attempt.task_id)
+    previous.secrets, previous.earlier_tries = attempt.secrets, attempt.earlier_tries
+    try:
+        ti = _finished_instance(Session(previous), crashed)
+        error = AirflowException("the process of the task has exited without a result")
+        context = _context(ti) | {"exception": error}
+        with contextlib.suppress(Exception):  # It is logged.
+            _call_all(ti.task.on_retry_callback, context)
+        if ti.task.email_on_retry and ti.task.email:
+            task_runner._send_error_email_notification(ti.task, ti, context, error, log)
+    except BaseException:  # Such as `SystemExit`.
+        log.exception("The retry callbacks of the previous try have failed")
+    attempt.checkpoint()  # A callback that pushes an XCom has replaced it.
 
 
 def _run(session: Session) -> None:
@@ -57,7 +78,7 @@ def _run(session: Session) -> None:
                 raise deferral.Wait(time.time())  # After the loss of a node, the next call repeats only the trigger, and not `execute`.
             session.dag = session.parse()  # The task must not see what it has changed in its operator.
     except deferral.Wait as wait:
-        reason = f"Deferred to {deferred['trigger'].rpartition('.')[2]}"
+        reason = names.DEFERRAL_MARK + deferred["trigger"].rpartition(".")[2]
         attempt.reschedule(wait.until_ms, reason, progress | {"deferred": attempt.pack(deferred)}, keep_xcoms=True)
         return
     except AirflowTaskTerminated:

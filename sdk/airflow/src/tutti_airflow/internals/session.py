@@ -12,6 +12,7 @@ import structlog
 from airflow import settings
 from airflow.dag_processing.bundles.local import LocalDagBundle
 from airflow.sdk.api.datamodels._generated import TaskInstanceState, TIRunContext
+from airflow.sdk.configuration import conf
 from airflow.sdk.definitions.context import _AIRFLOW_PARSING_CONTEXT_DAG_ID
 from airflow.sdk.execution_time import task_runner
 
@@ -50,6 +51,8 @@ class Session:
         self.run_fields = run_fields(attempt.spec.dag_id, attempt.run)
         self.dag = self.parse()
         task_runner._prepare = self._prepare
+        base_url = (conf.get("api", "base_url", fallback="") or os.environ["TUTTI_SERVER"]).rstrip("/")
+        task_runner.RuntimeTaskInstance.log_url = property(lambda ti: base_url + attempt.instance.page_of(ti.task_id, ti.map_index))
         self._exit_on_sigterm()
 
     def parse(self) -> Any:

@@ -22,6 +22,7 @@ _RETRY_SECONDS_MAX = 86_400
 _PLATFORM_RETRIES = 10
 _PLATFORM_RETRY_SECONDS = 10
 _CONCURRENCY_MAX = 500
+_OWN_INSTANCE = "params.getFromInstance('workflow_id') + '/' + params.getFromInstance('workflow_instance_id')"
 
 
 def literal(value: Any) -> Json:
@@ -98,15 +99,18 @@ class StepWriter:
         params = {COUNT: expression("LONG", count),
                   "loop_params": {"type": "MAP", "value": {"airflow_index": expression("LONG_ARRAY", f"Util.intsBetween(0, {count}, 1)")}}}
         limits = [limit for task in node.tasks.values() for limit in (task.limit_in_dag, task.limit_in_run) if limit]
+        if any(task.can_wait for task in node.tasks.values()):
+            params["tutti_own_concurrency"] = literal(True)
+        else:
+            limits.append(self._dag.max_active_tasks)
         loop = {"id": step_id, "trigger_rule": "ALL_SUCCESS", "params": params, "steps": [self._in_loop(node, task) for task in node.tasks.values()],
-                "concurrency": min(self._dag.max_active_tasks, _CONCURRENCY_MAX, *limits)}
+                "concurrency": min([_CONCURRENCY_MAX, *limits])} | ({"name": node.id[:128]} if step_id != node.id else {})
         return [{"step": head}, {"foreach": loop | own | ({} if self._dag.fail_fast else {"max_failures": "all"})}]
 
     def _in_loop(self, node: graph.Node, task: Task) -> Json:
         step = self._task(task, names.step_id(task.id) + ("" if node.is_group else names.ITERATION))
         if node.is_group and not task.is_empty:
-            step["params"]["airflow_iteration"] = expression(
-                "STRING", "params.getFromInstance('workflow_id') + '/' + params.getFromInstance('workflow_instance_id')")
+            step["params"]["airflow_iteration"] = expression("STRING", _OWN_INSTANCE)
         if not task.upstream.isdisjoint(node.tasks):
             step["trigger_rule"] = task.trigger_rule.upper()
         return {"step": step | _transition(set(map(names.step_id, task.downstream & node.tasks.keys())))}
@@ -120,6 +124,8 @@ class StepWriter:
             self._findings.errors.append(f'task "{task.id}": retries can be at most {_RETRIES_MAX}, and retry_delay at most one day')
         if task.retries:
             step["params"]["airflow_retries"] = expression("LONG", "params.getFromStep('MAESTRO_STEP_ERROR_RETRIES')")
+        if task.reports_retry:
+            step["params"][names.OWN_RUN_PARAM] = expression("STRING", f"{_OWN_INSTANCE} + '/' + params.getFromInstance('workflow_run_id')")
         if task.priority_weight != 1:
             step["priority"] = max(-100, min(100, task.priority_weight - 1))
             if step["priority"] != task.priority_weight - 1:

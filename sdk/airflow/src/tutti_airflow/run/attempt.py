@@ -12,7 +12,7 @@ from tutti._runtime.server import StepServer
 from tutti_airflow import names
 from tutti_airflow.run import outputs
 from tutti_airflow.run.history import DagRun
-from tutti_airflow.run.instance import FINISHED, Instance, TaskInstance
+from tutti_airflow.run.instance import FINISHED, STARTED, Instance, TaskInstance
 from tutti_airflow.server import Server
 
 Readers = dict[int, Callable[[], Any]]  # The XComs of a task with one key, by map index.
@@ -81,6 +81,16 @@ class Attempt:
                     return int(one.outputs.values.get(outputs.TRY, 1))
         return 0
 
+    def crashed_try(self) -> TaskInstance | None:
+        """The try that has just failed without calling its retry callbacks. A lost node does not end a try."""
+        params = self.instance.params
+        if names.OWN_RUN_PARAM not in params or not params["airflow_retries"] or self.earlier_call:
+            return None
+        workflow_id, number, run = params[names.OWN_RUN_PARAM].split("/")
+        path = ("workflows", workflow_id, "instances", number, "runs", run)
+        status, previous = self.instance.attempt_at(path, self.task_id, self.map_index, params["step_attempt_id"] - 1)
+        return previous if status == "USER_FAILED" and outputs.STATE not in previous.outputs.values else None
+
     def act_as(self, finished: TaskInstance) -> None:
         """For a hook that calls the callbacks of a task instance."""
         self.task_id, self.map_index, self.xcoms = finished.task_id, finished.map_index, finished.outputs.xcoms()
@@ -106,7 +116,7 @@ class Attempt:
                 self._finished[cache_key] = found
         if (readers := self._readers.get((*cache_key, map_index))) is None:
             selected = [one for one in found if map_index in (None, one.map_index)]
-            if key != "return_value" and task_id != self.task_id and any(one.state == "running" for one in selected):
+            if key != "return_value" and task_id != self.task_id and any(one.state in STARTED for one in selected):
                 print(f'WARNING - The task "{task_id}" is running, so its XCom "{key}" is not visible yet')
             readers = _readers(selected, key)
             if cache_key in self._finished:

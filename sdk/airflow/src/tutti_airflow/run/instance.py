@@ -23,6 +23,7 @@ _TASK_STATES = {
     "NOT_CREATED": None,
 }
 _SET_BY_START = ("LAUNCH", "RESTART", "SUBWORKFLOW")
+STARTED = ("running", "up_for_reschedule", "deferred")
 FINISHED = ("success", "failed", "skipped", "upstream_failed")
 
 
@@ -123,8 +124,33 @@ class Instance:
                 one.state = "upstream_failed"
         return found
 
+    def in_running_iterations(self) -> dict[tuple[str, int], TaskInstance]:
+        """By task ID and map index. `task_instances` has no state for these, because each takes a request."""
+        found, steps = {}, self.steps()
+        for task_id, loop in self.spec.loops.items():
+            if steps[names.step_id(loop)]["status"] == "RUNNING":
+                for one in self.server.elements(*self.path, "steps", names.step_id(loop), "iterations", status="running"):
+                    path = ("workflows", one["workflow_id"], "instances", one["workflow_instance_id"], "runs", "latest")
+                    found[task_id, one["iteration"] - 1] = self.step_at(path, task_id, one["iteration"] - 1)
+        return found
+
     def step_at(self, run_path: tuple[object, ...], task_id: str, map_index: int) -> TaskInstance:
         return self._parse(task_id, map_index, self.server.find(*run_path, "steps", self._step_id(task_id), "outputs"))
+
+    def attempt_at(self, run_path: tuple[object, ...], task_id: str, map_index: int, number: int) -> tuple[str, TaskInstance]:
+        """An earlier attempt, with the status of its step."""
+        attempt = self.server.call("GET", *run_path, "steps", self._step_id(task_id), "attempts", number)
+        reported = {name: param for name, param in attempt.get("params", {}).items() if param.get("source") == "OUTPUT_PARAMETER"}
+        step = {"status": attempt["runtime_state"]["status"], "masked": [name for name, param in reported.items() if "masked_secret" in param],
+                "outputs": {name: param["evaluated_result"] for name, param in reported.items() if "evaluated_result" in param}}
+        return step["status"], self._parse(task_id, map_index, step)
+
+    def page_of(self, task_id: str, map_index: int) -> str:
+        """The path of a task instance in the web UI."""
+        steps = [self._step_id(task_id)]
+        if loop := self.spec.loops.get(task_id):
+            steps = [names.expand_step_id(loop)] if map_index < 0 else [names.step_id(loop), f"airflow_index={map_index}", *steps]
+        return f"/w/{self.workflow_id}/{self.number}.{self.summary['workflow_run_id']}/{'/'.join(steps)}"
 
     def _step_id(self, task_id: str) -> str:
         return names.step_id(task_id) + (names.ITERATION if self.spec.loops.get(task_id) == task_id else "")
@@ -132,4 +158,7 @@ class Instance:
     def _parse(self, task_id: str, map_index: int, step: dict[str, Any] | None) -> TaskInstance:
         step = step or {"status": "NOT_CREATED"}
         values = outputs.Outputs(step.get("outputs") or {}, self.server.read_blob, step.get("masked") or (), bool(self.spec.dag_id))
-        return TaskInstance(task_id, map_index, _TASK_STATES.get(step["status"], "scheduled"), values)
+        state = _TASK_STATES.get(step["status"], "scheduled")
+        if state == "running" and "reschedule_reason" in step:
+            state = "deferred" if step["reschedule_reason"].startswith(names.DEFERRAL_MARK) else "up_for_reschedule"
+        return TaskInstance(task_id, map_index, state, values)
