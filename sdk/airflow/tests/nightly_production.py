@@ -121,7 +121,7 @@ def test_a_queue_in_pods(tmp_path):
             load(node, variables=VARIABLES)
             tutti(node, "push", make_folder(tmp_path, main=SOURCE, settings=SETTINGS + pod))
             run_main(node)
-            assert len(kubelet.pods) == 3
+            assert len(kubelet.pods) == 4  # Two pokes and two tries.
         finally:
             node.stop()
 
