@@ -25,9 +25,9 @@ def produce(task_reschedule_count=None):
     print("key", Variable.get("api_key"))
     return PokeReturnValue(task_reschedule_count == 1, [Variable.get("letter") * 20_000])
 
-@task(queue="remote", retries=1, retry_delay=datetime.timedelta(0), on_retry_callback=lambda context: os.environ.update(RETRIED="1"))
+@task(queue="remote", retries=1, retry_delay=datetime.timedelta(0), on_retry_callback=lambda context: pathlib.Path("retried").touch())
 def measure(text):
-    if "RETRIED" not in os.environ:  # After a crash, the next try calls the callback.
+    if not os.path.exists("retried"):  # After a crash, the next try calls the callback.
         os._exit(1)
     return text[0] + str(len(text))
 

@@ -50,6 +50,11 @@ def test_each_retry_callback_runs_once_also_after_a_crash_and_links_to_its_step(
                                                    for index, page in pages.items() for number in (1, 2)]
 
 
+def test_a_retry_callback_that_crashes_is_not_repeated_and_uses_no_try(node, shared):
+    final = states(node, "crashing_callback", start(node, "crashing_callback"))
+    assert (final, records(shared / "crashed_callbacks")) == ({"recover": "success"}, [[1], [2]])
+
+
 def test_waiting_mapped_sensors_do_not_count_toward_max_active_tasks(node):
     start(node, "sensors")
     eventually(lambda: current_states(node, "sensors") == ["up_for_reschedule"] * 3, 120)

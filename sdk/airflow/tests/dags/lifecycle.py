@@ -84,6 +84,21 @@ with DAG("retried"):
 
     flaky(2), flaky.expand(crashing_try=[1])
 
+
+def record_and_crash(context):
+    record("crashed_callbacks", context["ti"].try_number)
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+with DAG("crashing_callback"):
+    @task(on_retry_callback=record_and_crash, retries=2, retry_delay=datetime.timedelta(0))
+    def recover(ti=None):
+        if ti.try_number == 2:
+            os.kill(os.getpid(), signal.SIGKILL)
+        assert ti.try_number == 3
+
+    recover()
+
 with DAG("sensors", max_active_tasks=1):
     task.sensor(task_id="poll", mode="reschedule", poke_interval=3600)(lambda item: False).expand(item=[1, 2, 3])
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import math
+import os
+import sys
 import threading
 import time
 import types
@@ -48,10 +50,21 @@ def _report_crashed_try(attempt: Attempt) -> None:
     """Calls the retry callbacks of the previous try, if its own process could not. As in Airflow, their failure does not fail the task."""
     if (crashed := attempt.crashed_try()) is None:
         return
-    previous = Attempt(attempt.instance.params, attempt.task_id)
-    previous.secrets, previous.earlier_tries = attempt.secrets, attempt.earlier_tries
+    sys.stdout.flush()
+    if (child := os.fork()) == 0:  # A callback must not change or kill the process of this try.
+        try:
+            _call_retry_callbacks(attempt, crashed)
+            sys.stdout.flush()
+        finally:
+            os._exit(0)
+    if os.waitpid(child, 0)[1]:
+        log.error("The retry callbacks of the previous try have crashed")
+    attempt.checkpoint()  # A callback that pushes an XCom has replaced it.
+
+
+def _call_retry_callbacks(attempt: Attempt, crashed: FinishedTask) -> None:
     try:
-        ti = _finished_instance(Session(previous), crashed)
+        ti = _finished_instance(Session(attempt), crashed)
         error = AirflowException("the process of the task has exited without a result")
         context = _context(ti) | {"exception": error}
         with contextlib.suppress(Exception):  # It is logged.
@@ -60,7 +73,6 @@ def _report_crashed_try(attempt: Attempt) -> None:
             task_runner._send_error_email_notification(ti.task, ti, context, error, log)
     except BaseException:  # Such as `SystemExit`.
         log.exception("The retry callbacks of the previous try have failed")
-    attempt.checkpoint()  # A callback that pushes an XCom has replaced it.
 
 
 def _run(session: Session) -> None:
@@ -113,6 +125,9 @@ def _execute(session: Session, deferred: dict[str, Any] | None) -> tuple[str, An
     else:
         state, message, error = task_runner.run(ti, context, log)
     context["exception"] = error
+    if state == TaskInstanceState.UP_FOR_RETRY:  # If a callback crashes, the next try must not call it again.
+        session.attempt.outputs[outputs.STATE] = state.value
+        session.attempt.checkpoint()
     try:
         task_runner.finalize(ti, state, context, log, error)
     except BaseException:  # Such as `SystemExit`. Airflow has recorded the state by now.

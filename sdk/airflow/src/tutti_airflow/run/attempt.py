@@ -125,7 +125,7 @@ class Attempt:
 
     def checkpoint(self, *changed_keys: str) -> None:
         """Leaves the small XComs as the outputs of a process that is killed. A cleanup task may need them."""
-        if len(self._checkpoint) >= _CHECKPOINT_KEYS_MAX and self._checkpoint.keys().isdisjoint(changed_keys):
+        if changed_keys and len(self._checkpoint) >= _CHECKPOINT_KEYS_MAX and self._checkpoint.keys().isdisjoint(changed_keys):
             return
         for key in changed_keys:
             self._checkpoint.pop(key, None)
