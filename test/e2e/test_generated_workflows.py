@@ -100,6 +100,8 @@ def test_a_backfill_keeps_the_bounds_and_can_select_by_interval_start(node):
     trigger = {"cron": "0 0 * * *", "not_before": day[1] * 1000, "not_after": day[3] * 1000}
     assert backfill_times(node, trigger, "2025-01-01", "2025-01-09") == day[1:4]
     assert backfill_times(node, trigger | {"backfill_by_interval_start": True}, "2025-01-01", "2025-01-02") == day[1:3]
+    plan = node.tutti("backfill", "timed", "--from", "2025-01-03", "--to", "2025-01-03", "--by-run-time", "--dry-run", "-o", "json")
+    assert [slot["run_ts"] // 1000 for slot in json.loads(plan.stdout)["runs"]] == [day[2]]
 
 
 def test_only_the_scheduled_time_completes_a_date_that_is_selected_by_interval_start(node):

@@ -89,3 +89,16 @@ test('scheduled days without a run are missing from the first date on', async ({
   await expect(button(page, '2024-02-29: missing')).toBeVisible();
   await expect(button(page, '2024-02-28: no runs')).toBeVisible();
 });
+
+test('a click backfills that day, although the schedule selects by interval start', async ({
+  page,
+  node,
+}) => {
+  await node.push(`workflow: {id: by_start, owner: dates, jobs: [job: {id: a, type: noop}],
+    schedule: {cron: 0 0 * 3 *, backfill_by_interval_start: true}}`);
+  await page.goto('/w/by_start?tab=calendar&month=2020-03');
+  const day = page.locator('[data-date="2020-03-03"]');
+  await day.click();
+  await button(page, 'Start 1 run').click();
+  await expect(day).toHaveAccessibleName('2020-03-03: done');
+});

@@ -184,13 +184,15 @@ result<std::vector<run_command>> backfill_changes(const api_deps& deps, const re
 result<views::backfill_request> read_backfill_request(const api_deps& deps, const request& asked,
                                                       const named_values& given) {
   const auto daily = given.flag("daily");
-  if (!daily)
-    return daily.error();
+  const auto by_run_time = given.flag("by_run_time");
+  if (!daily || !by_run_time)
+    return daily ? by_run_time.error() : daily.error();
   views::backfill_request out{.workflow_id = param_reader{asked}.required_text("workflowId"),
                               .from = given.text("from"),
                               .to = given.text("to"),
                               .timezone = given.text("timezone"),
                               .daily = *daily,
+                              .by_run_time = *by_run_time,
                               .name = given.text("name")};
   if (auto ok = asked.method == "POST" ? check_version_rights(asked, out.workflow_id, "default")
                                        : unit{};
@@ -299,7 +301,7 @@ void warn_about_run_strategies(const api_deps& deps, const request& asked,
 status serve_backfill_range(const deps_ptr& deps, const request& asked, const responder& to) {
   const auto args = named_values::read(asked,
                                        {"from", "to", "timezone", "daily", "name", "run_params",
-                                        "dry_run", "restart_failed", "concurrency"});
+                                        "dry_run", "restart_failed", "concurrency", "by_run_time"});
   if (!args)
     return args.error();
   const auto dry_run = args->flag("dry_run");

@@ -129,13 +129,10 @@ void identify_slot(backfill_slot& slot, const past_schedule& schedule) {
 }
 
 /// The highest RUN_TS that belongs to the dates before `bound`.
-time_ms last_run_before(time_ms bound, const model::time_trigger& trigger,
-                        const cron::schedule& times) {
+time_ms last_run_before(time_ms bound, bool by_interval_start, const cron::schedule& times) {
   const auto last = bound + times.delay_s() * 1000 - 1;
   // The interval of a run starts at the time before it.
-  return trigger.backfill_by_interval_start.value_or(false)
-           ? times.unbounded().next(last).value_or(last)
-           : last;
+  return by_interval_start ? times.unbounded().next(last).value_or(last) : last;
 }
 
 /// The request ids are those of the schedule, so a time at which it has fired counts as started.
@@ -156,8 +153,10 @@ status add_backfill_times(const shard_reader& from, backfill_plan& plan,
     if (!seen.insert(cron::trigger_text(trigger)).second)
       continue;
     const auto& written = definition.time_triggers->at(static_cast<std::size_t>(position - 1));
-    const auto last = last_run_before(plan.end, written, past->times);
-    for (auto at = past->times.next(last_run_before(plan.begin, written, past->times));
+    const auto by_start = written.backfill_by_interval_start.value_or(false)
+                          && !plan.asked.by_run_time;
+    const auto last = last_run_before(plan.end, by_start, past->times);
+    for (auto at = past->times.next(last_run_before(plan.begin, by_start, past->times));
          at && *at <= last && plan.slots.size() <= backfill_times_max; at = past->times.next(*at)) {
       backfill_slot slot{
         .time = {.run_ts = *at,

@@ -18,6 +18,8 @@ struct backfill_request {
   std::string to{};
   std::string timezone{}; ///< empty: that of the first time trigger, else UTC
   bool daily = false;     ///< one run a day even if there is a schedule
+  /// The range selects by RUN_TS even if a trigger has `backfill_by_interval_start`.
+  bool by_run_time = false;
   /// Another name or other params make another backfill, which runs the same times again.
   std::string name{};
   model::param_map run_params{};

@@ -193,7 +193,12 @@ TEST_CASE("a daily backfill of an hourly schedule covers whole days") {
 
 TEST_CASE("times that the schedule has left out are a gap until a backfill covers them") {
   keyed_world w;
-  w.push(keyed_past_job + "schedule: 0 6 * * *");
+  SUBCASE("by run time") {
+    w.push(keyed_past_job + "schedule: 0 6 * * *");
+  }
+  SUBCASE("by interval start") {
+    w.push(keyed_past_job + "schedule: {cron: 0 6 * * *, backfill_by_interval_start: true}");
+  }
   w.finish_jobs();
   w.pass(keyed_day_s);
   w.activate("wf", "");
@@ -204,9 +209,13 @@ TEST_CASE("times that the schedule has left out are a gap until a backfill cover
   CHECK(w.attention() == "gap");
   const auto* from = "2023-11-15T06:00:01";
   const auto* to = "2023-11-17T06:00:00";
-  CHECK(w.explains("wf", fmt::format("tutti backfill wf --from {} --to {}", from, to)));
+  CHECK(
+    w.explains("wf", fmt::format("tutti backfill wf --from {} --to {} --timezone UTC --by-run-time",
+                                 from, to)));
   w.start_plan(
-    views::plan_backfill(w.reader(), {.workflow_id = "wf", .from = from, .to = to}, w.now).value());
+    views::plan_backfill(w.reader(),
+                         {.workflow_id = "wf", .from = from, .to = to, .by_run_time = true}, w.now)
+      .value());
   CHECK(w.runs(5) == "SUCCEEDED SUCCEEDED SUCCEEDED SUCCEEDED NC");
   CHECK(w.attention().empty());
 }

@@ -25,6 +25,7 @@ std::vector<flag> backfill_flags() {
           {"to", 0, "TIME", "the last day or time, inclusive"},
           {"timezone", 0, "ZONE", "time zone of --from and --to; default: the schedule's, or UTC"},
           {"daily", 0, "", "start one run per day, regardless of the schedule"},
+          {"by-run-time", 0, "", "select by RUN_TS, even with backfill_by_interval_start"},
           {"param", 'p', "NAME=VALUE", "set a param of all runs; can be repeated"},
           {"name", 0, "TEXT", "start a separate backfill, which reruns completed times"},
           {"concurrency", 0, "N", "at most N concurrent runs, within the run strategy's limit"},
@@ -236,6 +237,8 @@ result<boost::json::object> backfill_body(const invocation& call) {
     return body;
   (*body)["daily"] = given.has("daily");
   (*body)["dry_run"] = given.has("dry-run");
+  if (given.has("by-run-time"))
+    (*body)["by_run_time"] = true;
   for (const auto* name : {"from", "to", "timezone", "name"})
     if (given.has(name))
       (*body)[name] = given.text(name);

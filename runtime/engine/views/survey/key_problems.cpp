@@ -94,8 +94,8 @@ std::string gap_text(const interval_gap& gap) {
 }
 
 std::string gap_command(const std::string& workflow_id, const interval_gap& gap) {
-  return fmt::format("tutti backfill {} --from {} --to {} --timezone UTC", workflow_id,
-                     utc_second_text(gap.start + 1000), utc_second_text(gap.end));
+  return fmt::format("tutti backfill {} --from {} --to {} --timezone UTC --by-run-time",
+                     workflow_id, utc_second_text(gap.start + 1000), utc_second_text(gap.end));
 }
 
 } // namespace tutti::engine::views::reasons

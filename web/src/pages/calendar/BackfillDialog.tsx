@@ -36,8 +36,10 @@ export function BackfillDialog({ workflow, initial, days, onClose }: Props) {
   const [rerunName] = useState(() => `rerun-${newRequestId().slice(0, 8)}`);
   const name = rerun || hasParams ? rerunName : undefined;
   const hasRange = !!range.from && !!range.to;
+  // The calendar shows each run on the date of its RUN_TS.
+  const selection = { ...range, name, by_run_time: true };
   const preview = useApi(hasRange && `${workflowPath(id)}/backfill`, {
-    query: { ...range, name },
+    query: selection,
   });
   const { missing = 0, failed = 0 } = preview.data?.counts ?? {};
   const starts = missing + (restartFailed ? failed : 0);
@@ -46,8 +48,7 @@ export function BackfillDialog({ workflow, initial, days, onClose }: Props) {
   const save = async () => {
     await request('POST', `${workflowPath(id)}/actions/backfill`, {
       body: {
-        ...range,
-        name,
+        ...selection,
         run_params: hasParams ? values : undefined,
         restart_failed: restartFailed,
         concurrency: concurrency ? Number(concurrency) : undefined,
