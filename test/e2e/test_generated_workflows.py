@@ -130,7 +130,7 @@ def test_a_loop_with_its_own_concurrency_keeps_the_step_limit_of_its_instance(no
     each["foreach"]["concurrency"] = 3
     each["foreach"]["params"]["loop_params"]["value"]["i"]["value"] = [1, 2, 3, 4]
     each["foreach"]["params"]["tutti_own_concurrency"] = {"type": "BOOLEAN", "value": is_own}
-    push(node, name, each, instance_step_concurrency=1)
+    assert ("at most 1 iterations" in push(node, name, each, instance_step_concurrency=1)) != is_own
     node.ok("POST", f"/workflows/{name}/versions/active/actions/start", {"initiator": {"type": "manual"}})
     eventually(lambda: [(tag["running"], tag["waiting"]) for tag in json.loads(node.tutti("permits", "-o", "json").stdout)["elements"]
                         if name in tag["tag"]] == [(1, launched - 1)])

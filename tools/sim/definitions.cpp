@@ -272,7 +272,9 @@ private:
     model::param loops;
     loops.type = model::param_type::map;
     loops.literal = model::value{model::param_map{{"i" + made.id, values}}};
-    made.params = model::param_map{{"loop_params", loops}};
+    made.params = model::param_map{
+      {"loop_params", loops},
+      {"tutti_own_concurrency", model::make_param(model::value{*made.concurrency % 3 == 0})}};
     auto& first = made.steps->front();
     if (!first.params)
       first.params.emplace();

@@ -1,6 +1,7 @@
 #include "actors/api/workflows/capped_settings.hpp"
 
 #include "runtime/dsl/dsl.hpp"
+#include "runtime/engine/loop/concurrency.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
@@ -31,8 +32,10 @@ std::int64_t constant_timeout_ms(const std::optional<model::parsable_long>& time
 }
 
 /// As `engine::concurrency_limit`. A request without properties keeps the stored ones.
-setting_cap iteration_cap(const model::workflow_create_request& request) {
-  const auto of_instance = request.workflow.instance_step_concurrency;
+setting_cap iteration_cap(const model::workflow_create_request& request, const model::step& loop) {
+  const auto of_instance = engine::has_own_concurrency(loop)
+                             ? loop.concurrency
+                             : request.workflow.instance_step_concurrency;
   setting_cap cap;
   if (request.properties && (request.properties->step_concurrency || !of_instance))
     cap = {request.properties->step_concurrency.value_or(
@@ -43,7 +46,7 @@ setting_cap iteration_cap(const model::workflow_create_request& request) {
 
 // NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
 void add_cap_hints(const std::vector<model::step>& steps, const setting_cap& timeout,
-                   const setting_cap& iterations, std::vector<std::string>& hints) {
+                   const model::workflow_create_request& request, std::vector<std::string>& hints) {
   for (const auto& step : steps) {
     if (hints.size() >= dsl::hint_limit)
       return;
@@ -59,13 +62,14 @@ void add_cap_hints(const std::vector<model::step>& steps, const setting_cap& tim
           "after {}; raise that timeout",
           id, model::duration_words(wait_ms), own.name, model::duration_words(own.value)));
     }
+    const auto iterations = iteration_cap(request, step);
     if (iterations.value != 0 && step.concurrency.value_or(0) > iterations.value)
       hints.push_back(
         fmt::format("step [{0}], [concurrency]: at most {1} iterations run at a time, because "
                     "the workflow's {2} is {1}; set {2} to {3}",
                     id, iterations.value, iterations.name, step.concurrency.value_or(0)));
     if (step.steps)
-      add_cap_hints(*step.steps, own, iterations, hints);
+      add_cap_hints(*step.steps, own, request, hints);
   }
 }
 
@@ -76,7 +80,7 @@ void add_capped_setting_hints(const model::workflow_create_request& request,
   const auto& timeout = request.workflow.timeout;
   add_cap_hints(request.workflow.steps,
                 {timeout ? constant_timeout_ms(timeout) : policy::default_timeout_ms, "the run"},
-                iteration_cap(request), hints);
+                request, hints);
 }
 
 } // namespace tutti::http

@@ -7,16 +7,11 @@
 
 namespace tutti::engine {
 
-namespace {
-
-/// Lets more iterations wait than steps may run. Their steps still need the permits of the tree.
 bool has_own_concurrency(const model::step& definition) {
   const auto* flag = definition.params ? definition.params->find("tutti_own_concurrency") : nullptr;
   const auto* is_set = flag != nullptr && flag->literal ? flag->literal->as<bool>() : nullptr;
   return is_set != nullptr && *is_set && definition.concurrency.has_value();
 }
-
-} // namespace
 
 std::int64_t concurrency_limit(const model::step& definition, const run_context& run,
                                const engine_options& options) {

@@ -4,6 +4,9 @@
 
 namespace tutti::engine {
 
+/// Lets more iterations wait than steps may run. Their steps still need the permits of the tree.
+bool has_own_concurrency(const model::step& definition);
+
 /// How many iterations of a foreach may run at a time: the least of its `concurrency`, of the step
 /// concurrency of its run, and of the operator's limit.
 std::int64_t concurrency_limit(const model::step& definition, const run_context& run,
