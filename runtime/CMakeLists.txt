@@ -17,7 +17,7 @@ tutti_library(tutti_runtime
 # evaluates params does without.
 tutti_library(tutti_engine
   SOURCES ${engine_sources}
-  USES tutti_runtime ${FMT_LIBRARY}
+  USES tutti_runtime ${FMT_LIBRARY} OpenSSL::Crypto
   UNITS engine/views "engine/(messages|rows)"
   PRECOMPILE <algorithm> <runtime/engine/messages/outcome.hpp> <runtime/engine/rows/rows.hpp>)
 # They know all messages in and out, and take as long as several others.

@@ -57,7 +57,7 @@ HOME = {
     "cxxopts": ["config/load", "tools"],
     "date": ["runtime/zones"],
     "doctest": ["test"],
-    "openssl": ["actors/executors/blobs", "actors/security", "actors/transport", "tools/bench/load", "test"],
+    "openssl": ["actors/executors/blobs", "actors/security", "actors/transport", "runtime/engine/step/inputs", "tools/bench/load", "test"],
     "prometheus": ["actors/node/metrics"],
     "rocksdb": ["storage/rocks", "test"],
     "spdlog": ["actors/node"],

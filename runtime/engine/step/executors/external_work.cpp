@@ -87,16 +87,14 @@ bool evaluate_again(model::param_map& params, const std::vector<std::string>& na
 
 } // namespace
 
-/// The number of the attempt or run does not make a job different work. So params that use it count
-/// with the values that they would have in the first attempt of the first run.
-std::string external_work_tracker::current_inputs_digest() {
+model::param_map first_attempt_params(step_attempt attempt) {
   constexpr int passes_max = 8; // Each pass follows at least one reference between these params.
-  const auto& memory = attempt_.memory();
+  const auto& memory = attempt.memory();
   auto params = memory.params ? *memory.params : model::param_map{};
   const auto names = attempt_specific_params(params);
   const std::string no_uuid = "00000000-0000-0000-0000-000000000000";
-  step_functions host{memory, attempt_.context(), false};
-  auto in = attempt_.scope();
+  step_functions host{memory, attempt.context(), false};
+  auto in = attempt.scope();
   in.host = &host;
   in.attempt = 1;
   in.error_retries = 0;
@@ -106,8 +104,12 @@ std::string external_work_tracker::current_inputs_digest() {
   while (passes < passes_max && evaluate_again(params, names, in))
     ++passes;
   if (host.broken())
-    attempt_.discard(*host.broken());
-  return worker_inputs_digest(memory, params);
+    attempt.discard(*host.broken());
+  return params;
+}
+
+std::string external_work_tracker::current_inputs_digest() {
+  return worker_inputs_digest(attempt_.memory(), first_attempt_params(attempt_));
 }
 
 external_work_tracker::id_fields external_work_tracker::fields() {

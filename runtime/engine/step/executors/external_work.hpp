@@ -50,4 +50,8 @@ private:
   std::optional<worker_state>* worker_ = nullptr;
 };
 
+/// The number of the attempt or run does not make a job different work. So params that use it count
+/// with the values that they would have in the first attempt of the first run.
+model::param_map first_attempt_params(step_attempt attempt);
+
 } // namespace tutti::engine

@@ -1,0 +1,129 @@
+#include "runtime/engine/step/inputs/digest.hpp"
+
+#include "runtime/base/invariant.hpp"
+#include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/job/file_params.hpp"
+#include "runtime/engine/step/executors/external_work.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
+
+#include <boost/json/value.hpp>
+#include <fmt/format.h>
+#include <openssl/sha.h>
+
+#include <array>
+
+namespace tutti::engine {
+
+namespace {
+
+/// Removes the next name or scalar of JSON from `text`.
+std::string_view take_json_token(std::string_view& text) {
+  constexpr std::string_view separators = "\\\":, ";
+  text.remove_prefix(std::min(text.find_first_not_of(separators), text.size()));
+  const auto token = text.substr(0, text.find_first_of(separators));
+  text.remove_prefix(token.size());
+  return token;
+}
+
+void add_python_digests(const model::value_map& settings, input_digests& digests) {
+  for (const auto& [name, setting] : settings) {
+    if (const auto* arguments = name == "args" ? setting.as<model::value_map>() : nullptr)
+      for (const auto& [argument, value] : *arguments)
+        digests["argument " + argument] = value_digest(value);
+    else
+      digests["python." + name] = value_digest(setting);
+  }
+}
+
+} // namespace
+
+std::string attempt_inputs_digest(step_attempt attempt) {
+  const auto& mem = attempt.memory();
+  const auto params = first_attempt_params(attempt);
+  auto digests = step_input_digests(mem, params);
+  for (const auto& [name, param] : mem.run->params())
+    if (param.evaluated_result)
+      digests["workflow parameter " + name] = value_digest(*param.evaluated_result);
+  // The job fetches files and the results of loops itself, and a restart may have replaced them.
+  if (params.contains(input_files_param) || params.contains("tutti_run"))
+    digests["run"] = std::to_string(mem.id.run_id);
+  return combined_digest(digests);
+}
+
+input_digests step_input_digests(const step_memory& mem, const model::param_map& params) {
+  const auto& definition = mem.definition();
+  const auto& properties = mem.run->properties();
+  input_digests digests;
+  digests["step type"] = bytes_digest(
+    fmt::format("{} {} {}", to_string(definition.type), definition.sub_type.value_or(""),
+                model::step_types::find_strict_code(definition) != nullptr));
+  digests["owner"] = bytes_digest(fmt::format("{} {}", properties.trial, properties.owner));
+  digests["run_as"] = bytes_digest(properties.run_as);
+  for (const auto& [variable, reference] : credentials_of(mem).secrets)
+    digests["secret " + variable] = bytes_digest(model::encode(reference));
+  for (const auto& [name, param] : params) {
+    if (!param.evaluated_result)
+      continue;
+    if (const auto* map = param.evaluated_result->as<model::value_map>(); map && name == "python")
+      add_python_digests(*map, digests);
+    else
+      digests["parameter " + name] = value_digest(*param.evaluated_result);
+  }
+  return digests;
+}
+
+std::string combined_digest(const input_digests& digests) {
+  std::string text;
+  for (const auto& [label, digest] : digests)
+    text += fmt::format("{}:{}{}:{}", label.size(), label, digest.size(), digest);
+  return bytes_digest(text);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a value is limited
+std::string value_digest(const model::value& value) {
+  auto content = fmt::format("{}:", value.v.index());
+  if (const auto* entries = value.as<model::value_map>()) {
+    for (const auto& [name, entry] : *entries)
+      content += bytes_digest(name) + value_digest(entry);
+    return bytes_digest(content);
+  }
+  if (!value.as<std::string>() && !value.as<model::string_map>()
+      && !value.as<std::vector<std::string>>())
+    return bytes_digest(content + model::encode(value));
+  const auto text = model::to_text(model::to_json(value));
+  std::size_t copied = 0;
+  for (const auto& mention : find_blob_mentions(text)) {
+    const auto position = static_cast<std::size_t>(mention.instance_id.data() - text.data());
+    content.append(text, copied, position - copied);
+    copied = position + mention.instance_id.size();
+  }
+  return bytes_digest(content.append(text, copied));
+}
+
+std::string bytes_digest(std::string_view bytes) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  const auto* done = SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
+                            digest.data());
+  invariant(done != nullptr, "OpenSSL provides SHA-256");
+  return fmt::format("{:02x}", fmt::join(digest, ""));
+}
+
+std::vector<blob_mention> find_blob_mentions(std::string_view text) {
+  constexpr std::string_view first_field = "\"workflow_id";
+  std::vector<blob_mention> mentions;
+  for (auto at = text.find(first_field); at != std::string_view::npos;
+       at = text.find(first_field, at + 1)) {
+    auto rest = text.substr(at);
+    std::array<std::string_view, 7> tokens{};
+    for (auto& token : tokens)
+      token = take_json_token(rest);
+    if (tokens[0] == "workflow_id" && tokens[2] == "instance_id"
+        && tokens[3].find_first_not_of("0123456789") == std::string_view::npos
+        && tokens[4] == "sha256" && model::is_sha256(tokens[5]) && tokens[6] == "size")
+      mentions.push_back({.workflow_id = tokens[1], .instance_id = tokens[3]});
+  }
+  return mentions;
+}
+
+} // namespace tutti::engine

@@ -1,0 +1,40 @@
+#pragma once
+
+#include "runtime/engine/step/step_attempt.hpp"
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// Digests of what an attempt works on. They are stored, so a change makes old ones differ.
+namespace tutti::engine {
+
+/// By a label for messages, such as `argument day`.
+using input_digests = std::map<std::string, std::string>;
+
+/// Equal for two attempts of a step only if they have the same code, params and identity.
+/// @pre the params are evaluated, and have no outputs yet
+std::string attempt_inputs_digest(step_attempt attempt);
+
+/// The type, identity and secret names of the step, and each of `params`.
+input_digests step_input_digests(const step_memory& mem, const model::param_map& params);
+
+std::string combined_digest(const input_digests& digests);
+
+/// A reference to a blob counts by its content, whichever instance has stored it.
+std::string value_digest(const model::value& value);
+
+/// SHA-256, in hexadecimal.
+std::string bytes_digest(std::string_view bytes);
+
+/// Parts of a string that has a reference to a blob as JSON.
+struct blob_mention {
+  std::string_view workflow_id{};
+  std::string_view instance_id{};
+};
+
+/// Also finds the references in JSON that is itself inside a JSON string.
+std::vector<blob_mention> find_blob_mentions(std::string_view text);
+
+} // namespace tutti::engine
