@@ -218,7 +218,8 @@ exit_code run_python_command(const invocation& call, const python_package& packa
   for (const auto known : {exit_code::ok, exit_code::usage, exit_code::unreachable})
     if (*code == static_cast<int>(known))
       return known;
-  return exit_code::refused;
+  return package.runs_steps && *code != static_cast<int>(exit_code::refused) ? exit_code::run_failed
+                                                                             : exit_code::refused;
 }
 
 result<definition_set> export_python_workflows(const invocation& call,

@@ -18,6 +18,7 @@ struct python_package {
   std::string_view distribution;
   std::string_view source_directory;
   bool calls_server = false;
+  bool runs_steps = false; ///< its exit code 1 is the failure of a step
 };
 
 /// An unrelated package on the package index is also imported as `tutti`.

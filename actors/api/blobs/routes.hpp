@@ -8,6 +8,7 @@ inline const std::string bundle_path = workflow_path + "/blobs/{sha256}";
 inline const std::string instance_blob_path = instance_path + "/blobs/{sha256}";
 
 void add_blob_routes(route_table& table, const deps_ptr& deps);
+void add_checkpoint_routes(route_table& table, const deps_ptr& deps);
 
 /// Serves an upload whose path has `{project}`. The caller checks the permission.
 void put_project_blob(const api_deps& deps, request incoming, const responder& respond);

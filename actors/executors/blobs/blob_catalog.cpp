@@ -101,9 +101,9 @@ status blob_catalog::record_object(const model::blob_scope& scope, const std::st
 }
 
 status blob_catalog::confirm_deletion(engine::shard_no shard,
-                                      std::vector<model::blob_scope> scopes) const {
+                                      engine::blob_objects_deleted deleted) const {
   const auto done = ask(engine::blob_ledger_entity(shard),
-                        engine::make_message(engine::blob_objects_deleted{std::move(scopes)}));
+                        engine::make_message(std::move(deleted)));
   return done ? status{unit{}} : done.error();
 }
 

@@ -48,7 +48,7 @@ public:
   status record_object(const model::blob_scope& scope, const std::string& sha256,
                        std::int64_t size) const;
 
-  status confirm_deletion(engine::shard_no shard, std::vector<model::blob_scope> scopes) const;
+  status confirm_deletion(engine::shard_no shard, engine::blob_objects_deleted deleted) const;
 
   /// Waits for reads in progress. Afterwards all calls fail without using the dependencies.
   void stop();

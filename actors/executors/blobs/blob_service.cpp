@@ -343,16 +343,19 @@ status blob_service::delete_objects(const model::blob_scope& scope) {
 }
 
 status blob_service::delete_released(engine::shard_no shard,
-                                     std::vector<model::blob_scope> scopes) {
+                                     const engine::blob_objects_deleted& released) {
   if (!objects_)
     return error{ec::unavailable, "this node has no blob store; set the option blob-store"};
   status ok = unit{};
-  std::size_t deleted = 0;
-  for (; deleted < scopes.size(); ++deleted)
-    if (ok = delete_objects(scopes[deleted]); !ok)
-      break;
-  scopes.resize(deleted);
-  auto confirmed = scopes.empty() ? unit{} : catalog_.confirm_deletion(shard, std::move(scopes));
+  engine::blob_objects_deleted deleted;
+  for (auto scope = released.scopes.begin(); ok && scope != released.scopes.end(); ++scope)
+    if (ok = delete_objects(*scope); ok)
+      deleted.scopes.push_back(*scope);
+  for (auto blob = released.blobs.begin(); ok && blob != released.blobs.end(); ++blob)
+    if (ok = objects_->erase(object_key(blob->scope(), blob->sha256)); ok)
+      deleted.blobs.push_back(*blob);
+  const auto has_progress = !deleted.scopes.empty() || !deleted.blobs.empty();
+  auto confirmed = has_progress ? catalog_.confirm_deletion(shard, std::move(deleted)) : unit{};
   return ok ? std::move(confirmed) : count_failure(ok.error());
 }
 

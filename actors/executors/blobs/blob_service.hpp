@@ -72,8 +72,8 @@ public:
   /// How much of the upload to which the piece belongs is staged on this node. It does not block.
   std::int64_t received_bytes(const upload_piece& piece) const;
 
-  /// Deletes the objects of instances that a purge has released, and confirms that to their shard.
-  status delete_released(engine::shard_no shard, std::vector<model::blob_scope> scopes);
+  /// Deletes the objects of released instances and blobs, and confirms that to their shard.
+  status delete_released(engine::shard_no shard, const engine::blob_objects_deleted& released);
 
   staging_area& staging() { return *staging_; }
 

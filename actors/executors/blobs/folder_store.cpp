@@ -67,6 +67,14 @@ public:
     return read_at(fd.get(), path.native(), offset, length);
   }
 
+  status erase(const std::string& key) override {
+    const auto path = root_ / key;
+    if (::unlink(path.c_str()) != 0)
+      if (auto why = access_error(path, errno); why.code != ec::not_found)
+        return why;
+    return unit{};
+  }
+
   result<bool> erase_some(const std::string& directory) override {
     constexpr auto files_max = 1000;
     const auto path = root_ / directory;

@@ -29,6 +29,9 @@ public:
   virtual result<std::string> read(const std::string& key, std::int64_t offset, std::int64_t length)
     = 0;
 
+  /// An object that does not exist is no error.
+  virtual status erase(const std::string& key) = 0;
+
   /// Deletes a limited number of the objects below `WORKFLOW/INSTANCE`. True if none is left.
   virtual result<bool> erase_some(const std::string& directory) = 0;
 

@@ -209,6 +209,11 @@ status owned_store::put(const std::string& key, const std::filesystem::path& fil
   return record_health(ok ? store_->put(key, file, size, sha256) : ok);
 }
 
+status owned_store::erase(const std::string& key) {
+  const auto ok = verify();
+  return ok ? store_->erase(key) : ok.error();
+}
+
 result<bool> owned_store::erase_some(const std::string& directory) {
   const auto ok = verify();
   return ok ? store_->erase_some(directory) : ok.error();

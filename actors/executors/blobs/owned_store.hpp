@@ -47,6 +47,7 @@ public:
   result<std::int64_t> size_of(const std::string& key) override;
   result<std::string> read(const std::string& key, std::int64_t offset,
                            std::int64_t length) override;
+  status erase(const std::string& key) override;
   result<bool> erase_some(const std::string& directory) override;
   void stop() override;
 

@@ -46,6 +46,10 @@ public:
     return with_store_reason(client_->read(prefix_ + key, offset, length));
   }
 
+  status erase(const std::string& key) override {
+    return with_store_reason(client_->erase({prefix_ + key}));
+  }
+
   result<bool> erase_some(const std::string& directory) override {
     const auto page = with_store_reason(client_->list(prefix_ + directory + "/"));
     if (auto ok = page ? with_store_reason(client_->erase(page->keys)) : page.error(); !ok)

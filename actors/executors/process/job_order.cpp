@@ -58,7 +58,7 @@ std::string working_dir_of(const job_spec& spec, const std::string& folder) {
   return spec.working_dir.empty() ? folder + "/" + file_name::work : spec.working_dir;
 }
 
-/// A step uses its token with `tutti`, which lies beside the supervisor.
+/// A step calls the API with `tutti`, which lies beside the supervisor.
 void add_command_line_folder(std::string& search_path, const std::string& step_binary) {
   const auto folder = step_binary.substr(0, step_binary.rfind('/'));
   if (folder.starts_with('/') && folder.find(':') == std::string::npos
@@ -85,8 +85,11 @@ variable_map default_variables(const job_spec& spec, const runner_options& optio
   variable_map all{{"HOME", working_dir_of(spec, folder)}};
   for (const auto& [name, value] : options.base_env)
     all[name] = value;
-  if (std::ranges::any_of(spec.secrets.variables,
-                          [](const auto& x) { return x.first == "TUTTI_TOKEN"; }))
+  const auto opens_api = [](const auto& x) {
+    return x.first == "TUTTI_TOKEN" || x.first == "TUTTI_JOB";
+  };
+  if (std::ranges::any_of(spec.secrets.variables, opens_api)
+      || std::ranges::any_of(spec.env, opens_api))
     add_command_line_folder(all["PATH"], options.step_binary);
   if (const auto& plan = spec.sandbox) {
     if (!plan->home.empty())

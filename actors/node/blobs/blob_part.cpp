@@ -237,10 +237,12 @@ status blob_part::collect_shard(engine::shard_no shard) {
     if (!totals || totals->pending_deletions == 0)
       break;
     auto scopes = engine::read_blob_deletions(rows, blob_deletions_per_batch);
-    if (!scopes)
-      return scopes.error();
-    const auto is_last_batch = scopes->size() < blob_deletions_per_batch;
-    if (auto ok = service_->delete_released(shard, std::move(*scopes)); !ok || is_last_batch)
+    auto objects = engine::read_released_objects(rows, blob_deletions_per_batch);
+    if (!scopes || !objects)
+      return scopes ? objects.error() : scopes.error();
+    const auto is_last_batch = std::max(scopes->size(), objects->size()) < blob_deletions_per_batch;
+    if (auto ok = service_->delete_released(shard, {std::move(*scopes), std::move(*objects)});
+        !ok || is_last_batch)
       return ok;
   }
   return unit{};

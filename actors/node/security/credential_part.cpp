@@ -19,6 +19,7 @@
 #include "runtime/engine/audit/state.hpp"
 #include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/job/events_file.hpp"
+#include "runtime/engine/job/worker.hpp"
 #include "runtime/engine/views/sources/run_events.hpp"
 
 #include <boost/json.hpp>
@@ -236,6 +237,7 @@ credential_part::environment_of(const engine::credential_request& request) const
     variables.clear();
   variables.emplace_back("TUTTI_BLOB_SCOPE",
                          scope.workflow_id + "/" + std::to_string(scope.instance_id));
+  variables.emplace_back("TUTTI_JOB", engine::job_name(request.step));
   return variables;
 }
 

@@ -8,6 +8,8 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 
+#include <set>
+
 namespace tutti::engine {
 
 namespace {
@@ -78,23 +80,40 @@ public:
     totals_.object_bytes = std::max<std::int64_t>(0, totals_.object_bytes - usage.object_bytes);
     if (!usage.may_have_objects)
       return unit{};
-    const auto pending = ctx_.rows->get(blob_deletion_key(usage.scope));
-    if (!pending)
-      return pending.error();
-    if (!*pending) {
-      write_row(blob_deletion_key(usage.scope), usage.scope);
-      ++totals_.pending_deletions;
+    return request_deletion(blob_deletion_key(usage.scope), model::encode(usage.scope));
+  }
+
+  status on(const release_blob& release) {
+    const auto scope = release.blob.scope();
+    auto usage = usage_of(scope);
+    const auto manifest = read_row<blob_manifest>(blob_manifest_key(scope, release.blob.sha256));
+    if (!usage || !manifest)
+      return usage ? manifest.error() : usage.error();
+    if (!*usage || !*manifest)
+      return unit{};
+    const auto& stored = **manifest;
+    if (!stored.is_object) {
+      erase_blob_rows(scope, release.blob.sha256, stored, out_);
+      return change_usage(std::move(**usage), -1, -stored.size, 0);
     }
-    return unit{};
+    erase_row(blob_manifest_key(scope, release.blob.sha256));
+    if (auto changed = change_usage(std::move(**usage), -1, 0, -stored.size); !changed)
+      return changed;
+    return request_deletion(released_object_key(release.blob), model::encode(release.blob));
   }
 
   status on(const blob_objects_deleted& deleted) {
-    for (const auto& scope : deleted.scopes) {
-      const auto pending = ctx_.rows->get(blob_deletion_key(scope));
+    std::set<std::string> keys;
+    for (const auto& scope : deleted.scopes)
+      keys.insert(blob_deletion_key(scope));
+    for (const auto& blob : deleted.blobs)
+      keys.insert(released_object_key(blob));
+    for (const auto& key : keys) {
+      const auto pending = ctx_.rows->get(key);
       if (!pending)
         return pending.error();
       if (*pending) {
-        erase_row(blob_deletion_key(scope));
+        erase_row(key);
         --totals_.pending_deletions;
       }
     }
@@ -124,6 +143,17 @@ private:
     return std::optional{usage->value_or(blob_usage{.scope = scope})};
   }
 
+  status request_deletion(std::string key, std::string value) {
+    const auto pending = ctx_.rows->get(key);
+    if (!pending)
+      return pending.error();
+    if (!*pending) {
+      write_bytes(std::move(key), std::move(value));
+      ++totals_.pending_deletions;
+    }
+    return unit{};
+  }
+
   status charge(const std::string& project, std::int64_t bytes) {
     if (project.empty())
       return unit{};
@@ -145,13 +175,18 @@ private:
         return project.error();
       usage.project = std::move(*project);
     }
+    return change_usage(std::move(usage), 1, row_bytes, object_bytes);
+  }
+
+  status change_usage(blob_usage usage, std::int64_t count, std::int64_t row_bytes,
+                      std::int64_t object_bytes) {
     if (auto charged = charge(usage.project, row_bytes + object_bytes); !charged)
       return charged;
-    ++usage.count;
+    usage.count += count;
     usage.row_bytes += row_bytes;
     usage.object_bytes += object_bytes;
     write_row(blob_summary_key(usage.scope), usage);
-    ++totals_.count;
+    totals_.count += count;
     totals_.row_bytes += row_bytes;
     totals_.object_bytes += object_bytes;
     return unit{};

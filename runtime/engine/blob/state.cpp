@@ -31,6 +31,26 @@ rows::key_builder blob_deletions_prefix() {
   return builder;
 }
 
+rows::key_builder released_objects_prefix() {
+  rows::key_builder builder{blob_ledger_table};
+  builder.key += 'o';
+  return builder;
+}
+
+template <class Row>
+result<std::vector<Row>> first_ledger_rows(const row_reader& reader, const std::string& prefix,
+                                           std::size_t count_max) {
+  std::vector<Row> found;
+  const auto [from, to] = rows::range_of_prefix(prefix);
+  const auto ok = scan_rows<Row>(reader, from, to, [&](std::string_view, Row&& row) {
+    found.push_back(std::move(row));
+    return found.size() < count_max;
+  });
+  if (!ok)
+    return ok.error();
+  return found;
+}
+
 } // namespace
 
 entity_id blob_ledger_entity(shard_no shard) {
@@ -104,6 +124,11 @@ std::string blob_deletion_key(const model::blob_scope& scope) {
   return blob_deletions_prefix().text(scope.workflow_id).number(scope.instance_id).key;
 }
 
+std::string released_object_key(const model::blob_ref& blob) {
+  return released_objects_prefix().text(blob.workflow_id).number(blob.instance_id).key
+         + blob.sha256;
+}
+
 result<blob_totals> read_blob_totals(const row_reader& reader) {
   const auto row = read_row<blob_totals>(reader, blob_totals_key());
   if (!row)
@@ -120,16 +145,12 @@ result<blob_ledger_memory> load_blob_ledger(const entity_id&, const row_reader& 
 
 result<std::vector<model::blob_scope>> read_blob_deletions(const row_reader& reader,
                                                            std::size_t count_max) {
-  std::vector<model::blob_scope> scopes;
-  const auto [from, to] = rows::range_of_prefix(blob_deletions_prefix().key);
-  const auto ok = scan_rows<model::blob_scope>(reader, from, to,
-                                               [&](std::string_view, model::blob_scope&& scope) {
-                                                 scopes.push_back(std::move(scope));
-                                                 return scopes.size() < count_max;
-                                               });
-  if (!ok)
-    return ok.error();
-  return scopes;
+  return first_ledger_rows<model::blob_scope>(reader, blob_deletions_prefix().key, count_max);
+}
+
+result<std::vector<model::blob_ref>> read_released_objects(const row_reader& reader,
+                                                           std::size_t count_max) {
+  return first_ledger_rows<model::blob_ref>(reader, released_objects_prefix().key, count_max);
 }
 
 result<std::string> read_blob_rows(const row_reader& reader, const model::blob_scope& scope,

@@ -76,7 +76,7 @@ struct blob_totals {
   std::int64_t count = 0;
   std::int64_t row_bytes = 0;
   std::int64_t object_bytes = 0;
-  std::int64_t pending_deletions = 0; ///< released instances whose objects still exist
+  std::int64_t pending_deletions = 0; ///< released instances and blobs whose objects still exist
 
   bool operator==(const blob_totals&) const = default;
 
@@ -113,12 +113,17 @@ model::blob_scope scope_of_blob_key(std::string_view key);
 std::optional<model::blob_ref> object_of_blob_row(std::string_view key, std::string_view value);
 std::string blob_totals_key();
 std::string blob_deletion_key(const model::blob_scope& scope);
+std::string released_object_key(const model::blob_ref& blob);
 
 result<blob_totals> read_blob_totals(const row_reader& reader);
 result<blob_ledger_memory> load_blob_ledger(const entity_id& id, const row_reader& reader);
 
 /// The first released instances whose objects are not deleted yet.
 result<std::vector<model::blob_scope>> read_blob_deletions(const row_reader& reader,
+                                                           std::size_t count_max);
+
+/// The same for blobs that were released one by one.
+result<std::vector<model::blob_ref>> read_released_objects(const row_reader& reader,
                                                            std::size_t count_max);
 
 /// Bytes of a blob that is stored as rows. @pre the range is inside the blob

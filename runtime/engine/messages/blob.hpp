@@ -93,6 +93,41 @@ struct release_blobs {
   }
 };
 
+/// Makes a stored blob the checkpoint of a running attempt. The node has verified that the blob
+/// ends with `checkpoint_suffix`.
+struct save_checkpoint {
+  static constexpr message_traits traits{.name = "save_checkpoint",
+                                         .protocol = 5,
+                                         .idempotent = true};
+
+  std::string step_uuid{};
+  std::int64_t sequence = 0; ///< one more than that of the checkpoint that it replaces
+  model::blob_ref blob{};
+
+  bool operator==(const save_checkpoint&) const = default;
+
+  template <class Self = save_checkpoint>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "step_uuid", &Self::step_uuid),
+                      field(2, "sequence", &Self::sequence), field(3, "blob", &Self::blob));
+  }
+};
+
+/// Deletes one blob before its instance expires. Nothing else may have the same content.
+struct release_blob {
+  static constexpr message_traits traits{.name = "release_blob", .protocol = 5};
+
+  model::blob_ref blob{};
+
+  bool operator==(const release_blob&) const = default;
+
+  template <class Self = release_blob>
+  static constexpr auto fields() {
+    return field_list(model::field(1, "blob", &Self::blob));
+  }
+};
+
 /// A node has deleted the objects of released instances.
 struct blob_objects_deleted {
   static constexpr message_traits traits{.name = "blob_objects_deleted",
@@ -100,12 +135,14 @@ struct blob_objects_deleted {
                                          .idempotent = true};
 
   std::vector<model::blob_scope> scopes{};
+  std::vector<model::blob_ref> blobs{}; ///< of `release_blob`. Protocol 5
 
   bool operator==(const blob_objects_deleted&) const = default;
 
   template <class Self = blob_objects_deleted>
   static constexpr auto fields() {
-    return field_list(model::field(1, "scopes", &Self::scopes));
+    return field_list(model::field(1, "scopes", &Self::scopes),
+                      model::field(810, "blobs", &Self::blobs));
   }
 };
 

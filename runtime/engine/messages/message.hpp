@@ -74,7 +74,7 @@ using message = std::variant<
   producer_changed, report_step, rerun_keys, describe_run, run_described, declare_signal,
   replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed,
   accept_deployment, deploy_object, object_deployed, count_bundle_uses, forget_deployments,
-  change_state_entry>;
+  change_state_entry, save_checkpoint, release_blob>;
 
 using message_ptr = std::shared_ptr<const message>;
 

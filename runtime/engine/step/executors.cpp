@@ -4,6 +4,7 @@
 #include "runtime/engine/census/downtime.hpp"
 #include "runtime/engine/job/pod_choice.hpp"
 #include "runtime/engine/step/executors/approval.hpp"
+#include "runtime/engine/step/executors/checkpoint.hpp"
 #include "runtime/engine/step/executors/http.hpp"
 #include "runtime/engine/step/executors/pod.hpp"
 #include "runtime/engine/step/executors/process.hpp"
@@ -97,8 +98,10 @@ bool has_at_most_one_executor(const step_state& state) {
 } // namespace
 
 void step_executors::start() {
-  with_executor(executor_to_start(attempt_.memory(), attempt_.context()), attempt_, state_,
-                [](step_executor& chosen) { chosen.start(); });
+  const auto kind = executor_to_start(attempt_.memory(), attempt_.context());
+  if (kind == executor_kind::process)
+    checkpoint_tracker{attempt_, state_}.inherit();
+  with_executor(kind, attempt_, state_, [](step_executor& chosen) { chosen.start(); });
 }
 
 void step_executors::on_timer() {
@@ -145,6 +148,8 @@ void step_executors::on_cleanup_timeout() {
 }
 
 void step_executors::on_end() {
+  if (state_.state.status == model::step_status::finishing && !state_.failure)
+    checkpoint_tracker{attempt_, state_}.release();
   if (const auto& work = state_.external_id; work && !work->id.empty())
     attempt_.note(model::log_level::warn,
                   "The external work [" + work->id + "] may still be running");
@@ -159,6 +164,7 @@ void step_executors::check_invariants(const attempt_snapshot& before) {
 }
 
 void step_executors::carry_over(step_state& next, model::step_status result) {
+  next.checkpoint = state_.checkpoint;
   if (state_.worker)
     next.worker = worker_executor{attempt_, state_.worker}.state_for_retry(result);
   // The job is not at fault, so the retry repeats only the call that was lost.
@@ -190,6 +196,14 @@ void step_executors::on(const http_answered& response) {
 
 void step_executors::on(const worker_report& report) {
   worker_executor{attempt_, state_.worker}.on(report);
+}
+
+void step_executors::on(const save_checkpoint& request) {
+  if (declared_executor(attempt_.memory()) != executor_kind::process || state_.pod || state_.http)
+    return attempt_.refuse(bad_request(
+      "step " + to_string(attempt_.memory().id)
+      + " cannot save a checkpoint; use a step type that runs a process, such as shell or Python"));
+  checkpoint_tracker{attempt_, state_}.save(request);
 }
 
 void step_executors::on(const extend_timeouts& downtime) {

@@ -34,6 +34,7 @@ public:
   void on(const output_data_told& uploads);
   void on(const http_answered& response);
   void on(const worker_report& report);
+  void on(const save_checkpoint& request);
   void on(const answer_approval& response);
 
   /// Applies to the timeout of any step, and to the timer of an approval.

@@ -12,6 +12,7 @@
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/state.hpp"
 #include "runtime/engine/step/entity.hpp"
+#include "runtime/engine/step/executors/checkpoint.hpp"
 #include "runtime/engine/step/scope.hpp"
 
 namespace tutti::engine {
@@ -163,6 +164,11 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
     outcome out;
     out.answer = worker_receipt{report_verdict::refused, "there is no such job"};
     out.at_rest = true;
+    return out;
+  }
+  if (std::holds_alternative<save_checkpoint>(what)) {
+    outcome out;
+    out.refusal = outdated_checkpoint_attempt(id);
     return out;
   }
   if (std::holds_alternative<answer_approval>(what)) {

@@ -216,8 +216,9 @@ result<std::string> reason_to_start_over(const step_memory& mem, const earlier_a
       && names_step(*mem.run, mem.state.again, mem.id.step_id))
     return std::string{"The step runs from the beginning, because it had succeeded and the restart "
                        "names it."};
-  if (const auto* repeated = repeated_upstream_step(*mem.run, mem.position(), before.run_id))
-    return start_over_after(mem, repeated->id);
+  if (mem.run->workflow->rules)
+    if (const auto* repeated = repeated_upstream_step(*mem.run, mem.position(), before.run_id))
+      return start_over_after(mem, repeated->id);
   const auto old = load_attempt_params(mem.id, before, reader);
   if (!old)
     return old.error();

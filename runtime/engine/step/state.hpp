@@ -337,6 +337,32 @@ struct external_id_state {
   }
 };
 
+/// The last checkpoint that an attempt has saved or inherited.
+struct checkpoint_state {
+  std::int64_t sequence = 0;
+  model::blob_ref blob{}; ///< without a digest after its release
+  std::int64_t content_size = 0; ///< without the suffix
+  std::string inputs_digest{};
+  // When it was saved.
+  std::int64_t run_id = 0;
+  std::int64_t attempt = 0;
+  time_ms time = 0;
+
+  bool is_stored() const { return !blob.sha256.empty(); }
+
+  bool operator==(const checkpoint_state&) const = default;
+
+  template <class self = checkpoint_state>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "sequence", &self::sequence), field(2, "blob", &self::blob),
+                      field(3, "content_size", &self::content_size),
+                      field(4, "inputs_digest", &self::inputs_digest),
+                      field(5, "run_id", &self::run_id), field(6, "attempt", &self::attempt),
+                      field(7, "time", &self::time));
+  }
+};
+
 /// The row of one attempt.
 struct step_state {
   TUTTI_DECLARE_VALUE(step_state);
@@ -399,6 +425,7 @@ struct step_state {
   /// It is among the live steps of its shard (table 6).
   bool counted = false;
   std::optional<worker_state> worker;
+  std::optional<checkpoint_state> checkpoint{}; ///< protocol 5
   /// Why its subworkflow, or the iteration of that number, has failed.
   std::string cause_below{};
   std::int64_t cause_iteration = 0;
@@ -454,6 +481,7 @@ struct step_state {
       field(680, "executor_pod", &self::executor_pod), field(50, "artifacts", &self::artifacts),
       field(60, "process", &self::process), field(210, "files", &self::files),
       field(211, "awaits_environment", &self::awaits_environment),
+      field(810, "checkpoint", &self::checkpoint),
       field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
       field(120, "cause_below", &self::cause_below), field(370, "awaits_past", &self::awaits_past),

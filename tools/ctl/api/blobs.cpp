@@ -31,7 +31,7 @@ status upload_blob(const server_link& link, const std::string& owner_path,
     restarts += next <= offset ? 1 : 0;
     offset = next;
   }
-  return error{ec::io, "the upload of the bundle keeps starting over; try again. Until all members "
+  return error{ec::io, "the upload keeps starting over; try again. Until all members "
                        "are upgraded, send it to one node, not through a load balancer"};
 }
 

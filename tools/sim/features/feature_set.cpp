@@ -40,6 +40,7 @@ constexpr std::array feature_entries{
   feature_entry{{"keys-off", "unlisted-events"}, make_keys_off},
   feature_entry{{"past", "forgotten-repairs"}, make_past},
   feature_entry{{"reschedules", "lost-call-state"}, make_reschedules},
+  feature_entry{{"checkpoints", "lost-checkpoints"}, make_checkpoints},
   feature_entry{{"deployments", "partial-deployments"}, make_deployments},
   feature_entry{{"rules", "hidden-failures"}, make_rules},
   feature_entry{{"environments", "leaky-environments"}, make_environments},

@@ -95,7 +95,7 @@ const model::step* started_downstream_step(const instance_memory& run, std::size
 
 const model::step* repeated_upstream_step(const run_context& run, std::size_t at,
                                           std::int64_t run_id) {
-  if (!run.workflow->rules || run_id == run.spec.run_id)
+  if (run_id == run.spec.run_id)
     return nullptr;
   const auto& steps = run.workflow->workflow.steps;
   const auto upstream = upstream_steps(run.workflow->dag, at);

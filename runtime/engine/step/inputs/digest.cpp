@@ -2,12 +2,12 @@
 
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/job/credentials.hpp"
-#include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/step/executors/external_work.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
 
 #include <boost/json/value.hpp>
+
 #include <fmt/format.h>
 #include <openssl/sha.h>
 
@@ -38,16 +38,16 @@ void add_python_digests(const model::value_map& settings, input_digests& digests
 
 } // namespace
 
-std::string attempt_inputs_digest(step_attempt attempt) {
+std::string attempt_inputs_digest(step_attempt attempt,
+                                  std::span<const std::string_view> ignored_params) {
   const auto& mem = attempt.memory();
-  const auto params = first_attempt_params(attempt);
+  auto params = first_attempt_params(attempt);
+  for (const auto name : ignored_params)
+    params.erase(name);
   auto digests = step_input_digests(mem, params);
   for (const auto& [name, param] : mem.run->params())
     if (param.evaluated_result)
       digests["workflow parameter " + name] = value_digest(*param.evaluated_result);
-  // The job fetches files and the results of loops itself, and a restart may have replaced them.
-  if (params.contains(input_files_param) || params.contains("tutti_run"))
-    digests["run"] = std::to_string(mem.id.run_id);
   return combined_digest(digests);
 }
 

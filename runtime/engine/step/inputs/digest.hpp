@@ -3,6 +3,7 @@
 #include "runtime/engine/step/step_attempt.hpp"
 
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,8 +15,10 @@ namespace tutti::engine {
 using input_digests = std::map<std::string, std::string>;
 
 /// Equal for two attempts of a step only if they have the same code, params and identity.
+/// It does not cover input files and the results of loops, which the job fetches itself.
 /// @pre the params are evaluated, and have no outputs yet
-std::string attempt_inputs_digest(step_attempt attempt);
+std::string attempt_inputs_digest(step_attempt attempt,
+                                  std::span<const std::string_view> ignored_params);
 
 /// The type, identity and secret names of the step, and each of `params`.
 input_digests step_input_digests(const step_memory& mem, const model::param_map& params);
