@@ -110,6 +110,15 @@ std::string filter_reader::text(std::string_view name) {
   return out;
 }
 
+std::vector<std::string> filter_reader::values(std::string_view name) {
+  known_.push_back(name);
+  std::vector<std::string> out;
+  for (const auto& [key, value] : asked_.query)
+    if (key == name && !value.empty())
+      out.push_back(value);
+  return out;
+}
+
 std::vector<std::string> filter_reader::words(std::string_view name) {
   known_.push_back(name);
   std::vector<std::string> out;
@@ -171,6 +180,7 @@ engine::views::survey::query filter_reader::workflows(std::int64_t first) {
     = {.workflow = text("workflow"), .part = text("q"), .owner = text("owner"), .tag = text("tag")};
   out.filter.environment = asked_.environment;
   out.first = static_cast<std::size_t>(number("first", first, 1, 200));
+  out.filter.prefix = text("id_prefix");
   out.now = now_;
   return out;
 }

@@ -21,6 +21,8 @@ public:
   filter_reader(const request& asked, engine::time_ms now) : asked_(asked), now_(now) {}
 
   std::string text(std::string_view name);
+  /// Each value of a name that may be repeated.
+  std::vector<std::string> values(std::string_view name);
   /// In lower case; commas and repeating the name both make a list.
   std::vector<std::string> words(std::string_view name);
   bool flag(std::string_view name);
@@ -30,7 +32,7 @@ public:
   /// Epoch ms, an ISO 8601 date or time, or a duration before now (after now if `ahead`).
   engine::time_ms time(std::string_view name, engine::time_ms fallback, bool ahead = false);
 
-  /// `workflow`, `q`, `owner`, `tag` and `first`.
+  /// `workflow`, `q`, `owner`, `tag`, `first` and `id_prefix`.
   engine::views::survey::query workflows(std::int64_t first = 50);
   void add_statuses(engine::views::survey::query& to, bool of_workflows = false);
   /// `since` and `until`.

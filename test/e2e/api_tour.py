@@ -409,6 +409,8 @@ def visit_security(call):
 
 
 def visit_node(call):
+    call("get_run_timeline", runs=2)
+    call("list_workflow_groups")
     call("list_planned_starts", until="366d", first=1)
     for name in ("steps", "start_delay", "waiting_steps"):
         call("get_metric_history", name=name)

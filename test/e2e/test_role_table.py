@@ -33,6 +33,7 @@ TABLE = [
         check_right list_own_roles list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
         renew_step_token get_capabilities"""),
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
+        get_run_timeline list_workflow_groups
         list_approvals list_planned_starts get_lineage list_stale_runs stream_events get_changes list_failure_causes list_all_breakpoints"""),
     ("run on each workflow", USERS, "pause_workflows resume_workflows cancel_bulk_action"),
     ("view on each workflow", USERS, "list_bulk_actions get_bulk_action"),

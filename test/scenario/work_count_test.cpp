@@ -168,9 +168,9 @@ TEST_CASE("a manual run of one no-op step causes only its known work") {
     {"put definition_copies", {1, 41}},  {"put finished_runs", {1, 38}},
     {"put requests", {1, 46}},           {"put run_days", {2, 48}},
     {"put run_specs", {1, 134}},         {"put run_states", {2, 204}},
-    {"put run_summaries", {2, 184}},     {"put workflows", {2, 310}},
+    {"put run_summaries", {2, 190}},     {"put workflows", {2, 310}},
     {"sync after create_run", {1, 0}},   {"sync after run_ended", {1, 0}},
-    {"sync after start_run", {1, 0}},
+    {"sync after start_run", {1, 0}},    {"put run_terms", {1, 38}},
   };
   check_work(work_of_chain(1, "type: NoOp"), expected);
 }
@@ -211,7 +211,8 @@ TEST_CASE("a schedule firing with its run of one no-op step causes only its know
     {"put run_days", {2, 52}},
     {"put run_specs", {1, 219}},
     {"put run_states", {2, 204}},
-    {"put run_summaries", {2, 244}},
+    {"put run_summaries", {2, 250}},
+    {"put run_terms", {1, 38}},
     {"put schedules", {1, 90}},
     {"put upcoming_starts", {1, 12}},
     {"put workflows", {2, 386}},

@@ -11,6 +11,8 @@
 #include "runtime/engine/workflow/state.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
+#include "tools/sim/all_rows.hpp"
+#include "tools/sim/search_checks.hpp"
 #include "tools/sim/tagged.hpp"
 
 #include <boost/json.hpp>
@@ -460,6 +462,9 @@ void check_rows(const storage::read_view& rows, shard_no shards, std::vector<std
 void check_always(const storage::read_view& rows, shard_no shards, std::vector<std::string>& out) {
   row_checker{rows, shards, out}.always();
   check_permits(rows, shards, false, out);
+  const all_rows applied{rows, shards};
+  for (shard_no shard = 0; shard < shards; ++shard)
+    check_search_index(applied.reader().rows(shard), out);
 }
 
 std::function<bool()> delivery_probe(const storage::read_view& view, shard_no from,

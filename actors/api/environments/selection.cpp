@@ -17,14 +17,34 @@ namespace tutti::http {
 namespace {
 
 /// Routes, by their first segment after `/api/v3`, whose objects an environment has its own of.
-constexpr std::string_view sections_of_environments[]
-  = {"approvals",    "attention",     "breakpoints",    "bulk-actions",
-     "changes",      "connections",   "events",         "failures",
-     "instances",    "job-templates", "late",           "lineage",
-     "partitions",   "runs",          "secrets",        "signal-declarations",
-     "signal-names", "signals",       "source-workers", "sources",
-     "stale-runs",   "starts",        "tag-permits",    "trials",
-     "views",        "workers",       "workflows"};
+constexpr std::string_view sections_of_environments[] = {"approvals",
+                                                         "attention",
+                                                         "breakpoints",
+                                                         "bulk-actions",
+                                                         "changes",
+                                                         "connections",
+                                                         "events",
+                                                         "failures",
+                                                         "instances",
+                                                         "job-templates",
+                                                         "late",
+                                                         "lineage",
+                                                         "partitions",
+                                                         "runs",
+                                                         "secrets",
+                                                         "signal-declarations",
+                                                         "signal-names",
+                                                         "signals",
+                                                         "source-workers",
+                                                         "sources",
+                                                         "stale-runs",
+                                                         "starts",
+                                                         "tag-permits",
+                                                         "trials",
+                                                         "views",
+                                                         "workers",
+                                                         "workflow-groups",
+                                                         "workflows"};
 
 /// Routes that change the same with and without an environment, and are needed in one.
 constexpr std::string_view sections_beside_environments[] = {"", "environments", "output-data",

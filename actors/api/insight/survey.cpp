@@ -1,6 +1,7 @@
 #include "actors/api/insight/survey.hpp"
 
 #include "actors/api/environments/selection.hpp"
+#include "actors/api/insight/run_filter.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/shard/entity/activity_meter.hpp"
@@ -8,6 +9,8 @@
 #include "runtime/engine/index/state.hpp"
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
+#include "runtime/engine/views/search/timeline.hpp"
+#include "runtime/engine/views/search/workflow_groups.hpp"
 #include "runtime/engine/views/survey/history.hpp"
 #include "runtime/engine/views/survey/resume_plan.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -57,8 +60,30 @@ survey::query run_query(filter_reader& filters, std::int64_t first, std::int64_t
 
 json_result survey_runs(survey_call& call) {
   const auto asked = run_query(call.filters, 50);
+  const auto filter = read_run_filter(call.filters);
   const auto ok = call.filters.check();
-  return ok ? survey::find_runs(call.rows, asked) : ok.error();
+  return ok ? survey::search_runs(call.rows, asked, filter) : ok.error();
+}
+
+json_result survey_timeline(survey_call& call) {
+  constexpr auto runs_max = survey::timeline_runs_max;
+  auto& filters = call.filters;
+  auto query = filters.workflows();
+  if (find_value(call.params.asked().query, "first"))
+    return bad_request("the timeline has no pages; to limit its size, use runs instead of first");
+  query.first = static_cast<std::size_t>(filters.number("runs", runs_max, 1, runs_max));
+  query.since = filters.time("since", query.now - survey_day_ms);
+  query.until = std::min(query.now + filters.duration("ahead", survey_day_ms / 4),
+                         survey::far_future_ms);
+  if (query.since > query.now)
+    filters.refuse("since", filters.text("since"), "a time in the past");
+  const auto ok = filters.check();
+  return ok ? survey::run_timeline(call.rows, query) : ok.error();
+}
+
+json_result survey_workflow_groups(survey_call& call) {
+  const auto ok = call.filters.check();
+  return ok ? survey::workflow_groups(call.rows, call.params.asked().environment) : ok.error();
 }
 
 json_result survey_late(survey_call& call) {
@@ -337,6 +362,8 @@ void add_survey_routes(route_table& to, const deps_ptr& deps) {
   };
   constexpr auto each = needs::filtered(access::resource::workflow);
   add_list(each, "/api/v3/runs", survey_runs);
+  add_list(each, "/api/v3/runs/timeline", survey_timeline, false);
+  add_list(each, "/api/v3/workflow-groups", survey_workflow_groups, false);
   add_list(each, "/api/v3/late", survey_late);
   add_list(each, "/api/v3/instances", survey_active);
   add_list(each, "/api/v3/attention", survey_attention, false);

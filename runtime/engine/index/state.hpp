@@ -29,6 +29,8 @@ enum class facet : char {
   dataset = 'T',       ///< reads or writes a dataset of this name
   dataset_links = 'L', ///< the row's value lists them
   subworkflow = 'C',   ///< calls the workflow
+  /// Has runs from before protocol 5.
+  unsearchable_runs = 'U',
 };
 
 /// Stored: append only.

@@ -2,6 +2,7 @@
 
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/index/datasets.hpp"
+#include "runtime/engine/index/run_terms.hpp"
 #include "runtime/engine/index/subworkflows.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
@@ -58,7 +59,8 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
   } else {
     for (const auto last : end_statuses)
       out.push_back({last_status_key(id, last), std::nullopt});
-    for (const auto kind : {facet::dropped_signals, facet::retention_grace, facet::key_problems})
+    for (const auto kind : {facet::dropped_signals, facet::retention_grace, facet::key_problems,
+                            facet::unsearchable_runs})
       out.push_back({rows::facet_of(kind, {}, id), std::nullopt});
     forget_failed_hooks(id, out);
   }
@@ -80,6 +82,8 @@ void index_run(workflow_state& state, std::int64_t instance, std::int64_t run,
   const auto& id = state.workflow_id;
   out.push_back({rows::ended_run(id, instance, run, summary),
                  rows::key_builder{'\0'}.number(summary.start_time).key.substr(1)});
+  for (auto& key : rows::run_terms(id, instance, run, summary))
+    out.push_back({std::move(key), std::string{}});
   if (std::pair{instance, run} < std::pair{state.last_ended_instance, state.last_ended_run})
     return;
   state.last_ended_instance = instance;
@@ -91,6 +95,20 @@ void index_run(workflow_state& state, std::int64_t instance, std::int64_t run,
     out.push_back({last_status_key(id, before), std::nullopt});
   if (summary.status != model::run_status::succeeded)
     out.push_back({last_status_key(id, summary.status), std::string{}});
+}
+
+void unindex_run(std::string_view workflow_id, std::int64_t instance, std::int64_t run,
+                 const run_summary& summary, std::vector<row_change>& out) {
+  out.push_back({rows::ended_run(workflow_id, instance, run, summary), std::nullopt});
+  for (auto& key : rows::run_terms(workflow_id, instance, run, summary))
+    out.push_back({std::move(key), std::nullopt});
+}
+
+void index_unsearchable_runs(workflow_state& state, std::int64_t last_instance,
+                             std::vector<row_change>& out) {
+  state.last_unsearchable_instance = last_instance;
+  out.push_back({rows::facet_of(facet::unsearchable_runs, {}, state.workflow_id),
+                 last_instance != 0 ? std::optional{std::string{}} : std::nullopt});
 }
 
 void index_hooks(const std::string& workflow_id, const rows::run_reference& run,

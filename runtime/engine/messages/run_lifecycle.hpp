@@ -93,7 +93,7 @@ struct run_ended {
   std::string failed_job{};
   std::string job_failure{};
   std::optional<bool> hooks_failed{}; ///< absent if no hook has run
-  std::string cause{};                ///< of a failed iteration: `FAILED at step load: ...`
+  std::string cause{};                ///< why it failed, for its loop or the search index
   outcome_set outcomes = 0;           ///< of the leaves of an iteration with trigger rules or skips
 
   template <class self = run_ended>

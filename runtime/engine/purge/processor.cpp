@@ -1,7 +1,7 @@
 #include "runtime/engine/purge/processor.hpp"
 
 #include "runtime/engine/blob/state.hpp"
-#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/index/update.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -174,7 +174,7 @@ status purge_processor::erase_found(std::string key, std::string_view value) {
     return unit{};
   if (const auto run = key[0] == 'S' ? rows::parse_run_key(key) : std::nullopt)
     if (const auto summary = model::decode<run_summary>(value))
-      erase_row(rows::ended_run(run->workflow_id, run->instance_id, run->run_id, *summary));
+      unindex_run(run->workflow_id, run->instance_id, run->run_id, *summary, out_.rows);
   if (key[0] == 's') {
     // Only steps with params can have had a process.
     auto attempt = model::decode<step_state>(value);

@@ -410,6 +410,11 @@ inline constexpr std::array all_tables{
              .owner = "deployment",
              .key = "project, environment, kind (1), number or workflow",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#rt"},
+             .name = "run_terms",
+             .owner = "workflow",
+             .key = "term, end time, workflow, instance, run",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -37,6 +37,21 @@ void name_failed_job(const instance_memory& mem, run_ended& news) {
   news.job_failure = first->cause.empty() ? first->failure : first->cause;
 }
 
+/// What a search by error finds the run by: its failed steps and their messages.
+std::string searchable_error(const instance_memory& mem) {
+  constexpr std::size_t bytes_max = 2000;
+  std::string text;
+  for (std::size_t at = 0; at < mem.steps.size() && text.size() < bytes_max; ++at) {
+    const auto& step = mem.steps[at];
+    if (!step.in_dag || step.failure.empty() || is_complete(step.brief.status)
+        || step.brief.status == step_status::stopped)
+      continue;
+    text.append(mem.run->workflow->workflow.steps[at].id).append(": ");
+    text.append(step.cause).append("\n").append(step.failure).append("\n");
+  }
+  return text + mem.state.ended_by;
+}
+
 outcome_set outcomes_for_loop(const instance_memory& mem, const surroundings& ctx) {
   if (lacks_approval(mem) && all_speak(protocol_5, ctx))
     return outcome_bit::failed | outcome_bit::unapproved;
@@ -167,6 +182,8 @@ void run_processor::tell_parent() {
     auto counted_in = mem_.run->loop->spec.counted_in;
     to = loop_part_entity(spec.workflow_id, (spec.instance_id - 1) / chunk_size,
                           counted_in == 0 ? spec.run_id : counted_in);
+  } else if (news.status == run_status::failed || news.status == run_status::timed_out) {
+    news.cause = searchable_error(mem_);
   }
   send(std::move(to), std::move(news));
 }

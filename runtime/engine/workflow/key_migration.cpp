@@ -1,6 +1,7 @@
 /// Builds the records of the runs from before protocol 5, the newest first. Their requests are in
 /// other shards, so the workflow asks for a few at a time.
 
+#include "runtime/engine/index/update.hpp"
 #include "runtime/engine/keys/inputs.hpp"
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/workflow/processor.hpp"
@@ -42,6 +43,7 @@ status workflow_processor::begin_records() {
   changed_ = true;
   if (state.trial || state.latest_instance_id == state.deleted_instance_id)
     return unit{};
+  index_unsearchable_runs(state, state.latest_instance_id, out_.rows);
   index.has_older_runs = true;
   index.unmigrated = state.latest_instance_id;
   plan_migration(ctx_.options->deletion_pause_ms);

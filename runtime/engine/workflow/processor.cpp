@@ -2,6 +2,7 @@
 
 #include "runtime/base/not_found.hpp"
 #include "runtime/engine/deployment/receiver.hpp"
+#include "runtime/engine/index/update.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/workflow/version_names.hpp"
@@ -78,6 +79,12 @@ status workflow_processor::run_maintenance() {
     if (auto ok = begin_records(); !ok)
       return ok;
   follow_key_retention();
+  if (const auto last = state.last_unsearchable_instance;
+      last != 0 && state.retention.cursor >= last
+      && (state.retention.kept_count == 0 || state.retention.lowest_kept > last)) {
+    index_unsearchable_runs(mem_.state, 0, out_.rows);
+    changed_ = true;
+  }
   if (state.drops && state.drops->last_time + signal_drops_shown_ms <= ctx_.now)
     clear_signal_drops();
   return unit{};

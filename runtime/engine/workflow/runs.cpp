@@ -1,3 +1,4 @@
+#include "runtime/engine/index/run_terms.hpp"
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/run_date.hpp"
@@ -44,6 +45,7 @@ status workflow_processor::on(const run_ended& x) {
   next.start_time = x.start_time;
   next.end_time = x.end_time;
   next.hooks_failed = x.hooks_failed.value_or(false);
+  add_error_terms(next, x.cause);
   if (x.hooks_failed.has_value())
     index_hooks(mem_.state.workflow_id, {.instance_id = x.instance_id, .run_id = x.run_id}, next,
                 out_.rows);
@@ -150,7 +152,7 @@ void workflow_processor::forget_run(run_ref run, const run_summary& summary) {
   state.retention.removed_end_time = std::max(state.retention.removed_end_time, summary.end_time);
   forget_key_run(run, summary);
   erase_row(rows::summary(state.workflow_id, run.first, run.second));
-  erase_row(rows::ended_run(state.workflow_id, run.first, run.second, summary));
+  unindex_run(state.workflow_id, run.first, run.second, summary, out_.rows);
   erase_row(rows::request(state.workflow_id, summary.uuid));
 }
 

@@ -1,6 +1,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/approval/older_version.hpp"
+#include "runtime/engine/index/run_terms.hpp"
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/keys/merged_events.hpp"
 #include "runtime/engine/messages/protocol.hpp"
@@ -255,6 +256,8 @@ status workflow_processor::admit(run_spec&& spec, const model::initiator& by, ar
   if (auto ok = assign_key(spec, summary, (*definition)->workflow); !ok)
     return ok;
   plan_run(summary, spec, mem_.state, (*definition)->workflow);
+  if (all_speak(protocol_5, ctx_))
+    add_start_terms(summary, spec);
   create_run request;
   if (auto why = refusal_of_strategy(spec, order)) {
     request.ended_as = summary.status = run_status::stopped;
@@ -308,11 +311,14 @@ status workflow_processor::admit_failed(run_spec spec, const model::initiator& b
   if (auto ok = assign_key(spec, summary, (*definition)->workflow); !ok)
     return ok;
   plan_run(summary, spec, mem_.state, (*definition)->workflow);
+  if (all_speak(protocol_5, ctx_))
+    add_start_terms(summary, spec);
   create_run order;
   const auto& steps = (*definition)->workflow.steps;
   if (std::none_of(steps.begin(), steps.end(), model::is_run_failure_hook)) {
     order.ended_as = summary.status = run_status::failed;
     summary.end_time = ctx_.now;
+    add_error_terms(summary, why.message);
   } else if (summary.backfill_key == 0 && mem_.state.queued_count == 0 && free_slots() > 0) {
     order.launch = true;
   } else {

@@ -36,6 +36,17 @@ struct run_annotation {
   }
 };
 
+/// What started a run. Stored: append only.
+enum class run_trigger : std::uint8_t {
+  unknown = 0, ///< the run is from before protocol 5, and no search finds it
+  manual = 1,
+  schedule = 2,
+  signal = 3,
+  backfill = 4,
+  subworkflow = 5,
+  restart = 6,
+};
+
 /// A run as the workflow knows it: enough for lists, queues and aggregated status.
 struct run_summary {
   std::string uuid;
@@ -76,6 +87,8 @@ struct run_summary {
   time_state keyed_as = time_state::pending; ///< in those records; pending = not yet
   bool is_partial = false;                   ///< a restart that keeps steps
   bool has_inputs = false;                   ///< its instance has a row of `key_row::inputs`
+  run_trigger trigger = run_trigger::unknown;
+  std::vector<std::uint64_t> terms{}; ///< the `search_term`s of its params and its error
 
   bool operator==(const run_summary&) const = default;
 
@@ -99,7 +112,8 @@ struct run_summary {
       field(433, "note", &self::note), field(434, "acknowledgement", &self::acknowledgement),
       field(650, "key", &self::key), field(651, "past_key", &self::past_key),
       field(652, "keyed_as", &self::keyed_as), field(653, "is_partial", &self::is_partial),
-      field(654, "has_inputs", &self::has_inputs));
+      field(654, "has_inputs", &self::has_inputs), field(840, "trigger", &self::trigger),
+      field(841, "terms", &self::terms));
   }
 };
 
@@ -317,6 +331,8 @@ struct workflow_state {
   std::string deactivated_by{}; ///< since protocol 5; empty while it is active
   key_index keys{};
   std::optional<deployment_mark> deployed{};
+  /// The last instance from before protocol 5; 0 once all of those are removed.
+  std::int64_t last_unsearchable_instance = 0;
 
   bool operator==(const workflow_state&) const = default;
 
@@ -348,6 +364,7 @@ struct workflow_state {
       field(370, "last_regular_instance", &self::last_regular_instance),
       field(530, "trial", &self::trial), field(650, "keys", &self::keys),
       field(740, "deployed", &self::deployed),
+      field(840, "last_unsearchable_instance", &self::last_unsearchable_instance),
       field(45, "has_schedule_entity", &self::has_schedule_entity),
       field(46, "retention", &self::retention), field(135, "drops", &self::drops),
       field(136, "signal_notes", &self::signal_notes));

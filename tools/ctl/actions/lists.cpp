@@ -58,6 +58,8 @@ exit_code show_list(const invocation& call, std::string_view verb_name, std::str
   const auto footer = list_footer(*answer);
   if (!footer.empty())
     form.when_empty = "No matches so far.";
+  for (const auto& gap : elements_of(*answer, "not_covered"))
+    form.remarks += one_line(text_of(gap, "message")) + "\n";
   const auto page = [&](const json_value& list) {
     return list_text(elements_of(list, "elements"), form, call.how) + footer + form.remarks;
   };

@@ -21,8 +21,16 @@ list_row runs_row(const json_value& x) {
 }
 
 exit_code handle_runs(const invocation& call) {
+  std::string target = "runs";
+  for (const std::string_view name : {"param", "date", "trigger", "error"})
+    for (const auto& value : call.given.all(name)) {
+      if (value.empty())
+        return report_usage(call.err(), "runs", "--" + std::string{name} + " needs a value");
+      target.append(target == "runs" ? "?" : "&").append(name).append("=");
+      target.append(client::percent_encode(value));
+    }
   return show_list(
-    call, "runs", "runs",
+    call, "runs", std::move(target),
     {{"STATUS", "RUN", "VERSION", "CREATED", "TIME", "MESSAGE"}, runs_row, "No run matches."});
 }
 
@@ -32,11 +40,17 @@ command runs_command() {
   return {
     .name = "runs",
     .group = command_group::inspect,
-    .summary = "list the runs of one workflow or of all",
+    .summary = "list or search the runs of one workflow or of all",
     .arguments = {"[ID]", 0, 1},
     .flags = run_list_flags(
-      {{"status", 0, "LIST", "queued, running, succeeded, failed, timed_out, stopped"}}),
-    .examples = "  tutti runs backfill\n  tutti runs --status failed,stopped --since 7d\n",
+      {{"status", 0, "LIST", "queued, running, succeeded, failed, timed_out, stopped"},
+       {"param", 'p', "NAME=VALUE", "with this parameter value; repeat it to require several"},
+       {"date", 0, "DATE", "with this run date: 2026-12-03"},
+       {"trigger", 0, "LIST", "manual, schedule, signal, backfill, subworkflow, restart"},
+       {"error", 0, "WORDS", "failed with all these words in the step ID or the error message"}}),
+    .examples = "  tutti runs backfill\n  tutti runs --status failed,stopped --since 7d\n"
+                "  tutti runs --param region=eu --date 2026-12-03\n"
+                "  tutti runs --error 'connection refused' --trigger schedule\n",
     .run = handle_runs,
   };
 }

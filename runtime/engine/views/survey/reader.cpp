@@ -42,7 +42,7 @@ const catalog_entry* reader::entry(const std::string& id) {
 
 bool reader::matches(const std::string& id, const workflow_filter& filter) {
   const auto* x = filter.workflow.empty() || filter.workflow == id ? entry(id) : nullptr;
-  if (!x || !id.starts_with(model::environment_prefix(filter.environment)))
+  if (!x || !id.starts_with(model::environment_prefix(filter.environment) + filter.prefix))
     return false;
   const auto has_part = [part = lower(filter.part)](const std::string& whole) {
     return lower(whole).find(part) != std::string::npos;
@@ -174,7 +174,7 @@ merged_scan::source* merged_scan::head() {
 }
 
 std::optional<merged_scan::item> merged_scan::next() {
-  if (visits_++ >= visits_max || read_.failed())
+  if (visits_++ >= rows_max_ || read_.failed())
     return std::nullopt;
   last_ = head();
   if (!last_)

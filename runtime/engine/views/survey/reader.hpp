@@ -97,9 +97,10 @@ public:
     std::string id_after_time() const { return key.c_str() + prefix_size + sizeof(time_ms); }
   };
 
-  explicit merged_scan(reader& read, bool descending = false)
+  explicit merged_scan(reader& read, bool descending = false, std::size_t rows_max = visits_max)
     : read_(read),
-      descending_(descending) {}
+      descending_(descending),
+      rows_max_(rows_max) {}
 
   /// Adds the keys of a shard whose suffix is in [low, high). An empty `high` is no bound.
   void add(shard_no shard, const std::string& prefix, const std::string& low = {},
@@ -110,7 +111,7 @@ public:
   void add_ended(shard_no shard, model::run_status ended_as, const query& asked,
                  const std::string& below = {});
 
-  /// Nothing at the end, or after `visits_max` rows.
+  /// Nothing at the end, or after `rows_max` rows.
   std::optional<item> next();
   /// Ascending: leaves out the other rows of the last item's range that have its id.
   void skip_id(const item& last);
@@ -132,6 +133,7 @@ private:
 
   reader& read_;
   bool descending_;
+  std::size_t rows_max_;
   std::vector<source> sources_;
   source* last_ = nullptr;
   std::size_t visits_ = 0;

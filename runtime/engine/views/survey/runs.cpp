@@ -1,4 +1,5 @@
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/views/search/run_filter.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 
 #include <algorithm>
@@ -36,11 +37,8 @@ struct run_cursor {
 };
 
 /// `TABLE:end time:instance:run:workflow`.
-std::string cursor_text(const merged_scan::item& at) {
-  auto x = at.key[0] == 'Y'
-             ? rows::parse_ended_key(at.key).value_or(rows::ended_key{})
-             : rows::ended_key{.run = rows::parse_run_key(at.key).value_or(rows::run_key{})};
-  return at.key.substr(0, 1) + ":" + std::to_string(x.end_time) + ":"
+std::string cursor_text(char table, const rows::ended_key& x) {
+  return std::string{table} + ":" + std::to_string(x.end_time) + ":"
          + std::to_string(x.run.instance_id) + ":" + std::to_string(x.run.run_id) + ":"
          + x.run.workflow_id;
 }
@@ -94,7 +92,10 @@ std::pair<std::string_view, std::int64_t> lateness(const json::object& told, con
 
 class run_search {
 public:
-  run_search(reader& read, const query& asked) : read_(read), asked_(asked) {}
+  run_search(reader& read, const query& asked, const run_filter& filter)
+    : read_(read),
+      asked_(asked),
+      filter_(filter) {}
 
   /// False if the page ends in this table.
   bool walk(char table, const std::string& behind) {
@@ -117,17 +118,30 @@ private:
       const auto at = scan.next();
       if (!at)
         break;
-      cursor = cursor_text(*at);
+      const auto key
+        = table == 'Y'
+            ? parse_search_candidate(*at)
+            : rows::ended_key{.run = rows::parse_run_key(at->key).value_or(rows::run_key{})};
+      move_cursor(table, key);
       if ((table == 'A' || table == 'Q') && !unfinished_.emplace(at->suffix()).second)
         continue;
-      const auto id = table == 'Y' ? at->id_after_time() : at->id();
+      const auto& id = key.run.workflow_id;
       if (lists_only_failures(asked_) ? read_.is_watched(id, asked_.filter)
                                       : read_.matches(id, asked_.filter))
-        consider(table, read_.run_at(at->key));
+        consider(table, read_.run({id, key.run.instance_id, key.run.run_id}));
       else if (table == 'A' || table == 'Q')
         scan.skip_id(*at);
     }
     return !scan.more();
+  }
+
+  /// The cursor of a search must not reveal which hidden run has a value, so it names only a time.
+  void move_cursor(char table, const rows::ended_key& key) {
+    if (table != 'Y' || filter_.empty() || read_.from.shows_workflow(key.run.workflow_id))
+      cursor = cursor_text(table, key);
+    else if (key.end_time < last_end_time_)
+      cursor = cursor_text(table, {.end_time = key.end_time + 1, .run = {}});
+    last_end_time_ = key.end_time;
   }
 
   void open(merged_scan& scan, char table, const std::string& behind) {
@@ -139,6 +153,10 @@ private:
     for (shard_no shard = 0; shard < read_.from.shards; ++shard) {
       if (!id.empty() && shard != home)
         continue;
+      if (table == 'Y' && !filter_.empty()) {
+        add_search_candidates(scan, read_, shard, asked_, filter_, behind);
+        continue;
+      }
       if (table != 'Y' && wants(asked_, live))
         scan.add(shard, {table}, std::max(id, behind + '\0'), id.empty() ? "" : id + '\1');
       for (const auto ended_as : end_statuses)
@@ -148,7 +166,7 @@ private:
   }
 
   void consider(char table, const std::optional<known_run>& run) {
-    if (!run)
+    if (!run || !filter_.matches(run->summary))
       return;
     const auto& x = run->summary;
     const auto ended = is_terminal(x.status);
@@ -158,6 +176,8 @@ private:
       return;
     ++explained_;
     auto out = explained_json(read_, *run);
+    if (x.trigger != run_trigger::unknown)
+      out["trigger"] = text(to_string(x.trigger));
     if (asked_.late_by_ms != 0) {
       const auto [how, ms] = lateness(out, x, asked_);
       if (ms == 0)
@@ -174,6 +194,8 @@ private:
 
   reader& read_;
   const query& asked_;
+  const run_filter& filter_;
+  time_ms last_end_time_ = 0;
   std::size_t explained_ = 0;
   page_budget budget_;
   std::optional<merged_scan> queue_;
@@ -184,24 +206,31 @@ private:
 } // namespace
 
 json_result find_runs(const shard_reader& from, const query& asked) {
+  return search_runs(from, asked, {});
+}
+
+json_result search_runs(const shard_reader& from, const query& request, const run_filter& filter) {
   reader read{from};
-  const auto& id = asked.filter.workflow;
+  const auto& id = request.filter.workflow;
   if (!id.empty() && !read.workflow(id) && !read.failed())
     return no_workflow(id);
   // Rare runs are found sooner by their status or time than among all runs of their workflow.
-  const auto by_number = !id.empty() && wants(asked, model::run_status::succeeded)
-                         && asked.late_by_ms == 0 && asked.since == 0;
-  const std::string_view tables = by_number ? "S" : "AQY";
-  auto at = parse_cursor(asked.cursor, tables);
+  const auto by_number = !id.empty() && wants(request, model::run_status::succeeded)
+                         && request.late_by_ms == 0 && request.since == 0 && filter.empty();
+  const std::string_view tables = by_number ? "S" : filter.has_error ? "Y" : "AQY";
+  auto at = parse_cursor(request.cursor, tables);
   if (!at)
     return at.error();
-  run_search search{read, asked};
+  run_search search{read, request, filter};
   auto more = false;
   for (const char table : tables.substr(tables.find(at->table)))
     more = more || !search.walk(table, std::exchange(at->suffix, {}));
   if (from.visible && !more)
     search.cursor.clear();
-  return read.finish(page_of(std::move(search.elements), search.cursor, more));
+  auto page = page_of(std::move(search.elements), search.cursor, more);
+  if (!filter.empty())
+    page["not_covered"] = search_gaps(read, request, filter);
+  return read.finish(std::move(page));
 }
 
 result<bool> instance_matches(const shard_reader& from, const std::string& workflow_id,

@@ -12,13 +12,14 @@
 /// up its reads ends early and says where to go on; other answers say `incomplete`.
 namespace tutti::engine::views::survey {
 
-/// An empty member matches all. Letter case matters for `workflow` only.
+/// An empty member matches all. Letter case matters for `workflow` and `prefix` only.
 struct workflow_filter {
   std::string workflow;
   std::string part; ///< of the id or the name
   std::string owner;
   std::string tag;
   std::string environment{}; ///< empty: none is selected
+  std::string prefix{};      ///< of the id, without that of the environment
 
   bool operator==(const workflow_filter&) const = default;
 };

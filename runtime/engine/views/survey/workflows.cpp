@@ -97,7 +97,9 @@ result<workflow_page> match_workflows(const shard_reader& from, const query& ask
   reader read{from};
   merged_scan scan{read};
   const auto& only = asked.filter.workflow;
-  const auto low = only.empty() ? model::environment_prefix(asked.filter.environment) : only;
+  const auto low = only.empty()
+                     ? model::environment_prefix(asked.filter.environment) + asked.filter.prefix
+                     : only;
   const auto high = low.empty() ? low : low + (only.empty() ? '\x7f' : '\1');
   for (const auto& prefix : candidate_prefixes(asked))
     scan.add_all(prefix, std::max(low, asked.cursor + '\1'), high);

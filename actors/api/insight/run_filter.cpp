@@ -1,0 +1,64 @@
+#include "actors/api/insight/run_filter.hpp"
+
+#include "runtime/engine/run/run_date.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace tutti::http {
+
+namespace {
+
+std::vector<engine::search_term> read_param_terms(filter_reader& filters) {
+  constexpr std::size_t params_max = 8;
+  std::vector<engine::search_term> terms;
+  for (const auto& pair : filters.values("param")) {
+    const auto equals = pair.find('=');
+    const auto name = pair.substr(0, equals);
+    if (equals == 0 || equals == std::string::npos || name.find(' ') != std::string::npos)
+      filters.refuse("param", pair, "NAME=VALUE");
+    else if (!engine::is_indexed_param(name))
+      filters.refuse("param", pair, "a parameter that is not built in; for the run date, use date");
+    else if (pair.size() - equals - 1 > engine::indexed_value_bytes_max)
+      filters.refuse("param", name + "=...",
+                     fmt::format("a value of at most {} bytes", engine::indexed_value_bytes_max));
+    else if (terms.size() == params_max)
+      filters.refuse("param", pair, fmt::format("at most {} parameters", params_max));
+    else
+      terms.push_back(engine::param_term(name, pair.substr(equals + 1)));
+  }
+  return terms;
+}
+
+} // namespace
+
+engine::views::survey::run_filter read_run_filter(filter_reader& filters) {
+  engine::views::survey::run_filter filter{.terms = read_param_terms(filters)};
+  filter.has_params = !filter.terms.empty();
+  if (const auto date = filters.text("date"); !date.empty()) {
+    filter.day = engine::parse_day(date).value_or(0);
+    if (filter.day == 0)
+      filters.refuse("date", date, "a date such as 2026-01-31");
+  }
+  for (const auto& name : filters.words("trigger")) {
+    const auto* known = std::ranges::find_if(engine::all_run_triggers, [&](auto trigger) {
+      return engine::to_string(trigger) == name;
+    });
+    if (known == engine::all_run_triggers.end())
+      filters.refuse("trigger", name, "manual, schedule, signal, backfill, subworkflow or restart");
+    else
+      filter.triggers.push_back(*known);
+  }
+  if (const auto message = filters.text("error"); !message.empty()) {
+    constexpr std::size_t words_max = 24;
+    const auto words = engine::error_terms(message);
+    if (words.empty() || words.size() > words_max)
+      filters.refuse("error", message, fmt::format("1 to {} words or numbers", words_max));
+    filter.terms.insert(filter.terms.end(), words.begin(), words.end());
+    filter.has_error = true;
+  }
+  return filter;
+}
+
+} // namespace tutti::http

@@ -1,0 +1,173 @@
+#include "runtime/engine/index/run_terms.hpp"
+
+#include "runtime/base/invariant.hpp"
+#include "runtime/base/md5.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+#include "runtime/engine/rows/tables.hpp"
+#include "runtime/model/json.hpp"
+#include "runtime/params/defaults.hpp"
+
+#include <boost/json/value.hpp>
+
+#include <algorithm>
+
+namespace tutti::engine {
+
+namespace {
+
+search_term make_search_term(char kind, std::uint64_t value) {
+  constexpr unsigned value_bits = 56;
+  return (static_cast<search_term>(kind) << value_bits)
+         | (value & ((search_term{1} << value_bits) - 1));
+}
+
+search_term hashed_search_term(char kind, std::string_view text) {
+  std::uint64_t value = 0;
+  for (const auto byte : md5(text))
+    value = (value << 8U) | byte;
+  return make_search_term(kind, value);
+}
+
+/// A scalar as the API shows it. A run that failed to start may have only literals.
+std::optional<std::string> searchable_value(const model::param& param) {
+  const auto& value = param.evaluated_result ? param.evaluated_result : param.literal;
+  if (!value)
+    return std::nullopt;
+  if (const auto* text = value->as<std::string>(); text && text->size() <= indexed_value_bytes_max)
+    return *text;
+  if (const auto* number = value->as<std::int64_t>())
+    return std::to_string(*number);
+  if (const auto* flag = value->as<bool>())
+    return *flag ? "true" : "false";
+  if (const auto* number = value->as<double>())
+    return model::to_text(boost::json::value(*number));
+  if (const auto* number = value->as<model::decimal>())
+    return number->text;
+  return std::nullopt;
+}
+
+run_trigger trigger_of_run(const run_spec& spec) {
+  if (spec.run_id > 1)
+    return run_trigger::restart;
+  if (spec.is_child)
+    return run_trigger::subworkflow;
+  if (spec.backfill_id != 0)
+    return run_trigger::backfill;
+  if (spec.initiator.type == model::initiator_type::time)
+    return run_trigger::schedule;
+  return spec.initiator.type == model::initiator_type::signal ? run_trigger::signal
+                                                              : run_trigger::manual;
+}
+
+/// The bytes of the separator that `text` starts with; 0 if it starts with a part of a word.
+std::size_t word_separator_size(std::string_view text) {
+  // A color code ends with a letter, which is no part of the next word.
+  if (text.starts_with("\x1b["))
+    return std::min(text.find_first_not_of("0123456789;", 2), text.size() - 1) + 1;
+  // General punctuation, such as the quotation marks in the messages of GNU programs.
+  if (text.starts_with("\xE2\x80"))
+    return std::min<std::size_t>(3, text.size());
+  const auto c = lower(text.front());
+  return is_digit(c) || (c >= 'a' && c <= 'z') || static_cast<unsigned char>(c) >= 0x80 ? 0 : 1;
+}
+
+} // namespace
+
+std::string_view to_string(run_trigger trigger) {
+  constexpr std::array<std::string_view, 7> names{"",         "manual",      "schedule", "signal",
+                                                  "backfill", "subworkflow", "restart"};
+  const auto index = static_cast<std::size_t>(trigger);
+  return index < names.size() ? names[index] : std::string_view{};
+}
+
+bool is_indexed_param(std::string_view name) {
+  return !params::find_default(params::system_defaults(), name)
+         && !params::find_default(params::step_defaults(), name);
+}
+
+search_term param_term(std::string_view name, std::string_view value) {
+  return hashed_search_term('p', std::string{name}.append(1, '\0').append(value));
+}
+
+search_term omitted_params_term() {
+  return make_search_term('o', 0);
+}
+
+std::vector<search_term> error_terms(std::string_view message) {
+  std::vector<search_term> terms;
+  while (!message.empty() && terms.size() < indexed_error_words_max) {
+    std::size_t size = 0;
+    while (size < message.size() && word_separator_size(message.substr(size)) == 0)
+      ++size;
+    if (size == 0)
+      size = word_separator_size(message);
+    else if (const auto term = hashed_search_term('e', lower(message.substr(0, size)));
+             std::ranges::count(terms, term) == 0)
+      terms.push_back(term);
+    message.remove_prefix(size);
+  }
+  return terms;
+}
+
+search_term trigger_term(run_trigger trigger, bool finished_on_run_date) {
+  return make_search_term(finished_on_run_date ? 't' : 'u', static_cast<std::uint64_t>(trigger));
+}
+
+search_term date_term(std::int64_t day) {
+  return make_search_term('d', static_cast<std::uint64_t>(day));
+}
+
+void add_start_terms(run_summary& summary, const run_spec& spec) {
+  invariant(summary.terms.empty(), "a run gets the terms of its params once");
+  summary.trigger = trigger_of_run(spec);
+  // The params of the request come first, because they tell runs apart.
+  for (const auto is_requested : {true, false})
+    for (const auto& [name, param] : spec.params) {
+      if (spec.run_params.contains(name) != is_requested || !is_indexed_param(name))
+        continue;
+      const auto value = searchable_value(param);
+      if (!value)
+        continue;
+      if (summary.terms.size() == indexed_params_max) {
+        summary.terms.push_back(omitted_params_term());
+        return;
+      }
+      summary.terms.push_back(param_term(name, *value));
+    }
+}
+
+void add_error_terms(run_summary& summary, std::string_view message) {
+  if (summary.trigger != run_trigger::unknown
+      && (summary.status == model::run_status::failed
+          || summary.status == model::run_status::timed_out))
+    std::ranges::copy(error_terms(message), std::back_inserter(summary.terms));
+}
+
+namespace rows {
+
+std::string run_term_prefix(search_term term) {
+  return key_builder{table_named("run_terms")}.number(term).key;
+}
+
+std::vector<std::string> run_terms(std::string_view workflow_id, std::int64_t instance,
+                                   std::int64_t run, const run_summary& summary) {
+  std::vector<std::string> keys;
+  if (summary.trigger == run_trigger::unknown || !is_terminal(summary.status))
+    return keys;
+  const auto add = [&](search_term term) {
+    key_builder key{table_named("run_terms")};
+    key.number(term).number(summary.end_time).text(workflow_id).number(instance).number(run);
+    keys.push_back(std::move(key.key));
+  };
+  const auto finished_on_run_date = summary.end_time / 86'400'000 == summary.day;
+  add(trigger_term(summary.trigger, finished_on_run_date));
+  if (!finished_on_run_date)
+    add(date_term(summary.day));
+  std::ranges::for_each(summary.terms, add);
+  return keys;
+}
+
+} // namespace rows
+
+} // namespace tutti::engine

@@ -1,0 +1,170 @@
+#include "runtime/engine/views/search/run_filter.hpp"
+
+#include "runtime/engine/census/state.hpp"
+#include "runtime/engine/rows/row_key.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace tutti::engine::views::survey {
+
+namespace {
+
+/// The rows with this prefix of the runs that finished in [since, until).
+struct posting_range {
+  std::string prefix;
+  time_ms since = 0;
+  time_ms until = 0;
+};
+
+/// Disjoint ranges that have all runs that meet one condition.
+using posting_list = std::vector<posting_range>;
+
+std::string end_time_suffix(time_ms time) {
+  return rows::key_builder{'Y'}.number(time).key.substr(1);
+}
+
+std::vector<posting_list> posting_lists(const query& request, const run_filter& filter) {
+  const auto range_of = [&](search_term term) {
+    return posting_range{rows::run_term_prefix(term), request.since, request.until};
+  };
+  std::vector<posting_list> lists;
+  lists.reserve(filter.terms.size() + 3);
+  for (const auto term : filter.terms)
+    lists.push_back({range_of(term)});
+  if (filter.day != 0) {
+    constexpr time_ms day_length_ms = 86'400'000;
+    lists.push_back({range_of(date_term(filter.day))});
+    for (const auto trigger : all_run_triggers)
+      lists.back().push_back({rows::run_term_prefix(trigger_term(trigger, true)),
+                              std::max(request.since, filter.day * day_length_ms),
+                              std::min(request.until, (filter.day + 1) * day_length_ms)});
+  }
+  if (!filter.triggers.empty())
+    lists.emplace_back();
+  for (const auto trigger : filter.triggers)
+    for (const auto finished_on_run_date : {true, false})
+      lists.back().push_back(range_of(trigger_term(trigger, finished_on_run_date)));
+  if (!request.statuses.empty())
+    lists.emplace_back();
+  for (const auto status : end_statuses)
+    for (const auto late : {true, false})
+      if (std::ranges::count(request.statuses, status) > 0)
+        lists.back().push_back(
+          {rows::ended_from(status, late, 0).substr(0, rows::ended_prefix_size), request.since,
+           request.until});
+  return lists;
+}
+
+void add_postings(merged_scan& scan, shard_no shard, const posting_list& list,
+                  const std::string& below) {
+  for (const auto& range : list) {
+    const auto high = end_time_suffix(range.until);
+    scan.add(shard, range.prefix, end_time_suffix(range.since),
+             below.empty() ? high : std::min(high, below));
+  }
+}
+
+/// How far back the first rows of a list reach: the lower, the rarer. Empty if they are all.
+std::string sample_reach(reader& read, shard_no shard, const posting_list& list,
+                         const std::string& below) {
+  constexpr auto sample_size = 12;
+  merged_scan sample{read, true};
+  add_postings(sample, shard, list, below);
+  auto row = sample.next();
+  for (auto count = 1; row && count < sample_size; ++count)
+    row = sample.next();
+  return row ? std::string{row->suffix()} : std::string{};
+}
+
+std::optional<std::string> workflow_with_older_runs(reader& read, const workflow_filter& filter) {
+  const auto has_older_runs = [&](const std::string& id) {
+    const auto state = read.matches(id, filter) ? read.workflow(id) : std::nullopt;
+    return state
+           && (state->keys.since == 0 ? state->latest_instance_id > state->deleted_instance_id
+                                      : state->last_unsearchable_instance != 0);
+  };
+  if (!filter.workflow.empty())
+    return has_older_runs(filter.workflow) ? std::optional{filter.workflow} : std::nullopt;
+  merged_scan scan{read};
+  for (shard_no shard = 0; shard < read.from.shards; ++shard) {
+    // Workflows get the facet when the census wakes them after an upgrade.
+    const auto census
+      = read.take(read_row<census_state>(read.from.rows(shard), census_key)).value_or(std::nullopt);
+    const auto is_upgrading = census && (!census->has_records || census->due != 0);
+    scan.add(shard, is_upgrading ? "W" : rows::facet_prefix(facet::unsearchable_runs));
+  }
+  while (const auto row = scan.next())
+    if (has_older_runs(row->id()))
+      return row->id();
+  // An empty ID: too many workflows have older runs to tell whether one of them matches.
+  return scan.more() ? std::optional{std::string{}} : std::nullopt;
+}
+
+std::optional<std::string> workflow_with_omitted_params(reader& read, const query& request) {
+  const auto& id = request.filter.workflow;
+  merged_scan scan{read, true};
+  for (shard_no shard = 0; shard < read.from.shards; ++shard)
+    if (id.empty() || shard == shard_of(workflow_entity(id), read.from.shards))
+      add_postings(scan, shard,
+                   {{rows::run_term_prefix(omitted_params_term()), request.since, request.until}},
+                   {});
+  while (const auto row = scan.next())
+    if (read.matches(row->id_after_time(), request.filter))
+      return row->id_after_time();
+  return scan.more() ? std::optional{std::string{}} : std::nullopt;
+}
+
+} // namespace
+
+bool run_filter::matches(const run_summary& run) const {
+  const auto has_term = [&](search_term term) { return std::ranges::count(run.terms, term) > 0; };
+  return empty()
+         || (run.trigger != run_trigger::unknown && (day == 0 || day == run.day)
+             && (triggers.empty() || std::ranges::count(triggers, run.trigger) > 0)
+             && std::ranges::all_of(terms, has_term));
+}
+
+void add_search_candidates(merged_scan& scan, reader& read, shard_no shard, const query& request,
+                           const run_filter& filter, const std::string& below) {
+  const auto lists = posting_lists(request, filter);
+  std::size_t rarest = 0;
+  auto lowest = lists.size() > 1 ? sample_reach(read, shard, lists.front(), below) : std::string{};
+  for (std::size_t at = 1; at < lists.size() && !lowest.empty(); ++at)
+    if (auto reach = sample_reach(read, shard, lists[at], below); reach < lowest) {
+      lowest = std::move(reach);
+      rarest = at;
+    }
+  add_postings(scan, shard, lists.at(rarest), below);
+}
+
+rows::ended_key parse_search_candidate(const merged_scan::item& row) {
+  const auto suffix = row.suffix();
+  return {.end_time = static_cast<time_ms>(rows::read_number(suffix, 0)),
+          .run = rows::parse_run_key(std::string{"S"}.append(suffix.substr(sizeof(time_ms))))
+                   .value_or(rows::run_key{})};
+}
+
+json::array search_gaps(reader& read, const query& request, const run_filter& filter) {
+  json::array gaps;
+  const auto add = [&](std::string_view kind, std::string message, const std::string& id) {
+    if (!id.empty())
+      message += fmt::format(" Workflow [{}] has such runs.", id);
+    gaps.push_back(json::object{{"kind", text(kind)}, {"message", text(message)}});
+  };
+  if (const auto id = workflow_with_older_runs(read, request.filter))
+    add("older_runs",
+        "Runs from before the upgrade from 0.3 or earlier are not searched by parameter, run date, "
+        "trigger or error.",
+        *id);
+  if (const auto id = filter.has_params ? workflow_with_omitted_params(read, request)
+                                        : std::nullopt)
+    add("omitted_params",
+        fmt::format("Runs with more than {0} parameters are searched by only {0} of them.",
+                    indexed_params_max),
+        *id);
+  return gaps;
+}
+
+} // namespace tutti::engine::views::survey
