@@ -181,6 +181,7 @@ engine::views::survey::query filter_reader::workflows(std::int64_t first) {
   out.filter.environment = asked_.environment;
   out.first = static_cast<std::size_t>(number("first", first, 1, 200));
   out.filter.prefix = text("id_prefix");
+  out.filter.production = flag("production");
   out.now = now_;
   return out;
 }

@@ -32,7 +32,7 @@ public:
   /// Epoch ms, an ISO 8601 date or time, or a duration before now (after now if `ahead`).
   engine::time_ms time(std::string_view name, engine::time_ms fallback, bool ahead = false);
 
-  /// `workflow`, `q`, `owner`, `tag`, `first` and `id_prefix`.
+  /// `workflow`, `q`, `owner`, `tag`, `first`, `id_prefix` and `production`.
   engine::views::survey::query workflows(std::int64_t first = 50);
   void add_statuses(engine::views::survey::query& to, bool of_workflows = false);
   /// `since` and `until`.

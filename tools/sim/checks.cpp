@@ -12,7 +12,7 @@
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 #include "tools/sim/all_rows.hpp"
-#include "tools/sim/search_checks.hpp"
+#include "tools/sim/features/search_checks.hpp"
 #include "tools/sim/tagged.hpp"
 
 #include <boost/json.hpp>

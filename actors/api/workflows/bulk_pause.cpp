@@ -69,6 +69,7 @@ void pause_matching(const api_deps& deps, const request& asked, bool paused, con
     return reply(to, ok.error());
   engine::views::survey::workflow_filter unfiltered;
   unfiltered.environment = asked.environment;
+  unfiltered.production = query.filter.production;
   if (!all && query.filter == unfiltered && query.statuses.empty() && !query.inactive)
     return reply(to, bad_request("no filter is set; use q, owner, tag or status, or all=true"));
   auto rows = deps.rows;

@@ -84,6 +84,7 @@ std::vector<flag> with_filter_flags(std::vector<flag> flags) {
   flags.push_back({"owner", 0, "NAME", "only workflows of this owner"});
   flags.push_back({"tag", 0, "TAG", "only workflows with this tag"});
   flags.push_back({"match", 0, "TEXT", "only workflows whose id or name contains TEXT"});
+  flags.push_back({"id-prefix", 0, "TEXT", "only workflows whose id starts with TEXT"});
   return flags;
 }
 
@@ -95,10 +96,12 @@ std::vector<flag> bulk_pause_flags() {
 
 std::string with_filters(const invocation& call, std::string target) {
   for (const std::string_view name :
-       {"owner", "tag", "match", "status", "since", "until", "by", "hops", "event"})
+       {"owner", "tag", "match", "id-prefix", "status", "since", "until", "by", "hops", "event"})
     for (const auto& value : call.given.all(name))
       target.append(target.find('?') == std::string::npos ? "?" : "&")
-        .append(name == "match" ? "q" : name)
+        .append(name == "match"       ? "q"
+                : name == "id-prefix" ? "id_prefix"
+                                      : name)
         .append("=")
         .append(client::percent_encode(value));
   return target;

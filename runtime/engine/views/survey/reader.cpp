@@ -42,7 +42,8 @@ const catalog_entry* reader::entry(const std::string& id) {
 
 bool reader::matches(const std::string& id, const workflow_filter& filter) {
   const auto* x = filter.workflow.empty() || filter.workflow == id ? entry(id) : nullptr;
-  if (!x || !id.starts_with(model::environment_prefix(filter.environment) + filter.prefix))
+  if (!x || !id.starts_with(model::environment_prefix(filter.environment) + filter.prefix)
+      || (filter.production && !model::environment_of(id).empty()))
     return false;
   const auto has_part = [part = lower(filter.part)](const std::string& whole) {
     return lower(whole).find(part) != std::string::npos;

@@ -20,6 +20,7 @@ struct workflow_filter {
   std::string tag;
   std::string environment{}; ///< empty: none is selected
   std::string prefix{};      ///< of the id, without that of the environment
+  bool production = false;   ///< excludes the workflows of all environments
 
   bool operator==(const workflow_filter&) const = default;
 };

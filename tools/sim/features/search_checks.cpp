@@ -1,4 +1,4 @@
-#include "tools/sim/search_checks.hpp"
+#include "tools/sim/features/search_checks.hpp"
 
 #include "runtime/engine/index/run_terms.hpp"
 #include "runtime/engine/rows/read_row.hpp"
