@@ -2,6 +2,7 @@
 
 #include "actors/api/api_parts.hpp"
 #include "actors/api/blobs/routes.hpp"
+#include "actors/api/cache/routes.hpp"
 #include "actors/api/coordination/declarations.hpp"
 #include "actors/api/environments/routes.hpp"
 #include "actors/api/executors/routes.hpp"
@@ -69,6 +70,7 @@ api::api(api_deps deps) {
   add_annotation_routes(*table, shared);
   add_output_routes(*table, shared);
   add_state_store_routes(*table, shared);
+  add_cache_routes(*table, shared);
   add_run_time_route(*table, shared);
   add_file_routes(*table, shared);
   add_openapi_routes(*table);

@@ -9,6 +9,7 @@
 #include "actors/executors/scheduler/process_language.hpp"
 #include "actors/executors/workers/job_broker.hpp"
 #include "actors/node/blobs/blob_part.hpp"
+#include "actors/node/cache/cache_input_reader.hpp"
 #include "actors/node/cluster/cluster_part.hpp"
 #include "actors/node/data_folder.hpp"
 #include "actors/node/default_params.hpp"
@@ -338,7 +339,9 @@ void node::start_executor() {
   start_pods(work);
   start_caller(work);
   deadlines_ = std::make_shared<deadline_checker>(*this, teller(work));
-  work.remote = std::make_shared<remote_dispatch>(caller_, pods_, deadlines_, teller(work));
+  cache_inputs_ = std::make_shared<cache_input_reader>(*this, teller(work));
+  work.remote = std::make_shared<remote_dispatch>(caller_, pods_, deadlines_, cache_inputs_,
+                                                  teller(work));
   start_pool(work);
   executor_ = spawn_executor(*system_, std::move(work));
   pool_->open([to = executor_](pool_task task) {
@@ -540,6 +543,8 @@ node::~node() {
     file_part_->stop();
   if (deadlines_)
     deadlines_->stop();
+  if (cache_inputs_)
+    cache_inputs_->stop();
   if (credentials_)
     credentials_->stop();
   if (broker_)

@@ -1,5 +1,6 @@
 #include "actors/node/remote_dispatch.hpp"
 
+#include "actors/node/cache/cache_input_reader.hpp"
 #include "actors/node/monitoring/deadline_checker.hpp"
 #include "actors/node/node.hpp"
 
@@ -15,6 +16,8 @@ void remote_dispatch::carry_out(const wire::work& order) {
     caller_->end(end->step_uuid);
   } else if (std::holds_alternative<engine::check_deadlines>(*order.what)) {
     deadlines_->request(order.step);
+  } else if (const auto* inputs = std::get_if<engine::read_cache_inputs>(order.what.get())) {
+    cache_inputs_->request(order.step, *inputs);
   } else if (pods_) {
     caf::anon_send(pods_, order);
   } else if (const auto* pod = std::get_if<engine::run_pod>(order.what.get())) {

@@ -19,6 +19,7 @@ inline constexpr std::string_view breakpoint = "breakpoint";
 inline constexpr std::string_view signal = "signal";
 inline constexpr std::string_view signal_outputs = "signal_outputs";
 inline constexpr std::string_view previous_run = "previous_run";
+inline constexpr std::string_view cache = "cache";
 inline constexpr std::string_view permit = "permit";
 inline constexpr std::string_view process_slot = "process_slot";
 inline constexpr std::string_view environment = "environment";

@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/cron/catchup.hpp"
 #include "runtime/dsl/hooks.hpp"
+#include "runtime/dsl/pipelines/cache_key.hpp"
 #include "runtime/dsl/pipelines/defaults.hpp"
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/secrets.hpp"
@@ -364,6 +365,17 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "Upstream jobs that must have succeeded, whatever the trigger rule",
    .example = "[extract]",
    .schema = "{type: array, items: {type: string}}",
+   .is_strict_only = true},
+  {.name = "cache",
+   .scope = key_scope::plain_job,
+   .fits = is_cache_setting,
+   .read = read_cache_setting,
+   .help = "How long later runs reuse the job's result if its inputs are the same",
+   .example = "7d",
+   .schema = "{anyOf: [{type: string}, {type: object, required: [ttl], additionalProperties: "
+             "false, properties: {ttl: {$ref: '#/definitions/time'}, name: {type: string}, "
+             "version: {type: [string, number]}, inputs: {type: array, items: {type: string}}, "
+             "code: {type: object}}}]}",
    .is_strict_only = true},
   {.name = "announce",
    .scope = key_scope::any_job,

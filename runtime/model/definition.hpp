@@ -3,6 +3,7 @@
 #include "runtime/base/value_members.hpp"
 #include "runtime/model/access/access_control.hpp"
 #include "runtime/model/alerting.hpp"
+#include "runtime/model/cache/policy.hpp"
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"
 #include "runtime/model/retention.hpp"
@@ -239,6 +240,7 @@ struct step {
   std::optional<step_lifecycle> lifecycle{};
   /// Upstream steps that must have succeeded, whatever the trigger rule.
   std::optional<std::vector<std::string>> requires_success{};
+  std::optional<cache_policy> cache{};
 
   bool operator==(const step&) const = default;
 
@@ -261,7 +263,7 @@ struct step {
       field(372, "wait_timeout", &self::wait_timeout),
       field(373, "depends_on_past", &self::depends_on_past),
       field(760, "trigger_rule", &self::trigger_rule), field(761, "lifecycle", &self::lifecycle),
-      field(762, "requires_success", &self::requires_success),
+      field(762, "requires_success", &self::requires_success), field(800, "cache", &self::cache),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));

@@ -29,6 +29,7 @@ struct workflow_start_request {
   std::optional<param_map> run_params;
   std::optional<artifact_map> artifacts;
   bool persist_failed_run = false;
+  std::optional<bool> bypass_cache{};
 
   using own_json = void;
 
@@ -42,6 +43,7 @@ struct workflow_start_request {
                       field(4, "runtime_tags", &self::runtime_tags),
                       field(5, "run_params", &self::run_params),
                       field(8, "artifacts", &self::artifacts, emit::not_empty),
+                      field(800, "bypass_cache", &self::bypass_cache),
                       field(7, "persist_failed_run", &self::persist_failed_run, emit::always));
   }
 

@@ -229,6 +229,7 @@ void check_steps(findings& out, const std::string& path, const std::vector<step>
       out.add(here + ".name", display_name_flaw(*x.name));
     check_description(out, here + ".description", x.description);
     out.add(here + ".type", type_flaw(x));
+    out.add(here + ".cache", cache_violation(x));
     if (x.retry_policy)
       out.add(here + ".retryPolicy", retry_flaw(*x.retry_policy, out.bounds()));
     check_tags(out, here + ".tags", x.tags);

@@ -232,6 +232,7 @@ def visit_loop(call):
     call("list_runs_by_time", workflowId="search")
     call("set_state_entry", {"value": 4711}, workflowId="search", key="last_id")
     call.each("list_state_entries delete_state_entry", workflowId="search", key="last_id")
+    call.each("list_cached_results clear_cache", workflowId="search")
     call("set_run_note", {"text": "Depth 2 needs more memory."}, **run)
     call.each("get_attention list_runs list_failure_causes")
     failed = {"workflow_id": "search", "workflow_instance_id": run["workflowInstanceId"], "workflow_run_id": 1}

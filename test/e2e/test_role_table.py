@@ -70,6 +70,8 @@ TABLE = [
     # The ID of the neighbour's trial is in the neighbour's namespace.
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner", "neighbour"}, "push_trial push_trial_yaml"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "get_test_result list_runs_by_time list_state_entries"),
+    ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "list_cached_results"),
+    ("run on workflow", from_role("run", *WORKFLOW) | {"owner"}, "clear_cache"),
     ("run on connection", from_role("run", "connection"), "test_connection"),
     ("admin on workflow", from_role("admin", *WORKFLOW) | {"owner"}, "delete_workflow"),
     ("admin on scope", from_role("admin", *WORKFLOW) | {"owner"}, "grant_role revoke_role"),

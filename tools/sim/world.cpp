@@ -297,6 +297,7 @@ private:
                  [&](const engine::forget_job& o) { jobs_[o.step_uuid].forgotten = true; },
                  [&](const engine::erase_job&) {},
                  [&](const engine::confirm_external_id&) {},
+                 [&](const engine::read_cache_inputs&) {},
                  [&](const engine::check_deadlines&) {},
                  [&](const engine::worker_order&) {}, // Keepers give these to the broker.
                  [&](const engine::call_http& o) { on_call(x.step, o); },

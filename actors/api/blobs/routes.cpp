@@ -4,6 +4,7 @@
 #include "actors/executors/blobs/blob_service.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/engine/cache/state.hpp"
 #include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -141,7 +142,11 @@ result<bool> reads_blob_of_own_tree(const api_deps& deps, const request& incomin
   const auto other_root = own_root ? root_instance_of(deps, *scope) : own_root.error();
   if (!other_root)
     return other_root.error();
-  return other_root->has_value() && *own_root == *other_root;
+  if (!*own_root || *own_root == *other_root)
+    return own_root->has_value();
+  // A cache hit in the tree refers to the blobs of the instance that has computed the result.
+  return engine::has_row_with_prefix(deps.rows.of(engine::workflow_entity(scope->workflow_id)),
+                                     engine::cache_reader_prefix(*scope, **own_root).key);
 }
 
 void put_project_blob(const api_deps& deps, request incoming, const responder& respond) {

@@ -1,5 +1,6 @@
 #include "runtime/engine/job/built_in_variables.hpp"
 
+#include "runtime/engine/cache/key.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/coerce.hpp"
@@ -10,9 +11,14 @@
 namespace tutti::engine {
 
 model::string_map built_in_variables(const step_memory& mem, const surroundings& around) {
-  model::string_map out;
   if (model::step_types::find_strict_code(mem.definition()) == nullptr)
-    return out;
+    return {};
+  return built_in_values(mem, around);
+}
+
+model::string_map built_in_values(const step_memory& mem, const surroundings& around) {
+  model::string_map out;
+  const visible_params visible{mem};
   const auto instance = facts_of(*mem.run);
   const params::step_facts step{.step_id = mem.id.step_id,
                                 .step_uuid = mem.state.step_uuid,
@@ -28,6 +34,8 @@ model::string_map built_in_variables(const step_memory& mem, const surroundings&
                                    .now = around.now};
   params::evaluation values{mem.params.get(), names};
   const auto add = [&](std::string_view name) {
+    if (!visible.contains(name))
+      return;
     const auto value = values.resolve(name);
     if (!value)
       return;

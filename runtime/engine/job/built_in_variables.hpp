@@ -11,4 +11,7 @@ namespace tutti::engine {
 /// which has failed the attempt before.
 model::string_map built_in_variables(const step_memory& mem, const surroundings& around);
 
+/// The same for a step of any format.
+model::string_map built_in_values(const step_memory& mem, const surroundings& around);
+
 } // namespace tutti::engine

@@ -1,5 +1,6 @@
 #include "runtime/engine/job/process_spec.hpp"
 
+#include "runtime/engine/cache/key.hpp"
 #include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/job/notebook.hpp"
@@ -96,6 +97,7 @@ struct builder {
   boost::json::object all;
   environment_budget budget{};
   std::vector<std::string> too_long{};
+  visible_params visible{mem};
 
   error bad(const std::string& what) const {
     return {ec::bad_request, "step " + to_string(mem.id) + ": " + what};
@@ -249,7 +251,7 @@ struct builder {
     describe_python_run(mem, launch);
     for (const auto* name : {"RUN_TS", "TARGET_RUN_DATE"})
       if (const auto date = all.contains(name) ? model::value{} : run_default(name);
-          date != model::value{})
+          date != model::value{} && visible.contains(name))
         all.emplace(name, model::to_json(date));
     job.python = std::move(launch);
     return text("interpreter", job.interpreter);
@@ -259,7 +261,8 @@ struct builder {
     // A query can bind every built-in param.
     all.emplace("workflow_instance_id", mem.id.instance_id);
     for (const auto& built_in : params::system_defaults())
-      if (const auto known = run_default(built_in.name); known != model::value{})
+      if (const auto known = run_default(built_in.name);
+          known != model::value{} && visible.contains(built_in.name))
         all.emplace(built_in.name, model::to_json(known));
     // An output must have the type of the step's param of that name, which the host checks before
     // it commits.
@@ -310,7 +313,7 @@ struct builder {
     for (const auto& [name, own] : *mem.params) {
       if (!types::is_hiding_setting(mem.definition().type, name))
         continue;
-      const auto* shared = result_of(mem.run->params(), name);
+      const auto* shared = visible.contains(name) ? result_of(mem.run->params(), name) : nullptr;
       const auto is_code = name == "script" || name == "command" || name == "env";
       if (shared != nullptr)
         set_variable(name, *shared);
@@ -354,6 +357,8 @@ struct builder {
   void hand_on(const model::param_map& from, const model::param_map* hidden_by = nullptr) {
     for (auto& [name, p] : from) {
       if (!p.evaluated_result || (is_own(name) && mem.params && mem.params->contains(name)))
+        continue;
+      if (&from != mem.params.get() && !visible.contains(name))
         continue;
       const auto deferred = defer(name, *p.evaluated_result);
       if (!deferred)

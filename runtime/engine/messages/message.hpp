@@ -7,6 +7,7 @@
 #include "runtime/engine/messages/blob.hpp"
 #include "runtime/engine/messages/breakpoint.hpp"
 #include "runtime/engine/messages/bulk.hpp"
+#include "runtime/engine/messages/cache/cache.hpp"
 #include "runtime/engine/messages/datasets.hpp"
 #include "runtime/engine/messages/deadline.hpp"
 #include "runtime/engine/messages/dropped_signal.hpp"
@@ -74,7 +75,8 @@ using message = std::variant<
   producer_changed, report_step, rerun_keys, describe_run, run_described, declare_signal,
   replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed,
   accept_deployment, deploy_object, object_deployed, count_bundle_uses, forget_deployments,
-  change_state_entry, save_checkpoint, release_blob>;
+  change_state_entry, save_checkpoint, release_blob,
+  cache_inputs_read, look_up_cache, cache_looked_up, release_cache_key, clear_cache>;
 
 using message_ptr = std::shared_ptr<const message>;
 

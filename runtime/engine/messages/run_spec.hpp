@@ -50,6 +50,7 @@ struct run_properties {
   bool trial = false; ///< it sends no signals or events, and its children are trials too
   /// Of a trial that runs a copy of a pushed version: the workflow that has its bundles.
   std::string bundle_workflow_id{};
+  bool bypass_cache = false; ///< also in its children
 
   bool operator==(const run_properties&) const = default;
 
@@ -63,6 +64,7 @@ struct run_properties {
                       field(400, "parent_priority", &Self::parent_priority),
                       field(20, "run_as", &Self::run_as), field(370, "trial", &Self::trial),
                       field(530, "bundle_workflow_id", &Self::bundle_workflow_id),
+                      field(800, "bypass_cache", &Self::bypass_cache),
                       field(110, "param_access", &Self::param_access));
   }
 

@@ -36,6 +36,7 @@ struct child_order {
   bool trial = false; ///< as in `run_properties`
   std::int64_t priority = 0;
   std::string upstream_digest{}; ///< as in `run_spec`
+  bool bypass_cache = false;
 
   template <class self = child_order>
   static constexpr auto fields() {
@@ -49,6 +50,7 @@ struct child_order {
                       field(8, "first_timezone", &self::first_timezone),
                       field(370, "schedule", &self::schedule), field(371, "trial", &self::trial),
                       field(650, "interval", &self::interval), field(10, "signals", &self::signals),
+                      field(800, "bypass_cache", &self::bypass_cache),
                       field(400, "priority", &self::priority),
                       field(520, "upstream_digest", &self::upstream_digest),
                       field(70, "parent_owner", &self::parent_owner));

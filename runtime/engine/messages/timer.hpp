@@ -36,6 +36,8 @@ enum class timer_kind : std::uint8_t {
   permit_hold = 250,
   /// A workflow has a key that may start, expire or be migrated.
   keys = 165,
+  /// A workflow erases the cached results that have expired.
+  cache_expiry = 180,
 };
 
 /// Timers fire late, twice, or for attempts long gone. None of it is an error.

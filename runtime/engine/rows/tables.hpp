@@ -415,6 +415,11 @@ inline constexpr std::array all_tables{
              .owner = "workflow",
              .key = "term, end time, workflow, instance, run",
              .purge = purge_scope::none},
+  table_info{.id = table_id{"#ca"},
+             .name = "result_cache",
+             .owner = "workflow",
+             .key = "workflow, kind (1), time or instance, name, digest",
+             .purge = purge_scope::workflow},
 };
 
 /// The ID of a table. An unknown name does not compile.

@@ -123,6 +123,7 @@ void take_order(run_spec& spec, const child_order& order) {
   spec.interval = order.interval;
   spec.upstream_digest = order.upstream_digest;
   spec.properties.trial = spec.properties.trial || order.trial;
+  spec.properties.bypass_cache = order.bypass_cache;
   if (order.signals)
     spec.signals = order.signals;
 }
@@ -290,6 +291,7 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   spec.run_params = request.run_params.value_or(model::param_map{});
   spec.runtime_tags = request.runtime_tags;
   spec.artifacts = request.artifacts;
+  spec.properties.bypass_cache = request.bypass_cache.value_or(false);
   spec.signals = in.request->signals;
   if (spec.signals && all_speak(protocol_5, around))
     spec.signals->events = signal_events_of(spec.signals, spec.initiator);

@@ -1,5 +1,6 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/approval/nested.hpp"
+#include "runtime/engine/cache/step_cache.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/step/key_reports.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -121,8 +122,20 @@ bool step_processor::pass_gates() {
 
 /// From WAITING_FOR_PERMITS on.
 void step_processor::run_attempt() {
-  if (!asks_for_permits())
+  if (mem_.definition().cache && !mem_.state.cache)
+    step_attempt{*this}.cache().start();
+  else if (!asks_for_permits())
     begin_work();
+}
+
+void step_processor::on(const cache_inputs_read& response) {
+  if (step_attempt{*this}.cache().on(response))
+    run_attempt();
+}
+
+void step_processor::on(const cache_looked_up& response) {
+  if (step_attempt{*this}.cache().on(response))
+    run_attempt();
 }
 
 // -- timers ---------------------------------------------------------------------------------------

@@ -1,5 +1,6 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/approval/asked_again.hpp"
+#include "runtime/engine/cache/step_cache.hpp"
 #include "runtime/engine/job/identity_token.hpp"
 #include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/action.hpp"
@@ -94,6 +95,7 @@ void step_processor::fail(step_status kind, const std::string& why, failure_info
   note(model::log_level::info, "Retrying task in [" + pause_text(*pause) + "]");
   clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
   clear_timer(timer_kind::sleep, mem_.state.wake_due);
+  step_attempt{*this}.cache().release();
   give_back_permits();
   move(kind);
   mem_.state.wake_due = ctx_.now + *pause;
@@ -146,6 +148,7 @@ void step_processor::end(step_status as) {
   mem_.state.external = false;
   mem_.state.ending.reset();
   leave_breakpoint();
+  step_attempt{*this}.cache().release();
   give_back_permits();
   forget_answers();
   add_exit_code(as);

@@ -109,6 +109,8 @@ void step_processor::check_invariants() {
               || (x.state.status == step_status::running && x.wake_due != 0 && x.timeout_due != 0
                   && !x.external && x.permits == permit_state::none),
             "a rescheduled attempt has its timers, and neither a job nor permits");
+  invariant(!over() || !x.cache || x.cache->stage >= cache_stage::hit,
+            "an attempt that has ended has no claim on a cache key");
   executors().check_invariants(before_);
 }
 
@@ -159,6 +161,9 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
   if (std::holds_alternative<child_news>(what) || std::holds_alternative<values_told>(what)
       || std::holds_alternative<iterations_ended>(what)
       || std::holds_alternative<past_step_checked>(what))
+    return outcome{};
+  if (std::holds_alternative<cache_inputs_read>(what)
+      || std::holds_alternative<cache_looked_up>(what))
     return outcome{};
   if (std::holds_alternative<worker_report>(what)) {
     outcome out;

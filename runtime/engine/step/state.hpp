@@ -438,6 +438,7 @@ struct step_state {
   std::string storage_obstacle{};
   std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
   std::optional<step_skip> skip{};
+  std::optional<cache_state> cache{};
   std::optional<call_state> call{}; ///< absent until its job asks for another call
 
   bool is_rescheduled() const { return call && call->is_waiting; }
@@ -487,7 +488,7 @@ struct step_state {
       field(120, "cause_below", &self::cause_below), field(370, "awaits_past", &self::awaits_past),
       field(371, "failure_log", &self::failure_log), field(760, "skip", &self::skip),
       field(650, "awaited_instance", &self::awaited_instance), field(770, "call", &self::call),
-      field(590, "storage_obstacle", &self::storage_obstacle),
+      field(590, "storage_obstacle", &self::storage_obstacle), field(800, "cache", &self::cache),
       field(730, "is_priority_limited", &self::is_priority_limited),
       field(591, "timeouts_extended_until", &self::timeouts_extended_until),
       field(121, "cause_iteration", &self::cause_iteration), field(180, "failure", &self::failure));

@@ -1,5 +1,6 @@
 #include "runtime/engine/step/step_attempt.hpp"
 
+#include "runtime/engine/cache/step_cache.hpp"
 #include "runtime/engine/step/processor.hpp"
 
 #include <algorithm>
@@ -73,6 +74,14 @@ void step_attempt::set_params(model::param_map params) {
   row().has_params = !params.empty();
   processor_->mem_.params = std::make_shared<const model::param_map>(std::move(params));
   processor_->params_changed_ = true;
+}
+
+void step_attempt::set_files(std::vector<model::step_file> files) {
+  row().files = std::move(files);
+}
+
+step_cache step_attempt::cache() {
+  return {*this, processor_->mem_.state.cache};
 }
 
 void step_attempt::add_artifacts(const model::artifact_map& artifacts) {

@@ -12,6 +12,7 @@
 namespace tutti::engine {
 
 class step_processor;
+class step_cache;
 struct reported_outcome;
 
 /// All that an executor may do to the current attempt of a step. It can read the whole step, but
@@ -33,6 +34,7 @@ public:
   model::string_map parent_ids() const;
   /// The position of its job in a queue. Also records the priority in the attempt.
   job_share current_share();
+  step_cache cache();
 
   // -- the attempt's row, which each of these marks as changed ------------------------------------
 
@@ -48,6 +50,7 @@ public:
   void note(model::log_level level, std::string text);
   void detail(const error& why, std::string headline);
   void set_params(model::param_map params);
+  void set_files(std::vector<model::step_file> files);
   void add_artifacts(const model::artifact_map& artifacts);
   /// Keeps the last log lines of a failed job, if the workflow has hooks.
   void set_failure_log(const std::string& lines);

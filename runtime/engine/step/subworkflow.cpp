@@ -99,6 +99,7 @@ child_order order_of(const step_memory& mem, bool explicit_params, bool replacem
   out.schedule = schedule_to_store(run.schedule());
   out.interval = run.interval();
   out.trial = run.properties().trial;
+  out.bypass_cache = run.properties().bypass_cache;
   if (explicit_params) {
     pass_down_dates(run, out);
     return out;

@@ -1,3 +1,4 @@
+#include "runtime/engine/cache/step_cache.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 
@@ -34,6 +35,8 @@ void step_processor::begin_work() {
 }
 
 void step_processor::on_wake() {
+  if (mem_.state.cache && mem_.state.cache->is_pending())
+    return step_attempt{*this}.cache().on_timer();
   if (mem_.state.is_rescheduled())
     return begin_next_call();
   if (executors().defer_timer())
@@ -54,6 +57,10 @@ void step_processor::on(const resume_entity& /*request*/) {
 }
 
 bool step_processor::cancel_work(const terminate_run& how) {
+  if (mem_.state.cache && mem_.state.cache->is_pending()) {
+    clear_timer(timer_kind::sleep, mem_.state.wake_due);
+    step_attempt{*this}.cache().release();
+  }
   if (mem_.state.call)
     mem_.state.call->is_waiting = false;
   if (!has_children())

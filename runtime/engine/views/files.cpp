@@ -37,13 +37,22 @@ result<attempt_in_run> effective_attempt(const shard_reader& from, const run_vie
   return attempt_in_run{id.run_id, std::move(*attempt)};
 }
 
-model::blob_scope file_scope(const run_view& view, std::size_t position) {
+model::blob_scope step_blob_scope(const run_view& view, std::size_t position) {
   if (const auto& spec = view.run->spec; is_copied_step(spec, view.steps()[position].id))
     return {spec.single_step->workflow_id, spec.single_step->instance_id};
   if (!view.run->loop)
     return {view.name.workflow_id, view.name.instance_id};
   const auto outermost = defining_step(view.run->loop->spec);
   return {outermost.workflow_id, outermost.instance_id};
+}
+
+/// The files of a cache hit belong to the instance that has computed them.
+model::blob_scope file_scope(const run_view& view, std::size_t position,
+                             const step_state& attempt) {
+  auto scope = step_blob_scope(view, position);
+  if (attempt.cache && attempt.cache->stage == cache_stage::hit)
+    scope.instance_id = attempt.cache->source->instance_id;
+  return scope;
 }
 
 // -- lists ----------------------------------------------------------------------------------------
@@ -83,7 +92,7 @@ json::object file_entry(const model::step_file& file, const model::blob_scope& s
 /// Returns the bytes that it has added.
 std::size_t list_files(const run_view& view, std::size_t position, const attempt_in_run& attempt,
                        json::array& list) {
-  const auto scope = file_scope(view, position);
+  const auto scope = file_scope(view, position, attempt.state);
   std::size_t bytes = 0;
   for (const auto& file : attempt.state.files) {
     auto entry = file_entry(file, scope);
@@ -129,7 +138,8 @@ public:
     if (const auto below = run_below(state))
       return add_from_run(*below, source, target);
     const auto name = target.ends_with('/') ? last_component(source) : "";
-    if (add_outputs(state.files, file_scope(view, position), source, target + std::string{name})
+    if (add_outputs(state.files, file_scope(view, position, state), source,
+                    target + std::string{name})
         == 0)
       return bad_request(fmt::format("step [{}] has not stored [{}]", id, source));
     return found_.files.size() > input_files_max ? too_many() : status{unit{}};

@@ -1,7 +1,9 @@
 #include "runtime/base/not_found.hpp"
+#include "runtime/engine/cache/step_cache.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/trace_context.hpp"
 #include "runtime/engine/step/retry.hpp"
+#include "runtime/engine/views/across_runs/cache_entries.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/worker.hpp"
 #include "runtime/model/json.hpp"
@@ -285,6 +287,8 @@ result<json::object> step_json(const shard_reader& from, const run_view& view, s
     out["process"] = process_json(*attempt.process);
   if (attempt.call)
     out["reschedule"] = reschedule_json(attempt);
+  if (attempt.cache)
+    out["cache"] = cache_json(*attempt.cache);
   if (!attempt.traceback.empty())
     out["traceback"] = attempt.traceback;
   if (attempt.dependencies)
@@ -478,6 +482,10 @@ no_log why_no_log(const shard_reader& from, const run_name& name, const std::str
     return {false, unknown_attempt(view->name, step_id, attempt)};
   auto type = view->steps()[at].type;
   auto out = "step [" + step_id + "] is of type " + std::string{to_string(type)};
+  if (state->cache && state->cache->stage == cache_stage::hit)
+    return {false,
+            {ec::not_found, "step [" + step_id + "] was a cache hit; see the logs of "
+                              + to_string(*state->cache->source)}};
   if (state->loop || state->repeat)
     return {false,
             {ec::not_found, out

@@ -1,4 +1,5 @@
 #include "runtime/base/wait_reasons.hpp"
+#include "runtime/engine/cache/step_cache.hpp"
 #include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -135,7 +136,7 @@ private:
     if (waits_for == "timer")
       return wait_reason::sleeping;
     for (const auto same :
-         {wait_reason::approval, wait_reason::breakpoint, wait_reason::permit,
+         {wait_reason::approval, wait_reason::breakpoint, wait_reason::permit, wait_reason::cache,
           wait_reason::iterations, wait_reason::subworkflow, wait_reason::previous_run,
           wait_reason::environment, wait_reason::blob_store})
       if (waits_for == same)
@@ -352,6 +353,14 @@ private:
   void waiting_for_permit(reason& out, const step_state& attempt) const {
     const auto& run = view_.name;
     const auto step = step_entity(run.workflow_id, run.instance_id, run.run_id, out.step_id);
+    if (const auto& cache = attempt.cache; cache && cache->is_pending()) {
+      out.waits_for = "cache";
+      out.message = cache->source ? "waiting for " + to_string(*cache->source)
+                                      + ", which computes the same cached result"
+                                  : "looking up its result in the cache";
+      out.since = attempt.state.wait_permit_time.value_or(0);
+      return;
+    }
     out.waits_for = "permit";
     out.message = permits_text(from_, step, attempt.attempt, &out.summary);
     out.since = attempt.is_past_first_call() ? attempt.call->queued_time

@@ -40,6 +40,8 @@ status workflow_processor::on(const delete_workflow& x) {
     send(triggers_entity(state.workflow_id), set_signal_triggers{});
   if (auto ok = state.deployed ? return_borrowed_bundles() : unit{}; !ok)
     return ok;
+  if (auto ok = state.has_cache ? disarm_cache_timer() : unit{}; !ok)
+    return ok;
   begin_deletion(x.caller);
   if (auto ok = update_catalog(); !ok)
     return ok;

@@ -55,6 +55,8 @@ status workflow_processor::on(const timer_fired& x) {
     return expire_trial();
   if (x.kind == timer_kind::keys && state.keys.due == x.due)
     return on_key_timer();
+  if (x.kind == timer_kind::cache_expiry && state.has_cache)
+    return expire_cache(x.due);
   if (x.kind == timer_kind::bundle_expiry)
     return sweep_bundles(x.due);
   if (x.kind == timer_kind::deletion && state.deletion && state.deletion->next_shard == 0)

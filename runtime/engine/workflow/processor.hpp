@@ -56,6 +56,9 @@ public:
   status on(const unblock_runs& x);
   status on(const annotate_run& request);
   status on(const change_state_entry& request);
+  status on(const look_up_cache& request);
+  status on(const release_cache_key& request);
+  status on(const clear_cache& request);
   status on(const delete_workflow& x);
   status on(const change_breakpoint& x);
   status on(const timer_fired& x);
@@ -349,6 +352,11 @@ private:
   bool may_remove(const retention_sweep& sweep, const instance_runs& runs);
   status remove_instance(retention_sweep& sweep, const instance_runs& runs);
   void request_purges(retention_sweep& sweep);
+
+  // cache/requests.cpp
+  status expire_cache(time_ms due);
+  status disarm_cache_timer();
+  bool retire_from_cache(std::int64_t instance);
 
   // bundles.cpp
   result<bundle_summary> read_bundle_summary() const;

@@ -96,13 +96,16 @@ bool workflow_processor::may_remove(const retention_sweep& sweep, const instance
   auto due = expiry_time(sweep, run.first, latest.end_time);
   if (latest.status == model::run_status::failed || latest.status == model::run_status::timed_out)
     due = std::max(due, latest.end_time + state.retention.policy.keep_failed_ms);
+  const auto recheck
+    = ctx_.now + std::clamp(ctx_.now - latest.end_time, result_grace_ms, 24 * sweep_delay_max_ms);
   if (due <= ctx_.now && !latest.parent_workflow_id.empty()) {
     send(workflow_entity(latest.parent_workflow_id),
          ask_parent{.parent_instance_id = latest.parent_instance_id,
                     .child = instance_entity(state.workflow_id, run.first, run.second)});
-    due = ctx_.now
-          + std::clamp(ctx_.now - latest.end_time, result_grace_ms, 24 * sweep_delay_max_ms);
+    due = recheck;
   }
+  if (due <= ctx_.now && state.has_cache && !retire_from_cache(run.first))
+    due = recheck;
   if (due > ctx_.now)
     remind(run.first, due);
   return due <= ctx_.now;

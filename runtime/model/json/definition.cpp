@@ -38,6 +38,7 @@ constexpr std::string_view step_order[] = {"id",
                                            "runs_on",
                                            "hook_for",
                                            "secrets",
+                                           "cache",
                                            "signal_dependencies",
                                            "signal_outputs",
                                            "params"};

@@ -60,8 +60,11 @@ version_name pushed_version(const json_value& answer) {
 }
 
 result<json_value> start_run(const server_link& link, const version_name& what,
-                             const json::object& params, const std::string& request_id) {
+                             const json::object& params, const std::string& request_id,
+                             bool bypass_cache) {
   json::object body{{"initiator", {{"type", "manual"}}}, {"request_id", request_id}};
+  if (bypass_cache)
+    body["bypass_cache"] = true;
   if (!params.empty())
     body["run_params"] = params;
   auto answer = link.send_again("POST",

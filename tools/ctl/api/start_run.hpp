@@ -22,7 +22,8 @@ version_name pushed_version(const json_value& answer);
 /// one starts nothing twice, and finds the run that the first one made.
 /// @returns the server's answer, with the ids of the run
 result<json_value> start_run(const server_link& link, const version_name& what,
-                             const boost::json::object& params, const std::string& request_id);
+                             const boost::json::object& params, const std::string& request_id,
+                             bool bypass_cache = false);
 
 /// Out of the answer to a start.
 run_name started_run(const json_value& answer);

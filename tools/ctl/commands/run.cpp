@@ -292,7 +292,8 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
   if (node)
     call.around.interrupts.set([node] { node->stop(); });
   auto answer = call.given.has("only") ? start_only_step(call, link, order, what)
-                                       : start_run(link, what, order.params, new_uuid());
+                                       : start_run(link, what, order.params, new_uuid(),
+                                                   call.given.has("bypass-cache"));
   may_have_run = answer.has_value() || answer.error().code == ec::timeout
                  || exit_code_of_error(answer.error().code) != exit_code::refused;
   if (!answer)
@@ -381,6 +382,7 @@ command run_command() {
        {"wait", 0, "", "wait without showing progress"},
        {"detach", 'd', "", "start the run and return immediately"},
        {"version", 0, "V", "start this version: a number, active, latest or default"},
+       {"bypass-cache", 0, "", "run cached steps again, and replace their results"},
        {"trial", 0, "", "run FILE as your trial, without triggers, hooks or signals"},
        {"only", 0, "STEP", "as --trial, but run only this step; needs --from"},
        {"from", 0, "INSTANCE", "take the inputs of --only from this instance, or from latest"},

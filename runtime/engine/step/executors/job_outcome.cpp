@@ -2,6 +2,7 @@
 
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/base/masker.hpp"
+#include "runtime/engine/cache/step_cache.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/params/masked.hpp"
@@ -54,6 +55,8 @@ job_conclusion conclude_job(step_attempt attempt, const std::string& outputs_jso
     attempt.request_skip({.self = reported->kind == outcome_kind::skipped,
                           .reason = std::move(reported->reason),
                           .steps = std::move(reported->skip_downstream)});
+  if (!reported || reported->kind == outcome_kind::succeeded)
+    attempt.cache().store(outputs_json, !masked.empty());
   attempt.succeed();
   return {.is_accepted = true};
 }

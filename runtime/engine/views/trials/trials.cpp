@@ -161,6 +161,7 @@ void reduce_to_step(model::workflow& definition, const step_inputs& inputs) {
     step.trigger_rule.reset();
     step.lifecycle.reset();
     step.requires_success.reset();
+    step.cache.reset();
     step.failure_mode.reset();
     if (step.id != inputs.step_id)
       step.transition.successors.set(inputs.step_id, "true");

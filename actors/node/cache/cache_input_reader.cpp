@@ -1,0 +1,116 @@
+#include "actors/node/cache/cache_input_reader.hpp"
+
+#include "actors/node/node.hpp"
+#include "actors/node/node_reads.hpp"
+#include "actors/security/authorization/checks.hpp"
+#include "actors/security/connections/connection_store.hpp"
+#include "actors/security/secrets/secret_store.hpp"
+#include "runtime/engine/step/inputs/digest.hpp"
+#include "runtime/engine/views/across_runs/cache_entries.hpp"
+
+#include <fmt/format.h>
+
+namespace tutti::actors {
+
+namespace {
+
+/// Of one secret, or of all that match `PREFIX/*`. Values never go into a digest.
+status add_secret_versions(const node& owner, std::string_view name,
+                           engine::input_digests& versions) {
+  const auto is_wildcard = name.ends_with("/*");
+  name.remove_suffix(is_wildcard ? 1 : 0);
+  return secret_store{owner.records(), {}}.each(name, [&](const std::string& found,
+                                                          const sealed_secret& secret) {
+    const auto matches = is_wildcard ? found.starts_with(name) : found == name;
+    // A secret that is deleted and set again has version 1 again.
+    if (matches)
+      versions[found] = fmt::format("{} {}", secret.version, secret.modify_time);
+    return matches;
+  });
+}
+
+result<std::string> credential_digest(const node& owner, const std::string& user,
+                                      const std::string& name) {
+  engine::input_digests versions;
+  std::vector secrets{name};
+  access::right required{access::role::run, access::resource::secret, name};
+  if (name.starts_with(model::connection_prefix)) {
+    const auto own_name = name.substr(model::connection_prefix.size());
+    const auto connection = find_connection(*owner.records(), own_name);
+    if (!connection)
+      return connection.error();
+    versions[name] = connection->url + " " + connection->options;
+    secrets = connection->secrets;
+    required = {access::role::run, access::resource::connection, own_name};
+  }
+  if (owner.login_required())
+    if (const auto allowed = http::require_of_user(*owner.records(), user, required); !allowed)
+      return allowed.error();
+  for (const auto& secret : secrets)
+    if (const auto added = add_secret_versions(owner, secret, versions); !added)
+      return added.error();
+  return engine::combined_digest(versions);
+}
+
+status add_external_digests(const node& owner, const engine::entity_id& step,
+                            const engine::read_cache_inputs& inputs,
+                            ordered_map<std::string>& digests) {
+  for (const auto& [variable, reference] : inputs.credentials.secrets) {
+    const auto& name = reference.secret;
+    if (model::is_identity_token(name))
+      continue;
+    const auto digest = credential_digest(owner, inputs.credentials.owner, name);
+    if (!digest)
+      return digest.error();
+    digests.set(name.starts_with(model::connection_prefix) ? name : "secret " + variable, *digest);
+  }
+  if (inputs.input_files.empty())
+    return unit{};
+  const auto files = read_shards(owner, [&](const engine::shard_reader& rows) {
+    return engine::views::input_files_digest(rows, step, inputs.input_files);
+  });
+  if (!files)
+    return files.error();
+  digests.set("input files", *files);
+  return unit{};
+}
+
+} // namespace
+
+void cache_input_reader::request(const engine::entity_id& step,
+                                 const engine::read_cache_inputs& inputs) {
+  constexpr std::size_t thread_count = 2;
+  constexpr std::size_t queued_max = 1000;
+  const std::scoped_lock guard{mutex_};
+  if (stopping_ || queued_.size() >= queued_max || !queued_.insert(step).second)
+    return;
+  if (!pool_)
+    pool_.emplace(thread_count);
+  (*pool_)([this, step, inputs] { read(step, inputs); });
+}
+
+void cache_input_reader::read(const engine::entity_id& step,
+                              const engine::read_cache_inputs& inputs) {
+  {
+    const std::scoped_lock guard{mutex_};
+    queued_.erase(step);
+  }
+  engine::cache_inputs_read response{.attempt = inputs.attempt};
+  if (const auto added = add_external_digests(owner_, step, inputs, response.digests); !added) {
+    if (added.error().code == ec::unavailable || added.error().code == ec::timeout)
+      return;
+    response.problem = added.error().message;
+  }
+  send_(step, engine::make_message(std::move(response)));
+}
+
+void cache_input_reader::stop() {
+  {
+    const std::scoped_lock guard{mutex_};
+    stopping_ = true;
+  }
+  if (pool_)
+    pool_->stop();
+}
+
+} // namespace tutti::actors

@@ -1,0 +1,78 @@
+#include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/command.hpp"
+#include "tools/ctl/invocation.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+std::string cache_target(const invocation& call) {
+  const auto& arguments = call.given.words;
+  return workflow_path(arguments[0]) + "/cache"
+         + (arguments.size() > 1 ? "?name=" + client::percent_encode(arguments[1]) : "");
+}
+
+exit_code list_cached_results(const invocation& call) {
+  const auto target = cache_target(call) + (call.given.words.size() > 1 ? "&" : "?")
+                      + "first=1000&cursor=";
+  const auto link = call.link();
+  boost::json::object document;
+  auto& all = document["elements"].emplace_array();
+  table shown{{"NAME", "KEY", "INSTANCE", "COMPUTED", "EXPIRES"}, {}};
+  for (std::string cursor;;) {
+    const auto page = link.get(target + client::percent_encode(cursor));
+    if (!page)
+      return report(call, page.error());
+    for (const auto& entry : elements_of(*page, "elements")) {
+      all.push_back(entry);
+      shown.rows.push_back({one_line(text_of(entry, "name")), text_of(entry, "key").substr(0, 12),
+                            text_of(member(entry, "source"), "outer_instance_id"),
+                            time_text(number_of(entry, "create_time")),
+                            time_text(number_of(entry, "expire_time"))});
+    }
+    if (text_of(member(*page, "page_info"), "has_next_page") != "true")
+      break;
+    cursor = text_of(member(*page, "page_info"), "end_cursor");
+  }
+  print(call, document, all.empty() ? "No cached results\n" : render(shown, call.how));
+  return exit_code::ok;
+}
+
+exit_code clear_cached_results(const invocation& call) {
+  const auto response = call.link().send("DELETE", cache_target(call));
+  if (!response)
+    return report(call, response.error());
+  print(call, *response,
+        "Cleared " + counted(number_of(*response, "cleared"), "cached result") + "\n");
+  return exit_code::ok;
+}
+
+} // namespace
+
+command cache_command() {
+  return {
+    .name = "cache",
+    .group = command_group::control,
+    .summary = "list and clear the cached results of a workflow",
+    .help = "  NAME is the ID of a YAML step, or the name of a Python function.\n",
+    .examples = "  tutti cache list training\n"
+                "  tutti cache clear training load_data\n",
+    .subcommands = {
+      {
+        .name = "list",
+        .summary = "list cached results",
+        .arguments = {"ID [NAME]", 1, 2},
+        .run = list_cached_results,
+      },
+      {
+        .name = "clear",
+        .summary = "clear cached results",
+        .arguments = {"ID [NAME]", 1, 2},
+        .help = "  Steps that are running continue, but their results are not cached.\n",
+        .run = clear_cached_results,
+      },
+    },
+  };
+}
+
+} // namespace tutti::ctl
