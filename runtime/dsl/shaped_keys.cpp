@@ -377,6 +377,13 @@ constexpr shaped_key all_shaped_keys[] = {
              "version: {type: [string, number]}, inputs: {type: array, items: {type: string}}, "
              "code: {type: object}}}]}",
    .is_strict_only = true},
+  {.name = "generated",
+   .scope = key_scope::any_job,
+   .fits = is_flag_value,
+   .help = "Marks a job that a tool has added, which graphs hide unless it holds up its run",
+   .example = "true",
+   .schema = "{type: boolean}",
+   .is_strict_only = true},
   {.name = "announce",
    .scope = key_scope::any_job,
    .fits = is_signal_map,

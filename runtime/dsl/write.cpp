@@ -136,8 +136,8 @@ private:
     const auto kind = std::find_if(job_kinds.begin(), job_kinds.end(),
                                    [&](const job_kind& known) { return known.kind == x.kind; });
     const auto whole = model::to_json(x);
-    // This format has no keys for trigger rules.
-    if (kind == job_kinds.end() || x.trigger_rule || x.lifecycle)
+    // This format has no keys for these fields.
+    if (kind == job_kinds.end() || x.trigger_rule || x.lifecycle || x.generated)
       return out_.item(whole);
     out_.open_item(kind->name);
     members(whole.get_object().begin()->value().get_object(), " params steps transition ");

@@ -241,6 +241,8 @@ struct step {
   /// Upstream steps that must have succeeded, whatever the trigger rule.
   std::optional<std::vector<std::string>> requires_success{};
   std::optional<cache_policy> cache{};
+  /// A compiler has added the step, so graphs may hide it. It has no effect on a run.
+  std::optional<bool> generated{};
 
   bool operator==(const step&) const = default;
 
@@ -264,6 +266,7 @@ struct step {
       field(373, "depends_on_past", &self::depends_on_past),
       field(760, "trigger_rule", &self::trigger_rule), field(761, "lifecycle", &self::lifecycle),
       field(762, "requires_success", &self::requires_success), field(800, "cache", &self::cache),
+      field(850, "generated", &self::generated),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));

@@ -99,6 +99,7 @@ params::reference_set replaced_results(const std::vector<carried_step>& view,
 }
 
 model::step without_code(model::step step) {
+  step.generated.reset();
   if (!step.params || !step.params->contains(fingerprint_param))
     return step;
   // Expressions name the steps that they read, whose IDs may have changed.

@@ -5,6 +5,7 @@
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/survey/run_fields.hpp"
 #include "runtime/engine/views/why.hpp"
+#include "runtime/model/datasets/dataset.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -65,6 +66,10 @@ json::object step_json(const model::step& definition, const step_state& attempt)
     out["message"] = text(last_message(attempt.timeline));
     add_code(out, wait_reason::skipped);
   }
+  if (status == step_status::succeeded)
+    for (const auto* name : {"row_count", "model_count"})
+      if (const auto count = model::data_count_of(attempt.artifacts, name))
+        out[name] = *count;
   if (attempt.loop)
     out["foreach"] = loop_json(*attempt.loop);
   if (attempt.repeat)

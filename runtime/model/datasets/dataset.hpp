@@ -30,4 +30,18 @@ struct step_datasets {
 /// namespace and a name of at most 1,024 bytes.
 step_datasets datasets_of(const std::optional<artifact_map>& artifacts);
 
+/// A count in that artifact, such as `row_count`. Nothing unless it is a non-negative integer.
+std::optional<std::int64_t> data_count_of(const std::optional<artifact_map>& artifacts,
+                                          std::string_view name);
+
+struct data_check {
+  std::string name{};
+  std::string status{}; ///< `passed`, `warned` or `failed`
+  std::string message{};
+  std::vector<dataset> datasets{}; ///< that it has checked
+};
+
+/// The first 200 `checks` of that artifact that have a known status.
+std::vector<data_check> data_checks_of(const std::optional<artifact_map>& artifacts);
+
 } // namespace tutti::model

@@ -108,7 +108,8 @@ constexpr std::string_view start_condition_members[] = {
 
 bool has_member(step_kind kind, std::string_view name) {
   return contains(members_of(kind), name)
-         || (kind != step_kind::template_ && contains(start_condition_members, name));
+         || (kind != step_kind::template_
+             && (name == "generated" || contains(start_condition_members, name)));
 }
 
 constexpr std::string_view defaults_member = "defaults";
