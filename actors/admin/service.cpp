@@ -85,6 +85,7 @@ public:
     server.address = options_.http.host;
     server.port = static_cast<std::uint16_t>(options_.http.port);
     server.allowed_hosts = ::tutti::config::http_allowed_hosts_of(options_);
+    server.path_prefix = options_.http_path_prefix;
     server.threads = static_cast<unsigned>(options_.http_threads);
     requests_.emplace(std::max(request_threads_in_cluster, std::size_t{4} * server.threads));
     if (node_->cluster())

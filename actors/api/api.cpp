@@ -101,6 +101,12 @@ api::api(api_deps deps) {
 void api::operator()(request asked, responder answer) const {
   if (auto file = serve_web_file(asked))
     return answer(std::move(*file));
+  if (!asked.path_prefix.empty())
+    answer = answer.adding([prefix = asked.path_prefix](response& x) {
+      for (auto& [name, value] : x.headers)
+        if (name == "Location" && value.starts_with('/'))
+          value.insert(0, prefix);
+    });
   std::shared_ptr<std::atomic<std::int64_t>> age_ms;
   if (auto* stale = find_value(asked.query, "stale");
       stale && *stale == "true" && asked.method == "GET") {

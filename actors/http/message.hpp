@@ -82,6 +82,8 @@ struct request {
   std::string environment{};
   /// Null unless the request gets an entry in the audit log.
   std::shared_ptr<audit_notes> notes{};
+  /// What links to this server start with. It is never part of `path`.
+  std::string path_prefix{};
 };
 
 /// Which limit of the server a request counts against.

@@ -54,6 +54,7 @@ private:
                        int version, error_code&) override {
     message.method = plain(method);
     target = plain(path);
+    remove_path_prefix();
     is_http_1_0 = version == 10;
   }
 
@@ -115,6 +116,16 @@ private:
     }
   }
 
+  void remove_path_prefix() {
+    const auto& prefix = message.path_prefix;
+    if (prefix.empty() || !target.starts_with(prefix))
+      return;
+    if (target.size() == prefix.size() || target[prefix.size()] == '?')
+      target.erase(1, prefix.size() - 1);
+    else if (target[prefix.size()] == '/')
+      target.erase(0, prefix.size());
+  }
+
   void keep_header(beast::string_view name, beast::string_view value) {
     // The source of a webhook decides which headers matter.
     if (target.starts_with("/api/v3/hooks/") || std::ranges::count(kept_headers, "*") > 0) {
@@ -163,10 +174,12 @@ private:
 };
 
 request_parser::request_parser(std::size_t header_max, std::size_t body_max,
-                               std::span<const std::string> kept_headers)
+                               std::span<const std::string> kept_headers,
+                               std::string_view path_prefix)
   : header_max_(header_max),
     body_max_(body_max),
-    kept_headers_(kept_headers) {
+    kept_headers_(kept_headers),
+    path_prefix_(path_prefix) {
   restart();
 }
 
@@ -175,6 +188,7 @@ request_parser::~request_parser() = default;
 void request_parser::restart() {
   grammar_ = std::make_unique<grammar>(header_max_, body_max_);
   grammar_->kept_headers = kept_headers_;
+  grammar_->message.path_prefix = path_prefix_;
 }
 
 request_parser::state request_parser::feed(std::string_view bytes, std::size_t& used) {

@@ -21,9 +21,9 @@ public:
     failed,
   };
 
-  /// `kept_headers` outlive the parser.
+  /// `kept_headers` and `path_prefix` outlive the parser.
   request_parser(std::size_t header_max, std::size_t body_max,
-                 std::span<const std::string> kept_headers = {});
+                 std::span<const std::string> kept_headers = {}, std::string_view path_prefix = {});
   ~request_parser();
 
   request_parser(const request_parser&) = delete;
@@ -60,6 +60,7 @@ private:
   std::size_t header_max_;
   std::size_t body_max_;
   std::span<const std::string> kept_headers_;
+  std::string_view path_prefix_;
   std::unique_ptr<grammar> grammar_;
 };
 

@@ -91,6 +91,8 @@ struct server_options {
   std::string tls_client_ca{};
   /// Headers to keep in `request::headers`, in lower case. `*` keeps all.
   std::vector<std::string> kept_headers{};
+  /// Removed from the paths that have it: `/tutti`, or empty.
+  std::string path_prefix{};
   /// Names by which clients reach it; see `site_guard`.
   std::vector<std::string> allowed_hosts;
   unsigned threads = 1;

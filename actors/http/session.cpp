@@ -40,7 +40,8 @@ constexpr std::chrono::seconds stream_beat{15};
 session::session(asio::ip::tcp::socket socket, session_host& host, bool spare)
   : socket_(std::move(socket)),
     host_(host),
-    parser_(host.options->header_max, host.options->body_max, host.options->kept_headers),
+    parser_(host.options->header_max, host.options->body_max, host.options->kept_headers,
+            host.options->path_prefix),
     in_(host.options->header_max + read_ahead_max),
     deadline_(clock::now() + host.options->header_timeout),
     spare_(spare) {}

@@ -3,6 +3,7 @@
 #include "config/options/cluster_options.hpp"
 #include "config/options/machine.hpp"
 #include "config/options/owner_weights.hpp"
+#include "config/options/path_prefix.hpp"
 #include "config/options/sections.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
@@ -197,6 +198,8 @@ status validate(const node_options& options) {
       return error{ec::bad_request, "labels has '" + label.substr(0, label_chars_max)
                                       + "…', a label has at most " + std::to_string(label_chars_max)
                                       + " characters"};
+  if (auto ok = check_path_prefix(options.http_path_prefix); !ok)
+    return ok;
   for (auto& host : http_allowed_hosts_of(options))
     if (!is_host(host))
       return error{ec::bad_request, "http-allowed-hosts has '" + host

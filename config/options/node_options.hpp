@@ -55,6 +55,7 @@ struct node_options : workflow_limits,
 
   /// Names, `*.example.com` or `*`, separated by commas.
   std::string http_allowed_hosts;
+  std::string http_path_prefix{};
   std::int64_t http_threads = 2;
   std::int64_t http_connections_max = 10'000;
   std::int64_t request_body_max = 4LL << 20;

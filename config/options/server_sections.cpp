@@ -27,6 +27,10 @@ lines server_lines() {
          "Comma-separated host names that clients and browsers may use to reach the API. "
          "'*.example.com' matches all subdomains, '*' any host. IP addresses and 'localhost' are "
          "always allowed."),
+    text(
+      "http-path-prefix", &self::http_path_prefix, 200,
+      "Path under which a reverse proxy serves the web UI and the API, such as /tutti. The proxy "
+      "may keep or remove it."),
     integer("http-threads", &self::http_threads, {1, 64},
             "Number of threads for API connections. Four times as many threads, and at least 8, "
             "handle requests."),

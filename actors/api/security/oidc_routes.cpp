@@ -47,7 +47,7 @@ std::string page_of_this_site(const std::string& wanted) {
 }
 
 void start_oidc(const gate_ptr& door, const http::request& asked, const http::responder& to) {
-  const auto origin = origin_of(asked);
+  const auto base_url = base_url_of(asked);
   auto challenge = oidc_parameter(asked, "challenge");
   auto state = std::string{command_line_state} + oidc_parameter(asked, "port");
   std::string cookie;
@@ -56,12 +56,12 @@ void start_oidc(const gate_ptr& door, const http::request& asked, const http::re
     state = challenge = sha256_text(verifier);
     cookie = verifier + "." + to_base64(page_of_this_site(oidc_parameter(asked, "next")));
   }
-  door->oidc()->authorization_url(origin + oidc_callback_path, state, challenge,
-                                  [to, origin, cookie](const result<std::string>& url) {
+  door->oidc()->authorization_url(base_url + oidc_callback_path, state, challenge,
+                                  [to, base_url, cookie](const result<std::string>& url) {
                                     auto answer = url ? redirect_to(*url)
                                                       : failed_login_page(url.error().message);
                                     if (url && !cookie.empty())
-                                      set_cookie(answer, origin, login_cookie, cookie,
+                                      set_cookie(answer, base_url, login_cookie, cookie,
                                                  oidc_login_ms);
                                     to(std::move(answer));
                                   });
@@ -119,25 +119,27 @@ void finish_oidc(const gate_ptr& door, const http::request& asked, const http::r
   const auto state = oidc_parameter(asked, "state");
   if (state.starts_with(command_line_state))
     return to(code_for_command_line(asked, state.substr(command_line_state.size())));
-  const auto origin = origin_of(asked);
+  const auto base_url = base_url_of(asked);
   const auto cookie = cookie_value(asked, login_cookie);
   const auto dot = cookie.find('.');
   const code_grant grant{oidc_parameter(asked, "code"), cookie.substr(0, dot),
-                         origin + oidc_callback_path};
+                         base_url + oidc_callback_path};
   if (grant.code.empty())
     return to(failed_login_page(issuer_refusal(asked)));
   if (dot == std::string::npos || !same_secret(state, sha256_text(grant.verifier)))
     return to(
       failed_login_page("this login did not start in this browser, or took too long; try again"));
   const auto next = page_of_this_site(from_base64(cookie.substr(dot + 1)).value_or(""));
-  redeem_for_session(
-    door, asked, grant, "browser", [door, to, origin, next](const result<issued_token>& made) {
-      auto answer = made ? redirect_to(next) : failed_login_page(made.error().message);
-      if (made)
-        set_cookie(answer, origin, session_cookie, made->text, door->options().session_lifetime_ms);
-      set_cookie(answer, origin, login_cookie, "", 0);
-      to(std::move(answer));
-    });
+  redeem_for_session(door, asked, grant, "browser",
+                     [door, to, base_url, next](const result<issued_token>& made) {
+                       auto answer = made ? redirect_to(next)
+                                          : failed_login_page(made.error().message);
+                       if (made)
+                         set_cookie(answer, base_url, session_cookie, made->text,
+                                    door->options().session_lifetime_ms);
+                       set_cookie(answer, base_url, login_cookie, "", 0);
+                       to(std::move(answer));
+                     });
 }
 
 void redeem_oidc(const gate_ptr& door, const http::request& asked, const http::responder& to) {
@@ -145,7 +147,7 @@ void redeem_oidc(const gate_ptr& door, const http::request& asked, const http::r
   const auto body
     = read_object(std::string_view{asked.body}.substr(0, body_max)).value_or(boost::json::object{});
   const code_grant grant{text_claim(body, "code"), text_claim(body, "verifier"),
-                         origin_of(asked) + oidc_callback_path};
+                         base_url_of(asked) + oidc_callback_path};
   if (grant.code.empty() || grant.verifier.empty() || asked.body.size() > body_max)
     return to(http::to_response(
       {ec::unauthorized, "expected JSON of at most 16 KB with the strings [code] and [verifier]"}));

@@ -44,13 +44,13 @@ void begin_session(const gate& door, const http::request& asked, const http::res
   if (auto ok = derive_from_caller(door, asked.caller, session); !ok)
     return to(http::to_response(ok.error()));
   door.tokens().issue(std::move(session),
-                      [to, origin = origin_of(asked)](const result<issued_token>& made) {
+                      [to, base_url = base_url_of(asked)](const result<issued_token>& made) {
                         if (!made)
                           return to(http::to_response(made.error()));
                         auto body = identity_json(made->record.holder);
                         body["session"] = true;
                         auto answer = http::json_response(body);
-                        set_cookie(answer, origin, session_cookie, made->text,
+                        set_cookie(answer, base_url, session_cookie, made->text,
                                    made->record.holder.expires_at - made->record.created_at);
                         to(std::move(answer));
                       });
@@ -59,7 +59,7 @@ void begin_session(const gate& door, const http::request& asked, const http::res
 void end_session(const gate& door, const http::request& asked, const http::responder& to) {
   const auto ends = in_session(door, asked.caller);
   auto answer = http::json_response(boost::json::object{{"ended", ends}});
-  set_cookie(answer, origin_of(asked), session_cookie, "", 0);
+  set_cookie(answer, base_url_of(asked), session_cookie, "", 0);
   if (!ends)
     return to(std::move(answer));
   door.tokens().revoke(asked.caller.credential, [to, answer](const result<std::int64_t>& written) {

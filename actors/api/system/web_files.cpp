@@ -22,7 +22,7 @@ namespace {
 /// The first segments of the pages' URLs. The browser routes them, so all get `index.html`.
 constexpr auto page_roots
   = std::to_array<std::string_view>({"", "w", "s", "runs", "edit", "new", "move", "connections",
-                                     "secrets", "cluster", "admin", "docs"});
+                                     "secrets", "cluster", "admin", "docs", "catalog"});
 
 /// Scripts come from this server only, so text of users that slips into markup cannot run.
 constexpr const char* content_security_policy
@@ -58,6 +58,14 @@ std::string_view web_media_type(std::string_view name) {
   return "application/octet-stream";
 }
 
+/// The scripts find all other files, and the API, relative to their own URL.
+std::string with_prefixed_assets(std::string page, const std::string& prefix) {
+  constexpr std::string_view link = "\"/assets/";
+  for (auto at = page.find(link); at != std::string::npos; at = page.find(link, at + 1))
+    page.insert(at + 1, prefix);
+  return page;
+}
+
 } // namespace
 
 std::optional<response> serve_web_file(const request& asked) {
@@ -73,11 +81,13 @@ std::optional<response> serve_web_file(const request& asked) {
 
   response out;
   out.content_type = web_media_type(name);
-  if (const auto* packed = find_web_file(name + ".gz"); packed && accepts_gzip(asked)) {
+  const auto prefix = name == "index.html" ? asked.path_prefix : std::string{};
+  if (const auto* packed = find_web_file(name + ".gz");
+      packed && prefix.empty() && accepts_gzip(asked)) {
     file = packed;
     out.headers.emplace_back("Content-Encoding", "gzip");
   }
-  const auto etag = '"' + std::string{file->digest} + '"';
+  const auto etag = '"' + std::string{file->digest} + prefix + '"';
   out.headers.emplace_back("ETag", etag);
   out.headers.emplace_back("Vary", "Accept-Encoding");
   // The names of assets hold a hash of their content.
@@ -89,8 +99,10 @@ std::optional<response> serve_web_file(const request& asked) {
   out.headers.emplace_back("X-Content-Type-Options", "nosniff");
   if (asked.if_none_match.find(etag) != std::string::npos)
     out.status = 304;
-  else
+  else if (prefix.empty())
     out.body = file->bytes;
+  else
+    out.body = with_prefixed_assets(std::string{file->bytes}, prefix);
   return out;
 }
 
