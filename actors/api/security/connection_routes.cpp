@@ -2,6 +2,7 @@
 
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
+#include "actors/api/security/credential_users.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
@@ -59,6 +60,7 @@ engine::views::json_result list_connections(const api_deps& deps, const request&
   const auto prefix = read.text("prefix");
   const auto cursor = read.text("cursor");
   const auto size = read.number("first", 50, 1, 200);
+  const auto with_users = read.flag("used_by");
   if (auto ok = read.check(); !ok)
     return ok.error();
   const auto all = deps.records->table(actors::connections_table);
@@ -81,6 +83,9 @@ engine::views::json_result list_connections(const api_deps& deps, const request&
     page_info["end_cursor"] = name;
     elements.emplace_back(listed_connection_json(asked, *connection));
   }
+  if (with_users)
+    if (auto ok = add_credential_users(deps, asked, access::resource::connection, elements); !ok)
+      return ok.error();
   return boost::json::value(
     boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
 }

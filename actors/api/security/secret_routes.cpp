@@ -1,6 +1,7 @@
 #include "actors/api/security/secret_routes.hpp"
 
 #include "actors/api/preconditions.hpp"
+#include "actors/api/security/credential_users.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/security/secrets/step_tokens.hpp"
@@ -51,6 +52,7 @@ json_result list_secrets(const api_deps& deps, const request& asked) {
   const auto prefix = read.text("prefix");
   const auto cursor = read.text("cursor");
   const auto size = read.number("first", 50, 1, 200);
+  const auto with_users = read.flag("used_by");
   if (auto ok = read.check(); !ok)
     return ok.error();
   const auto ring = deps.secrets->keys();
@@ -72,6 +74,9 @@ json_result list_secrets(const api_deps& deps, const request& asked) {
   };
   if (auto ok = deps.secrets->each(std::max(prefix, cursor), take); !ok)
     return ok.error();
+  if (with_users)
+    if (auto ok = add_credential_users(deps, asked, access::resource::secret, elements); !ok)
+      return ok.error();
   return boost::json::value{{"page_info", std::move(info)}, {"elements", std::move(elements)}};
 }
 

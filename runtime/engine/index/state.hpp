@@ -31,6 +31,7 @@ enum class facet : char {
   subworkflow = 'C',   ///< calls the workflow
   /// Has runs from before protocol 5.
   unsearchable_runs = 'U',
+  credential = 'K', ///< as in `catalog_entry::credentials`
 };
 
 /// Stored: append only.
@@ -65,6 +66,8 @@ struct catalog_entry {
   bool expected = false;
   bool trial = false;
   std::vector<std::string> subworkflows{}; ///< the workflows that it calls by a literal ID
+  /// The secrets that its steps name, and the connections with `model::connection_prefix`.
+  std::vector<std::string> credentials{};
 
   bool operator==(const catalog_entry&) const = default;
 
@@ -75,7 +78,8 @@ struct catalog_entry {
                       field(3, "tags", &self::tags), field(4, "links", &self::links),
                       field(5, "paused", &self::paused), field(6, "expected", &self::expected),
                       field(530, "trial", &self::trial),
-                      field(670, "subworkflows", &self::subworkflows));
+                      field(670, "subworkflows", &self::subworkflows),
+                      field(850, "credentials", &self::credentials));
   }
 };
 

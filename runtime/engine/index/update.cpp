@@ -1,5 +1,6 @@
 #include "runtime/engine/index/update.hpp"
 
+#include "runtime/access/step_rights.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/index/run_terms.hpp"
@@ -7,6 +8,8 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/model/connections/connection.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 #include <set>
@@ -25,11 +28,24 @@ std::set<std::string> facet_keys(const std::string& id, const std::optional<cata
     keys.insert(rows::facet_of(facet::signal, link.signal, id));
   for (const auto& callee : entry->subworkflows)
     keys.insert(rows::facet_of(facet::subworkflow, callee, id));
+  for (const auto& name : entry->credentials)
+    keys.insert(rows::facet_of(facet::credential, name, id));
   if (entry->paused)
     keys.insert(rows::facet_of(facet::paused, {}, id));
   if (entry->expected)
     keys.insert(rows::facet_of(facet::expected, {}, id));
   return keys;
+}
+
+std::vector<std::string> named_credentials(const model::workflow& definition) {
+  constexpr std::size_t names_max = 1000;
+  std::vector<std::string> names;
+  for (const auto& used : access::credential_rights(access::all_steps(definition.steps)))
+    if (used.name != "*" && !model::is_identity_token(used.name) && names.size() < names_max)
+      names.push_back(
+        std::string{used.on == access::resource::connection ? model::connection_prefix : ""}
+        + model::name_used_by(definition.id, used.name));
+  return names;
 }
 
 std::string last_status_key(const std::string& id, model::run_status last) {
@@ -53,9 +69,11 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
   if (definition) {
     after = catalog_entry_of(state, *definition);
     // An older leader would not remove the facets.
-    if (!after->trial && all_speak(protocol_5, ctx))
+    if (!after->trial && all_speak(protocol_5, ctx)) {
       for (auto& call : subworkflow_calls(*definition))
         after->subworkflows.push_back(std::move(call.workflow_id));
+      after->credentials = named_credentials(*definition);
+    }
   } else {
     for (const auto last : end_statuses)
       out.push_back({last_status_key(id, last), std::nullopt});

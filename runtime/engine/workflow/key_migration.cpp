@@ -6,6 +6,8 @@
 #include "runtime/engine/run/run_date.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
+#include <algorithm>
+
 namespace tutti::engine {
 
 namespace {
@@ -41,6 +43,10 @@ status workflow_processor::begin_records() {
     index.listening_since = uses_start_on((*definition)->workflow) ? index.since : 0;
   }
   changed_ = true;
+  // The entry of an older release lacks the subworkflows and credentials.
+  if (std::ranges::count(out_.rows, rows::catalog(state.workflow_id), &row_change::key) == 0)
+    if (auto ok = update_catalog(); !ok)
+      return ok;
   if (state.trial || state.latest_instance_id == state.deleted_instance_id)
     return unit{};
   index_unsearchable_runs(state, state.latest_instance_id, out_.rows);
