@@ -9,9 +9,8 @@ namespace tutti::config {
 status check_path_prefix(const std::string& prefix) {
   // Paths are accepted with and without the prefix, so it must not look like one of them.
   constexpr auto own_roots = std::to_array<std::string_view>(
-    {"actuator",    "admin",  "api",  "assets", "auth",    "catalog", "cluster",
-     "connections", "docs",   "edit", "health", "healthz", "metrics", "move",
-     "new",         "readyz", "runs", "s",      "secrets", "w"});
+    {"actuator", "admin", "api", "assets", "auth", "catalog", "cluster", "connections", "docs",
+     "edit", "livez", "metrics", "move", "new", "readyz", "runs", "s", "secrets", "w"});
   if (prefix.empty())
     return unit{};
   const auto is_allowed = [](char c) {

@@ -94,17 +94,23 @@ result<engine::bulk_plan> plan_for_caller(const api_deps& deps, const request& a
                                                     .make_uuid = deps.make_uuid,
                                                     .options = deps.engine_options.get(),
                                                     .language = deps.language.get()}};
+  const auto check_time = [&]() -> status {
+    if (deps.now() - context.around.now <= bulk_planning_ms_max)
+      return unit{};
+    return error{
+      ec::timeout,
+      "the plan took more than 20 seconds, and nothing was changed; request fewer runs at a time"};
+  };
   auto plan = engine::plan_bulk_action(
     context, bulk,
     {.on_workflow
      = [&](const std::string& id) { return require_on_workflow(asked, access::role::run, id); },
      .on_restart =
        [&](const engine::views::run_name& run, engine::views::restart_point& point) {
-         if (deps.now() - context.around.now > bulk_planning_ms_max)
-           return status{error{ec::timeout, "the plan took more than 20 seconds, and nothing was "
-                                            "changed; request fewer runs at a time"}};
-         return check_restart_rights(asked, run, point);
-       }});
+         const auto in_time = check_time();
+         return in_time ? check_restart_rights(asked, run, point) : in_time;
+       },
+     .on_more_time = check_time});
   if (const auto* expected = find_value(asked.query, "plan_id");
       plan && expected && *expected != plan->id)
     return engine::outdated_bulk_plan(rows, *plan);

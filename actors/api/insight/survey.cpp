@@ -8,6 +8,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/engine/index/state.hpp"
 #include "runtime/engine/run/run_date.hpp"
+#include "runtime/engine/views/catalog/catalog.hpp"
 #include "runtime/engine/views/partitions/partitions.hpp"
 #include "runtime/engine/views/search/timeline.hpp"
 #include "runtime/engine/views/search/workflow_groups.hpp"
@@ -254,6 +255,44 @@ json_result survey_partitions(survey_call& call) {
   return ok ? survey::partitions(call.rows, query) : ok.error();
 }
 
+json_result survey_partition_grid(survey_call& call) {
+  auto& filters = call.filters;
+  const survey::partition_query query{.signal = filters.text("signal"),
+                                      .range = read_key_range(filters),
+                                      .first = static_cast<std::size_t>(
+                                        filters.number("first", 100, 1, 2000)),
+                                      .now = call.deps.now(),
+                                      .cursor = filters.text("cursor")};
+  if (query.signal.empty())
+    filters.refuse("signal", query.signal, "the name of a signal");
+  const auto ok = filters.check();
+  return ok ? survey::partition_grid(call.rows, query) : ok.error();
+}
+
+json_result survey_catalog(survey_call& call) {
+  auto& filters = call.filters;
+  const auto kind = filters.text("kind");
+  if (kind != "signal" && kind != "dataset")
+    filters.refuse("kind", kind, "signal or dataset");
+  const survey::catalog_query query{.lists_datasets = kind == "dataset",
+                                    .part = filters.text("q"),
+                                    .problems_only = filters.flag("problems"),
+                                    .first
+                                    = static_cast<std::size_t>(filters.number("first", 50, 1, 200)),
+                                    .cursor = filters.text("cursor"),
+                                    .now = call.deps.now()};
+  const auto ok = filters.check();
+  return ok ? survey::data_catalog(call.rows, query) : ok.error();
+}
+
+json_result survey_catalog_entry(survey_call& call) {
+  const auto focus = call.filters.text("focus");
+  if (!focus.starts_with("signal:") && !focus.starts_with("dataset:"))
+    call.filters.refuse("focus", focus, "signal:NAME or dataset:NAMESPACE/NAME");
+  const auto ok = call.filters.check();
+  return ok ? survey::data_catalog_entry(call.rows, focus, call.deps.now()) : ok.error();
+}
+
 json_result survey_stale_runs(survey_call& call) {
   auto& filters = call.filters;
   const survey::stale_run_query query{.focus = filters.text("focus"),
@@ -373,6 +412,9 @@ void add_survey_routes(route_table& to, const deps_ptr& deps) {
   add_list(each, "/api/v3/starts", survey_starts, false);
   add_list(each, "/api/v3/lineage", survey_lineage, false);
   add_list(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
+  add(each, "/api/v3/catalog", survey_catalog);
+  add(each, "/api/v3/catalog/entry", survey_catalog_entry);
+  add(needs::filtered(access::resource::signal), "/api/v3/partitions/grid", survey_partition_grid);
   add(each, "/api/v3/stale-runs", survey_stale_runs);
   add(needs::filtered(access::resource::signal), "/api/v3/partitions", survey_partitions);
   add(needs::admin_cluster, "/api/v3/cluster/resume-plan", survey_resume_plan);

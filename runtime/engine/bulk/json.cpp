@@ -4,6 +4,7 @@
 #include "runtime/engine/bulk/rerun_planner.hpp"
 #include "runtime/engine/views/partitions/key_range.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/signals/signal_keys.hpp"
 
 #include <boost/json.hpp>
 
@@ -175,6 +176,56 @@ status read_rerun_states(const boost::json::value* list, rerun_scope& scope) {
   return unit{};
 }
 
+status read_selected_params(const boost::json::value* params, partition_selection& selection) {
+  const auto invalid = bad_request("[params] must map names to lists of one or more strings");
+  if (!params)
+    return unit{};
+  if (!params->is_object())
+    return invalid;
+  for (const auto& param : params->get_object()) {
+    const auto* list = param.value().if_array();
+    if (!list || list->empty() || !std::ranges::all_of(*list, &boost::json::value::is_string))
+      return invalid;
+    std::vector<std::string> values;
+    for (const auto& value : *list)
+      values.push_back(model::key_text({std::string{value.get_string()}}));
+    std::ranges::sort(values);
+    selection.params.set(std::string{param.key()}, std::move(values));
+  }
+  return unit{};
+}
+
+status read_rerun_partitions(const boost::json::value& body, bulk_request& request) {
+  constexpr std::size_t selections_max = 500;
+  const auto* list = bulk_field(body, "partitions");
+  if (!list)
+    return unit{};
+  for (const auto* other : {"from", "to", "history", "downstream"})
+    if (bulk_field(body, other))
+      return bad_request(fmt::format("[partitions] cannot be combined with [{}]", other));
+  if (!request.spec.focus.starts_with("signal:"))
+    return bad_request("[partitions] needs the [focus] signal:NAME");
+  if (!list->is_array() || list->get_array().empty() || list->get_array().size() > selections_max)
+    return bad_request(
+      fmt::format("[partitions] must be a list of 1 to {} ranges", selections_max));
+  for (const auto& entry : list->get_array()) {
+    const auto place = fmt::format("partitions[{}]", request.partitions.size());
+    if (auto checked = check_bulk_fields(entry, place, {"from", "to", "params"}); !checked)
+      return checked;
+    auto& selection = request.partitions.emplace_back();
+    for (const auto& read : {read_rerun_bound(entry, "from", selection.from),
+                             read_rerun_bound(entry, "to", selection.to),
+                             read_selected_params(bulk_field(entry, "params"), selection)})
+      if (!read)
+        return bad_request(place + ": " + read.error().message);
+    if (selection.from.empty() || selection.to.empty()
+        || !views::survey::key_range{.from = selection.from, .to = selection.to}.contains(
+          selection.from))
+      return bad_request(place + " needs [from], and a [to] that is not before it");
+  }
+  return unit{};
+}
+
 status read_rerun_request(const boost::json::value& body, bulk_request& request) {
   constexpr std::size_t focus_bytes_max = 500;
   const auto* focus = bulk_field(body, "focus");
@@ -189,7 +240,8 @@ status read_rerun_request(const boost::json::value& body, bulk_request& request)
        {read_rerun_bound(body, "from", scope.from), read_rerun_bound(body, "to", scope.to),
         read_rerun_states(bulk_field(body, "states"), scope),
         read_rerun_flag(body, "history", scope.has_history),
-        read_rerun_flag(body, "downstream", request.is_downstream)})
+        read_rerun_flag(body, "downstream", request.is_downstream),
+        read_rerun_partitions(body, request)})
     if (!read)
       return read;
   if (!scope.from.empty() && !views::survey::key_range{scope.from, scope.to}.contains(scope.from))
@@ -313,12 +365,14 @@ void put_rerun_totals(boost::json::object& out, const bulk_plan& plan) {
   const auto has_failed_item = std::ranges::any_of(plan.items, [](const auto& planned) {
     return planned.item.status.state == bulk_item_state::failed;
   });
-  const auto* without_keys = has_failed_item ? "No key can be run." : "No key needs a run.";
+  const auto* without_keys = has_failed_item || !plan.warnings.empty() ? "No key can be run."
+                                                                       : "No key needs a run.";
   out["summary"] = total.count() == 0 ? without_keys
                                       : fmt::format("Runs {} {} of {}.", key_counts_text(total),
                                                     total.count() == 1 ? "key" : "keys",
                                                     bulk_counted(workflow_count, "workflow"));
   auto& warnings = out["warnings"].emplace_array();
+  warnings.insert(warnings.end(), plan.warnings.begin(), plan.warnings.end());
   if (total.is_incomplete)
     warnings.emplace_back("Not all keys were checked for this plan, so the action may run more");
 }
@@ -382,7 +436,7 @@ result<bulk_request> read_bulk_request(const boost::json::value& body) {
   if (auto checked
       = is_rerun ? check_bulk_fields(body, "the body",
                                      {"action", "focus", "from", "to", "states", "history",
-                                      "downstream", "request_id"})
+                                      "downstream", "partitions", "request_id"})
                  : check_bulk_fields(body, "the body",
                                      {"action", "runs", "workflows", "version", "request_id"});
       !checked)

@@ -273,6 +273,13 @@ void normalize(bulk_request& request) {
       fmt::format("{}\n{}\n{}\n{} {} {} {} {}", spec.focus, scope.from, scope.to, scope.missing,
                   scope.failed, scope.stale, scope.has_history, request.is_downstream),
       spec.request_digest);
+  for (const auto& selection : request.partitions) {
+    spec.request_digest = stable_hash(fmt::format("\n{}\n{}", selection.from, selection.to),
+                                      spec.request_digest);
+    for (const auto& [name, values] : selection.params)
+      for (const auto& value : values)
+        spec.request_digest = stable_hash(fmt::format(" {}={}", name, value), spec.request_digest);
+  }
   for (const auto& run : targets)
     spec.request_digest = stable_hash(
       fmt::format(" {}/{}/{}", run.workflow_id, run.instance_id, run.run_id), spec.request_digest);

@@ -14,6 +14,13 @@
 /// them.
 namespace tutti::engine {
 
+/// A rectangle in the grid of a signal's partitions.
+struct partition_selection {
+  std::string from{};
+  std::string to{};
+  ordered_map<std::vector<std::string>> params{}; ///< sorted values; an absent param has all
+};
+
 struct bulk_request {
   bulk_spec spec{};
   /// Instance and run are 0 for workflows. Sorted and unique after `normalize`.
@@ -21,6 +28,7 @@ struct bulk_request {
   /// The rest is set for a rerun, which has `bulk_spec::focus` in place of targets.
   rerun_scope scope{};
   bool is_downstream = true;
+  std::vector<partition_selection> partitions{}; ///< replaces the range of `scope`
 };
 
 /// Sorts the targets, removes repetitions, and sets the digest of the request.
@@ -58,13 +66,15 @@ struct bulk_plan {
   std::string id{};
   bulk_spec spec{};
   std::vector<planned_bulk_item> items{}; ///< in the order of `create_bulk_action`
-  bool is_incomplete = false; ///< a limit has left keys or workflows of a rerun unchecked
+  bool is_incomplete = false;          ///< a limit has left keys or workflows of a rerun unchecked
+  std::vector<std::string> warnings{}; ///< about the selected partitions of a rerun
 };
 
 /// The permissions of the caller. `ec::forbidden` fails the item. A null function allows all.
 struct bulk_permissions {
   std::function<status(const std::string& workflow_id)> on_workflow{};
   std::function<status(const views::run_name& run, views::restart_point& point)> on_restart{};
+  std::function<status()> on_more_time{}; ///< asked before work that may be slow
 };
 
 /// Changes nothing. Errors: those of reads; `ec::forbidden` if no workflow is permitted.

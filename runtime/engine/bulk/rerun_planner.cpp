@@ -4,6 +4,7 @@
 #include "runtime/engine/bulk/reasons.hpp"
 #include "runtime/engine/bulk/rerun_progress.hpp"
 #include "runtime/engine/bulk/rerun_sweep.hpp"
+#include "runtime/engine/bulk/selected_partitions.hpp"
 #include "runtime/engine/views/partitions/signal_links.hpp"
 #include "runtime/engine/views/survey/record_dates.hpp"
 
@@ -20,6 +21,8 @@ namespace {
 /// A plan counts keys until it has read this much. The action has no such limit.
 constexpr std::size_t rerun_plan_reads_max = 400'000;
 constexpr std::size_t listed_keys_max = 100;
+/// The keys of selected partitions are stored with the action.
+constexpr std::size_t selected_keys_max = 5000;
 
 boost::json::object planned_key_json(const swept_key& key) {
   const auto& state = *key.state;
@@ -42,15 +45,29 @@ public:
       now_(context.around.now),
       request_(request) {}
 
-  result<bulk_plan> plan(const bulk_permissions& permissions) {
-    const auto ids = links_.focused(request_.spec.focus, request_.is_downstream, events_);
+  result<bulk_plan> plan(const bulk_permissions& permissions, const selected_partitions& selected) {
+    const auto ids = links_.focused(request_.spec.focus, request_.is_downstream && !is_exact(),
+                                    events_);
     if (!ids)
       return ids.error();
+    for (const auto& partition : selected)
+      for (const auto& key : partition.second)
+        add_key(key);
+    // A producer without a selected key gets a scope without states, and is shown as skipped.
     for (const auto& id : *ids)
-      add(id, request_.scope);
+      if (!nodes_.contains(id)) {
+        add(id, is_exact() ? rerun_scope{} : request_.scope);
+        nodes_.at(id).is_counted = is_exact();
+      }
     // Counting the keys of one workflow can widen the scope of another.
     for (auto next = uncounted(); next != nodes_.end(); next = uncounted())
       count_keys(next->first, next->second);
+    if (selected_count_ > selected_keys_max || std::ssize(order_) > bulk_items_max)
+      return bad_request(
+        fmt::format("the selected partitions need more than {} runs or {} workflows; select fewer, "
+                    "or rerun a range with [from] and [to]",
+                    selected_keys_max, bulk_items_max));
+    warn_of_omitted(selected);
     if (auto checked = check_bounds(*ids); !checked)
       return checked.error();
     for (const auto& id : order_)
@@ -74,6 +91,7 @@ private:
     bool has_dates = false;
     planned_keys keys{};
     std::set<std::string> producers{};
+    std::set<std::string> needed_keys{}; ///< of those that the scope names
     bool is_placed = false;
     std::optional<std::int64_t> index{};
   };
@@ -85,6 +103,51 @@ private:
   void add(const std::string& id, rerun_scope scope) {
     nodes_[id].scope = std::move(scope);
     order_.push_back(id);
+  }
+
+  bool is_exact() const { return !request_.partitions.empty(); }
+
+  void add_key(const producing_key& key) {
+    if (selected_count_ > selected_keys_max)
+      return;
+    if (!nodes_.contains(key.workflow_id))
+      add(key.workflow_id, {});
+    auto& workflow = nodes_.at(key.workflow_id);
+    auto& scope = workflow.scope;
+    if (scope.keys.empty())
+      scope = {.from = key.bound,
+               .to = key.bound,
+               .stale = true,
+               .failed = true,
+               .missing = true,
+               .has_history = true};
+    const auto position = std::ranges::lower_bound(scope.keys, key.id);
+    if (position != scope.keys.end() && *position == key.id)
+      return;
+    scope.keys.insert(position, key.id);
+    ++selected_count_;
+    workflow.is_counted = false;
+    // The range only shortens the sweep.
+    views::survey::key_range range;
+    if (views::survey::days_of_value(key.bound))
+      range = {.from = scope.from, .to = scope.to};
+    range.include(key.bound);
+    scope.from = range.from;
+    scope.to = range.to;
+  }
+
+  void warn_of_omitted(const selected_partitions& selected) {
+    const auto is_omitted = [this](const auto& partition) {
+      return std::ranges::none_of(partition.second, [this](const producing_key& key) {
+        return nodes_.at(key.workflow_id).needed_keys.contains(key.id);
+      });
+    };
+    if (const auto count = std::ranges::count_if(selected, is_omitted); count > 0)
+      plan_.warnings.push_back(
+        fmt::format("No run can be started for [{}]{}. The producer lacks an input, has no "
+                    "scheduled time for it, or has already run or is running",
+                    std::ranges::find_if(selected, is_omitted)->first,
+                    count > 1 ? fmt::format(" and {} more", count - 1) : ""));
   }
 
   /// Dates sort before other strings, so a mistyped date would select all of them or none.
@@ -106,6 +169,9 @@ private:
     if (is_new)
       zone->second = calendar_zone_of(read_, producer.workflow_id);
     const auto partition = views::survey::rerun_partition_of(producer.record, zone->second);
+    if (is_exact())
+      return add_key(
+        {.workflow_id = producer.workflow_id, .id = producer.record.key.id(), .bound = partition});
     if (!nodes_.contains(producer.workflow_id)) {
       if (std::ssize(order_) == bulk_items_max)
         return;
@@ -138,6 +204,8 @@ private:
         ++(key.need == key_need::missing  ? keys.missing_count
            : key.need == key_need::failed ? keys.failed_count
                                           : keys.stale_count);
+        if (is_exact())
+          workflow.needed_keys.insert(state.record.key.id());
         keys.digest = stable_hash(state.record.key.id(), keys.digest);
         if (keys.listed.size() < listed_keys_max)
           keys.listed.push_back(planned_key_json(key));
@@ -180,7 +248,7 @@ private:
     keys.is_incomplete = keys.is_incomplete || views::survey::lacks_records(state);
     const auto has_keys = keys.count() > 0 || keys.is_incomplete;
     auto& status = planned.item.status;
-    if (!has_keys && workflow.scope.after.empty()) {
+    if (!has_keys && (is_exact() || workflow.scope.after.empty())) {
       status = bulk_status(bulk_item_state::skipped, bulk_reason::up_to_date, "No key needs a run");
       return planned;
     }
@@ -236,6 +304,7 @@ private:
   std::map<std::string, node> nodes_;
   std::map<std::string, cron::zone> zones_;
   std::vector<std::string> order_;
+  std::size_t selected_count_ = 0;
   bulk_plan plan_;
 };
 
@@ -243,7 +312,12 @@ private:
 
 result<bulk_plan> plan_rerun(const planning_context& context, const bulk_request& request,
                              const bulk_permissions& permissions) {
-  return rerun_planner{context, request}.plan(permissions);
+  const auto selected = request.partitions.empty()
+                          ? selected_partitions{}
+                          : select_partitions(context, request, permissions);
+  if (!selected)
+    return selected.error();
+  return rerun_planner{context, request}.plan(permissions, *selected);
 }
 
 std::string key_counts_text(const planned_keys& keys) {

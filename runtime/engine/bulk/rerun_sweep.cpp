@@ -104,6 +104,7 @@ std::vector<swept_key> rerun_sweep::next(views::survey::reader& read,
     const auto partition = views::survey::rerun_partition_of(record, zone);
     has_met_dates_ = has_met_dates_ || record.key.is_dated();
     if (id <= cursor_ || (end && id > *end) || !range.contains(partition)
+        || (!scope_.keys.empty() && !std::ranges::binary_search(scope_.keys, id))
         || (time && may_have_run(read, workflow_id_, partition)))
       continue;
     const auto& state = states.of(workflow_id_, std::move(record));

@@ -66,6 +66,8 @@ struct rerun_scope {
   /// Also the scheduled times without a run, and the keys from before the first `start_on`.
   bool has_history = false;
   std::vector<std::int64_t> after{}; ///< the items that finish first
+  /// The sorted IDs of the only keys in the range that it is for. Empty: all.
+  std::vector<std::string> keys{};
 
   bool operator==(const rerun_scope&) const = default;
 
@@ -75,7 +77,8 @@ struct rerun_scope {
     return field_list(field(1, "from", &Self::from), field(2, "to", &Self::to),
                       field(3, "stale", &Self::stale), field(4, "failed", &Self::failed),
                       field(5, "missing", &Self::missing),
-                      field(6, "has_history", &Self::has_history), field(7, "after", &Self::after));
+                      field(6, "has_history", &Self::has_history), field(7, "after", &Self::after),
+                      field(8, "keys", &Self::keys));
   }
 };
 

@@ -18,6 +18,8 @@ namespace {
 
 /// A page of a declared signal ends early after this many reads.
 constexpr std::size_t declared_page_reads_max = 4000;
+/// The same for a grid, where a partition also counts as a read.
+constexpr std::size_t grid_page_reads_max = 20'000;
 constexpr std::size_t listed_parts_max = 20;
 /// The values from which a calendar is inferred.
 constexpr std::size_t calendar_sample_count = 20;
@@ -38,6 +40,7 @@ struct partition_part {
   partition_params params{};
   std::optional<partition_event> event{};
   const key_state* producer = nullptr;
+  std::size_t row = 0; ///< the position of its declared partition among those of the value
 
   part_state state() const {
     if (!event)
@@ -45,6 +48,16 @@ struct partition_part {
     if (!producer || !producer->is_stale())
       return part_state::present;
     return producer->is_running() ? part_state::running : part_state::stale;
+  }
+
+  cell_state grid_state() const {
+    if (state() == part_state::present)
+      return cell_state::present;
+    if (producer && producer->is_running())
+      return cell_state::running;
+    if (producer && producer->has_failed())
+      return cell_state::failed;
+    return event ? cell_state::stale : cell_state::missing;
   }
 
   void put_partial_input(json::object& out) const {
@@ -136,7 +149,89 @@ public:
     return read_.finish(std::move(page));
   }
 
+  json_result make_grid() {
+    json::array columns;
+    const auto cursor = visit_values([&](const std::string& value, const auto& parts) {
+      constexpr std::string_view letters = "prsmf";
+      std::string states(parts.empty() ? 0 : parts.back().row + 1, letters.front());
+      for (const auto& part : parts)
+        states[part.row] = letters[std::max(letters.find(states[part.row]),
+                                            static_cast<std::size_t>(part.grid_state()))];
+      json::object column{{"value", text(value)}, {"states", text(states)}};
+      put_partition_date(column, value);
+      columns.push_back(std::move(column));
+    });
+    if (!cursor)
+      return cursor.error();
+    json::object page{{"signal", text(query_.signal)},
+                      {"key", text(param_)},
+                      {"rows", grid_rows()},
+                      {"columns", std::move(columns)},
+                      {"incomplete", is_incomplete()}};
+    if (!cursor->empty())
+      page["next_cursor"] = text(*cursor);
+    return read_.finish(std::move(page));
+  }
+
+  result<std::string> visit_cells(const std::function<void(const partition_cell&)>& visit) {
+    auto cursor = visit_values([&](const std::string& value, const auto& parts) {
+      for (const auto& part : parts) {
+        partition_cell cell{.state = part.grid_state(), .producer = part.producer};
+        cell.params.append(param_, value);
+        for (const auto& [name, own] : part.params)
+          cell.params.set(name, own);
+        visit(cell);
+      }
+    });
+    if (cursor && is_cut_)
+      return bad_request(fmt::format(
+        "one value of signal [{}] has too many inputs to check; rerun it with [from] and [to]",
+        query_.signal));
+    return cursor;
+  }
+
 private:
+  /// Returns the first value of the next page, if there is one.
+  result<std::string> visit_values(
+    const std::function<void(const std::string&, const std::vector<partition_part>&)>& visit) {
+    const auto values = choose_param() ? listed_values() : no_events();
+    if (!values || read_.failed())
+      return read_.failed() ? read_.finish(std::string{}) : values.error();
+    // Both occurrences of an hour that repeats are in a range that ends with either.
+    const auto cursor = std::ranges::find(*values, query_.cursor);
+    std::size_t count = 0;
+    std::size_t part_count = 0;
+    for (auto value = cursor == values->end() ? values->begin() : cursor; value != values->end();
+         ++value, ++count) {
+      if (count == query_.first
+          || (count > 0 && events_.reads() + part_count > grid_page_reads_max))
+        return read_.finish(*value);
+      const auto parts = parts_of(*value);
+      if (events_.is_exhausted() && count > 0)
+        return read_.finish(*value);
+      is_cut_ = events_.is_exhausted();
+      part_count += parts.size();
+      visit(*value, parts);
+    }
+    return read_.finish(std::string{});
+  }
+
+  json::array grid_rows() {
+    json::array rows;
+    const engine::rollup members{scheme_, {param_}, {}};
+    if (!is_declared_) {
+      rows.emplace_back(json::object{});
+      return rows;
+    }
+    for (const auto& member :
+         read_.take(members.members({})).value_or(std::vector<rollup_member>{})) {
+      auto& row = rows.emplace_back(json::object{}).as_object();
+      for (const auto& [name, value] : members.params_of(member))
+        row[name] = text(value);
+    }
+    return rows;
+  }
+
   error no_events() const {
     return {ec::not_found, fmt::format("signal [{}] has no events", query_.signal)};
   }
@@ -197,9 +292,9 @@ private:
     return values;
   }
 
-  /// Newest first, with one more than the page can have.
+  /// Newest first, with more than the page can have.
   result<std::vector<std::string>> listed_values() {
-    const auto count = query_.first + 1;
+    const auto count = query_.first + (query_.cursor.empty() ? 1 : 2);
     std::set<std::string> known;
     if (const auto* dimension = list_dimension()) {
       known.insert(dimension->values.begin(), dimension->values.end());
@@ -248,13 +343,16 @@ private:
     std::vector<partition_part> parts;
     for (const auto& member :
          read_.take(members.members({})).value_or(std::vector<rollup_member>{})) {
+      const auto row = parts.empty() ? 0 : parts.back().row + 1;
       auto own = members.params_of(member);
       auto& found = by_member[member];
       keys_.drop_replaced(query_.signal, found);
       if (found.size() == 1 && !is_subdivided) {
         const auto* producer = keys_.producer_of(found.front());
-        parts.push_back(
-          {.params = std::move(own), .event = std::move(found.front()), .producer = producer});
+        parts.push_back({.params = std::move(own),
+                         .event = std::move(found.front()),
+                         .producer = producer,
+                         .row = row});
         continue;
       }
       auto whole = params;
@@ -263,6 +361,7 @@ private:
       for (auto& part : observed_parts(whole, std::move(found))) {
         for (const auto& [name, value] : std::exchange(part.params, own))
           part.params.set(name, value);
+        part.row = row;
         parts.push_back(std::move(part));
       }
     }
@@ -297,12 +396,16 @@ private:
     return parts;
   }
 
-  json::object value_json(const std::string& value) {
+  std::vector<partition_part> parts_of(const std::string& value) {
     auto params = query_.params;
     params.set(param_, value);
     auto events = events_.find(query_.signal, params);
-    const auto parts = is_declared_ ? declared_parts(params, std::move(events))
-                                    : observed_parts(params, std::move(events));
+    return is_declared_ ? declared_parts(params, std::move(events))
+                        : observed_parts(params, std::move(events));
+  }
+
+  json::object value_json(const std::string& value) {
+    const auto parts = parts_of(value);
     auto state = part_state::present;
     const partition_event* newest = nullptr;
     json::array causes;
@@ -342,12 +445,28 @@ private:
   std::string param_;
   std::optional<value_calendar> calendar_;
   bool is_declared_ = false; ///< the declaration says which parts each value has
+  bool is_cut_ = false;      ///< the budget has ended within a value that was visited
 };
+
+partition_query from_cursor(partition_query query) {
+  if (!query.cursor.empty())
+    query.range.to = query.cursor;
+  return query;
+}
 
 } // namespace
 
 json_result partitions(const shard_reader& from, const partition_query& query) {
   return partition_page{from, query}.make();
+}
+
+json_result partition_grid(const shard_reader& from, const partition_query& query) {
+  return partition_page{from, from_cursor(query)}.make_grid();
+}
+
+result<std::string> visit_partitions(const shard_reader& from, const partition_query& query,
+                                     const std::function<void(const partition_cell&)>& visit) {
+  return partition_page{from, from_cursor(query)}.visit_cells(visit);
 }
 
 } // namespace tutti::engine::views::survey

@@ -4,6 +4,7 @@
 #include "runtime/engine/views/views.hpp"
 
 #include <cstddef>
+#include <functional>
 #include <string>
 
 /// Which partitions of a signal exist, and which runs have read partitions that were replaced.
@@ -16,9 +17,34 @@ struct partition_query {
   ordered_map<std::string> params{}; ///< only partitions with the `key_text` of these values
   std::size_t first = 100;
   time_ms now = 0;
+  std::string cursor{}; ///< of a grid: its first value
 };
 
 json_result partitions(const shard_reader& from, const partition_query& query);
+
+/// `PartitionGrid`: one letter for each declared partition, or for each value if none is declared.
+json_result partition_grid(const shard_reader& from, const partition_query& query);
+
+enum class cell_state : std::uint8_t {
+  present,
+  running,
+  stale,
+  missing,
+  failed,
+};
+
+struct key_state;
+
+struct partition_cell {
+  ordered_map<std::string> params{}; ///< the key of the list comes first
+  cell_state state = cell_state::present;
+  const key_state* producer = nullptr; ///< null if unknown; valid only during the visit
+};
+
+/// Visits the partitions of one page of the grid, and returns the cursor of the next, if any.
+/// Fails if a limit would leave a partition of the page unchecked.
+result<std::string> visit_partitions(const shard_reader& from, const partition_query& query,
+                                     const std::function<void(const partition_cell&)>& visit);
 
 struct stale_run_query {
   std::string focus{}; ///< `signal:NAME` or `workflow:ID`

@@ -50,6 +50,8 @@ public:
   /// The datasets that have this name, or this namespace and name joined by a slash.
   std::vector<lineage_node> find_datasets(const std::string& name);
 
+  const std::vector<source_view>& sources();
+
   /// Null if the signal has no source that the caller may see.
   const source_view* source(const std::string& signal);
 
@@ -60,7 +62,6 @@ public:
 
 private:
   const dataset_links& links_of(const std::string& workflow_id);
-  const std::vector<source_view>& sources();
   std::vector<data_edge> edges_by_dataset_name(const std::string& name);
   void add_calls(const std::string& workflow_id, std::vector<data_edge>& edges);
   const std::vector<subworkflow_call>& calls_of(const std::string& workflow_id);

@@ -1,0 +1,46 @@
+#pragma once
+
+#include "runtime/engine/bulk/planner.hpp"
+#include "runtime/engine/keys/missing_times.hpp"
+#include "runtime/engine/views/survey/reader.hpp"
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace tutti::engine {
+
+/// Finds the past times of a workflow's schedule whose runs would announce a partition. It
+/// evaluates `announce` for the times around the partition, because a run often writes the day
+/// before its own.
+class scheduled_partitions {
+public:
+  /// @pre the arguments outlive this object
+  scheduled_partitions(views::survey::reader& read, const surroundings& context,
+                       const std::string& workflow_id, const std::string& signal,
+                       const model::partition_scheme& scheme);
+
+  /// @param partition its period comes first
+  /// @param on_more_time its error ends the search; may be null
+  result<std::vector<work_key>> keys_of(const ordered_map<std::string>& partition,
+                                        const std::function<status()>& on_more_time);
+
+private:
+  struct announcement {
+    work_key key{};
+    model::signal_values params{}; ///< without those that only a run knows
+  };
+
+  void evaluate(const keyed_time& time, const std::string& period_param);
+
+  surroundings context_;
+  const std::string& signal_;
+  const model::partition_scheme& scheme_;
+  workflow_state state_;
+  workflow_ptr definition_; ///< null without a schedule
+  std::set<std::int64_t> evaluated_days_;
+  std::map<std::string, std::vector<announcement>> by_period_;
+};
+
+} // namespace tutti::engine
