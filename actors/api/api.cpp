@@ -57,6 +57,7 @@ api::api(api_deps deps) {
   add_output_data_routes(*table, shared);
   add_blob_routes(*table, shared);
   add_checkpoint_routes(*table, shared);
+  add_job_inputs_route(*table, shared);
   add_permit_routes(*table, shared);
   add_worker_routes(*table, shared);
   add_instance_routes(*table, shared);

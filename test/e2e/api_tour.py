@@ -307,6 +307,21 @@ def visit_blobs(call):
         call(f"download_{kind}", sha256=digest)
 
 
+def visit_checkpoints(call):
+    call.node.push("workflow: {id: train, owner: ana, jobs: [job: {id: load, type: shell, script: sleep 600}]}")
+    call.node.ok("POST", "/workflows/train/versions/latest/actions/start", MANUAL)
+    instance = "/workflows/train/instances/1"
+    eventually(lambda: call.node.get(f"{instance}/steps/load")["runtime_state"]["status"] == "RUNNING")
+    content = "epoch 3\n" + call.node.get(f"{instance}/runs/1/steps/load/checkpoint")["next_suffix"]
+    digest = hashlib.sha256(content.encode()).hexdigest()
+    call.node.ok("PUT", f"{instance}/blobs/{digest}", content)
+    step_uuid = call.node.get(f"{instance}/steps/load")["step_uuid"]
+    call("save_checkpoint", {"step_uuid": step_uuid, "sequence": 1, "sha256": digest, "format": "file"}, workflowId="train")
+    call.each("get_checkpoint get_job_inputs", workflowId="train")
+    call.node.ok("PUT", f"{instance}/actions/stop")
+    call.node.get(f"{instance}/runs/1/status?wait_ms=60000")
+
+
 def visit_environments(call):
     call.node.ok("POST", "/projects", {"name": "stock"})
     call("set_environment", {"ttl": "7d", "params": {"schema": "pr_42"}}, environmentName="stock@pr-42")
@@ -451,7 +466,7 @@ def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
                   visit_services, visit_executors, visit_approvals, visit_blobs, visit_trials, visit_security, visit_sinks, visit_backups,
-                  visit_environments, visit_projects, visit_deployments, visit_node):
+                  visit_checkpoints, visit_environments, visit_projects, visit_deployments, visit_node):
         visit(tour)
     return tour
 

@@ -49,6 +49,8 @@ TABLE = [
     ("view on project", from_role("view", "project", "cluster"), "list_deployments get_deployment"),
     ("edit on project", from_role("edit", "project"), "deploy_project roll_back_deployment promote_deployment upload_project_blob"),
     ("admin on cluster", {"cluster-admin"}, "create_project update_project delete_project"),
+    ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "get_checkpoint get_job_inputs"),
+    ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, "save_checkpoint"),
     ("view on each secret", USERS, "list_secrets"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, """validate_workflow validate_workflow_yaml get_version
         get_version_yaml list_versions get_overview get_timeline get_properties list_breakpoints list_paused_attempts
@@ -98,7 +100,7 @@ TABLE = [
 # What a step of another workflow may do, although its owner is an admin of the cluster.
 OPEN_TO_STEPS = """get_capabilities get_caller start_run get_version find_run_by_request get_run_status get_progress stream_progress explain_run
     get_run get_run_summary get_step_outputs list_iteration_outputs get_overview
-    list_runs_by_time list_state_entries set_state_entry delete_state_entry
+    list_runs_by_time list_state_entries get_checkpoint save_checkpoint set_state_entry delete_state_entry
     renew_step_token upload_outputs announce_signal list_signal_instances get_signal_instance download_bundle download_blob"""
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
 

@@ -21,7 +21,8 @@ namespace {
 constexpr int checkpoint_search_runs_max = 100;
 
 /// A step that ran out of memory can continue with more, or on another node.
-constexpr std::array<std::string_view, 3> params_outside_checkpoint{"job_memory_mb", "node_labels",
+constexpr std::array<std::string_view, 4> params_outside_checkpoint{"job_resources",
+                                                                    "job_memory_mb", "node_labels",
                                                                     "sandbox"};
 
 /// The rows of an iteration do not show whether such a file has changed.
