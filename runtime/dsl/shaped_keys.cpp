@@ -89,6 +89,12 @@ bool is_access_control(const node& x) {
   return known;
 }
 
+bool is_map_of_schemas(const node& x) {
+  return x.kind == node_kind::map && std::ranges::all_of(x.entries, [](const entry& item) {
+           return item.value.kind == node_kind::map;
+         });
+}
+
 bool has_edges(const node& x) {
   return x.find("successors") || x.find("predecessors");
 }
@@ -253,6 +259,12 @@ constexpr shaped_key all_shaped_keys[] = {
    .help = "With leaves, only the jobs without downstream jobs decide whether a run succeeds",
    .example = "leaves",
    .schema = "{enum: [all_steps, leaves, ALL_STEPS, LEAVES]}",
+   .is_strict_only = true},
+  {.name = "param_schema",
+   .fits = is_map_of_schemas,
+   .help = "A JSON Schema for each param, which every run must satisfy",
+   .example = "{country: {enum: [de, fr]}}",
+   .schema = "{type: object, additionalProperties: {type: object}}",
    .is_strict_only = true},
   {.name = "alerting",
    .fits = has_members_of<model::alerting>,

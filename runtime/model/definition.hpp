@@ -296,6 +296,8 @@ struct workflow {
   std::optional<result_source> result_from{};
   /// Step IDs may contain `__` and start with a digit. `step__param` cannot name such a step.
   std::optional<bool> relaxed_step_ids{};
+  /// A JSON Schema for each of some params. Protocol 5.
+  std::optional<ordered_map<raw_json>> param_schema{};
 
   bool operator==(const workflow&) const = default;
 
@@ -312,6 +314,7 @@ struct workflow {
                       field(760, "result_from", &self::result_from),
                       field(9, "instance_step_concurrency", &self::instance_step_concurrency),
                       field(10, "params", &self::params),
+                      field(830, "param_schema", &self::param_schema),
                       field(11, "steps", &self::steps, emit::not_empty));
   }
 

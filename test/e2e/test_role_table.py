@@ -57,7 +57,7 @@ TABLE = [
         list_latest_steps get_latest_step list_steps get_attempt get_step_outputs read_log search_log get_signal_triggers
         list_iterations get_iteration_statuses get_iteration_durations stream_iterations list_loop_failures
         get_run_summary read_run_log get_calendar get_version_source list_instance_events
-        get_approval approve_step reject_step list_iteration_outputs list_run_files list_step_files
+        get_approval approve_step reject_step list_iteration_outputs list_run_files list_step_files get_step_values
         list_step_iterations get_step_iteration summarize_step_iterations get_inline_path get_inline_workflow_id
         find_run_by_request get_run_status get_run_outputs get_run get_instance list_instance_runs list_instances
         list_backfills get_stored_backfill download_bundle download_blob
@@ -66,7 +66,7 @@ TABLE = [
         remove_breakpoint resume_attempt restart_step stop_step kill_step skip_step bypass_signals restart_iterations
         create_bulk_action set_run_note acknowledge_run unacknowledge_run retry_step
         start_run restart_instance stop_instance kill_instance stop_run kill_run stop_all_runs kill_all_runs
-        unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill upload_blob"""),
+        unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill upload_blob upload_param_file"""),
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, """push_workflow push_workflow_yaml update_properties
         add_tag remove_tag activate_version deactivate_workflow upload_outputs upload_bundle"""),
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, "start_trial_step preview_source set_state_entry delete_state_entry"),

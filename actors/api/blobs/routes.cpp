@@ -3,10 +3,14 @@
 #include "actors/api/blobs/download.hpp"
 #include "actors/executors/blobs/blob_service.hpp"
 #include "actors/http/errors.hpp"
+#include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/engine/blob/state.hpp"
 #include "runtime/engine/cache/state.hpp"
 #include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
+#include "runtime/engine/run/schema/param_schema.hpp"
+#include "runtime/engine/views/rows.hpp"
 #include "runtime/model/projects/project.hpp"
 
 #include <fmt/format.h>
@@ -100,6 +104,34 @@ void put_blob(const api_deps& deps, request incoming, const responder& respond) 
   });
 }
 
+/// Files get half of the workflow's capacity for unused blobs, so that they cannot block a push.
+status check_param_upload(const api_deps& deps, const request& incoming) {
+  constexpr std::int64_t unused_max_bytes = std::int64_t{128} << 20U;
+  param_reader params{incoming};
+  const model::blob_scope scope{params.required_text("workflowId")};
+  if (const auto size = params.int64("size").value_or(std::ssize(incoming.body));
+      size > model::bundle_max_bytes)
+    return error{ec::too_large,
+                 fmt::format("a file of {} bytes exceeds the limit of {} MiB for params", size,
+                             model::bundle_max_bytes >> 20U)};
+  const auto workflow = engine::views::read_workflow(deps.rows, scope.workflow_id);
+  if (!workflow)
+    return workflow.error();
+  if (!*workflow || (*workflow)->latest_version == 0)
+    return workflow_not_found(scope.workflow_id, model::to_string(scope) + " does not exist");
+  const auto summary = engine::read_row<engine::bundle_summary>(
+    deps.rows.of(engine::workflow_entity(scope.workflow_id)), engine::blob_summary_key(scope));
+  if (!summary)
+    return summary.error();
+  if (*summary && (*summary)->unused_bytes >= unused_max_bytes)
+    return error{
+      ec::overloaded,
+      fmt::format("{} has reached the limit of {} MiB for uploads that no run uses; they "
+                  "expire after a day",
+                  model::to_string(scope), unused_max_bytes >> 20U)};
+  return unit{};
+}
+
 void get_blob(const api_deps& deps, const request& incoming, const responder& respond) {
   param_reader params{incoming};
   auto scope = blob_scope_in_path(params);
@@ -127,17 +159,38 @@ result<std::optional<model::blob_scope>> root_instance_of(const api_deps& deps,
     model::blob_scope{ancestors.front().workflow_id, ancestors.front().instance_id}};
 }
 
+/// Whether the instance is a subworkflow of the one that has the blob as a file param.
+result<bool> is_inherited_upload(const api_deps& deps, const model::blob_scope& instance,
+                                 const model::upload_ref& upload) {
+  if (instance.workflow_id == upload.workflow_id)
+    return false;
+  const auto run = engine::instance_entity(instance.workflow_id, instance.instance_id, 1);
+  const auto spec = engine::load_run_spec(run, deps.rows.of(run));
+  if (!spec)
+    return spec.error();
+  if (!*spec || !engine::check_upload_owner(upload, **spec))
+    return false;
+  const auto blob = engine::read_row<engine::blob_manifest>(
+    deps.rows.of(engine::workflow_entity(upload.workflow_id)),
+    engine::blob_manifest_key({upload.workflow_id}, upload.sha256));
+  return blob ? result<bool>{*blob && (*blob)->first_instance != 0} : blob.error();
+}
+
 } // namespace
 
 result<bool> reads_blob_of_own_tree(const api_deps& deps, const request& incoming,
                                     const route& matched) {
   const auto& step = incoming.caller.step;
-  if (!step || matched.method != "GET" || matched.pattern != instance_blob_path)
+  if (!step || matched.method != "GET"
+      || (matched.pattern != instance_blob_path && matched.pattern != bundle_path))
     return false;
   param_reader params{incoming};
   const auto scope = blob_scope_in_path(params);
   if (params.refusal() || !scope)
     return false;
+  if (scope->holds_bundles())
+    return is_inherited_upload(deps, {step->workflow_id, step->instance_id},
+                               {scope->workflow_id, params.required_text("sha256")});
   const auto own_root = root_instance_of(deps, {step->workflow_id, step->instance_id});
   const auto other_root = own_root ? root_instance_of(deps, *scope) : own_root.error();
   if (!other_root)
@@ -160,8 +213,15 @@ void add_blob_routes(route_table& table, const deps_ptr& deps) {
   const handler put = [deps](request incoming, const responder& respond) {
     put_blob(*deps, std::move(incoming), respond);
   };
+  const handler put_file = [deps](request incoming, const responder& respond) {
+    if (const auto ok = check_param_upload(*deps, incoming); !ok)
+      return respond(to_response(ok.error()));
+    put_blob(*deps, std::move(incoming), respond);
+  };
   // The pieces of one upload would flood the audit log. The push or start that uses it is audited.
   table.add(needs::edit_workflow.unaudited(), {"PUT", bundle_path, put});
+  table.add(needs::run_workflow.unaudited(),
+            {"PUT", workflow_path + "/uploads/{sha256}", put_file});
   table.add(needs::run_workflow.also_for_steps().unaudited(), {"PUT", instance_blob_path, put});
   for (const auto& path : {bundle_path, instance_blob_path})
     table.add(needs::view_workflow.also_for_steps(), {"GET", path, get, body_kind::any, false, ""});

@@ -1,6 +1,7 @@
 #include "actors/api/runs/files.hpp"
 
 #include "runtime/engine/views/files.hpp"
+#include "runtime/engine/views/values/step_values.hpp"
 
 namespace tutti::http {
 
@@ -10,16 +11,20 @@ void add_file_routes(route_table& to, const deps_ptr& deps) {
     const auto name = run_of(read);
     return name ? engine::views::run_files(deps->rows, *name) : name.error();
   });
+  const auto of_attempt = [deps](auto view) {
+    return [deps, view](param_reader& read) -> engine::views::json_result {
+      const auto name = run_of(read);
+      const auto* given = read.text("attempt");
+      const auto attempt = name ? number_or_latest(given ? *given : "latest") : name.error();
+      if (!attempt)
+        return attempt.error();
+      return view(deps->rows, *name, read.required_text("stepId"), *attempt);
+    };
+  };
   add_read(to, needs::view_workflow, run + "/steps/{stepId}/files",
-           [deps](param_reader& read) -> engine::views::json_result {
-             const auto name = run_of(read);
-             const auto* given = read.text("attempt");
-             const auto attempt = name ? number_or_latest(given ? *given : "latest") : name.error();
-             if (!attempt)
-               return attempt.error();
-             return engine::views::step_files(deps->rows, *name, read.required_text("stepId"),
-                                              *attempt);
-           });
+           of_attempt(engine::views::step_files));
+  add_read(to, needs::view_workflow, run + "/steps/{stepId}/values",
+           of_attempt(engine::views::step_values));
 }
 
 } // namespace tutti::http

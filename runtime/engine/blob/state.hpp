@@ -31,9 +31,10 @@ struct blob_manifest {
   time_ms upload_time = 0;
   std::int64_t first_version = 0; ///< the lowest version that uses it; 0: none
   std::int64_t last_version = 0;
-  std::int64_t last_instance = 0; ///< the highest instance that has run such a version
-  std::string project{};          ///< that has the bytes of this bundle; empty: the scope has them
-  std::int64_t use_count = 0;     ///< of a project's blob: by deployments and by workflows
+  std::int64_t last_instance = 0;  ///< the highest instance that has run such a version
+  std::string project{};           ///< that has the bytes of this bundle; empty: the scope has them
+  std::int64_t use_count = 0;      ///< of a project's blob: by deployments and by workflows
+  std::int64_t first_instance = 0; ///< the lowest one that has it as a file param; 0: none
 
   bool is_complete() const { return stored_bytes == size; }
 
@@ -49,7 +50,8 @@ struct blob_manifest {
                       field(6, "last_version", &Self::last_version),
                       field(7, "last_instance", &Self::last_instance),
                       field(740, "project", &Self::project),
-                      field(741, "use_count", &Self::use_count));
+                      field(741, "use_count", &Self::use_count),
+                      field(830, "first_instance", &Self::first_instance));
   }
 };
 
@@ -59,6 +61,7 @@ struct bundle_summary {
   time_ms due = 0;               ///< the next sweep
   std::string next_key{};        ///< where that sweep continues; empty: at the first bundle
   time_ms next_expiry = 0;       ///< the earliest one that the sweep has passed so far; 0: none
+  std::int64_t param_bytes = 0;  ///< of the files that runs have as params
 
   bool operator==(const bundle_summary&) const = default;
 
@@ -67,7 +70,8 @@ struct bundle_summary {
     using model::field;
     return field_list(field(1, "unused_bytes", &Self::unused_bytes), field(2, "due", &Self::due),
                       field(3, "next_key", &Self::next_key),
-                      field(4, "next_expiry", &Self::next_expiry));
+                      field(4, "next_expiry", &Self::next_expiry),
+                      field(830, "param_bytes", &Self::param_bytes));
   }
 };
 

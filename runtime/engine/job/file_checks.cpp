@@ -6,6 +6,7 @@
 #include "runtime/engine/run/dag.hpp"
 #include "runtime/model/blob.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/params/interpolate.hpp"
 
 #include <fmt/core.h>
 
@@ -64,6 +65,8 @@ std::string source_problem(const std::vector<model::step>& steps, std::string_vi
 
 class file_checker {
 public:
+  explicit file_checker(const model::workflow& definition) : definition_(definition) {}
+
   file_findings take() { return std::move(findings_); }
 
   void check_level(const std::vector<model::step>& steps) {
@@ -160,6 +163,10 @@ private:
   }
 
   bool is_file_source(std::string_view source) const {
+    if (definition_.param_schema && source.find('/') == std::string_view::npos)
+      for (const auto& name : params::references_in(source))
+        if (definition_.param_schema->contains(name))
+          return true;
     return std::any_of(levels_.begin(), levels_.end(),
                        [&](const level& one) { return names_file_producer(*one.steps, source); });
   }
@@ -180,6 +187,7 @@ private:
     return source_problem(steps, source);
   }
 
+  const model::workflow& definition_;
   std::vector<level> levels_;
   file_findings findings_;
 };
@@ -187,7 +195,7 @@ private:
 } // namespace
 
 file_findings check_file_params(const model::workflow& definition) {
-  file_checker checker;
+  file_checker checker{definition};
   checker.check_level(definition.steps);
   auto findings = checker.take();
   const auto* param = definition.params ? definition.params->find(model::bundle_param) : nullptr;

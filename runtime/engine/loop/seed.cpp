@@ -7,6 +7,7 @@
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
+#include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/run/supplied_params.hpp"
 
 #include <algorithm>
@@ -76,6 +77,7 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.body.instance_step_concurrency = run.tree_concurrency();
   static const model::param_map none;
   auto& own = mem.params ? *mem.params : none;
+  spec.body.param_schema = param_schema_in_loop(run.workflow->workflow, own);
   spec.params = passed_down(run.params(), own, definition);
   spec.outer_params = outer_params_of(own);
   spec.value_origins = loop_value_origins(own);

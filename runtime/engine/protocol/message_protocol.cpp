@@ -279,9 +279,10 @@ std::uint64_t protocol_of_job_settings(const message& request) {
            || trigger.backfill_by_interval_start;
   };
   const auto& definition = push->request.workflow;
-  const auto has_newer
-    = definition.relaxed_step_ids || std::ranges::any_of(definition.steps, has_newer_job_settings)
-      || (definition.time_triggers && std::ranges::any_of(*definition.time_triggers, is_newer));
+  const auto has_newer = definition.relaxed_step_ids || definition.param_schema
+                         || std::ranges::any_of(definition.steps, has_newer_job_settings)
+                         || (definition.time_triggers
+                             && std::ranges::any_of(*definition.time_triggers, is_newer));
   return has_newer ? protocol_5 : 1;
 }
 

@@ -14,6 +14,7 @@
 #include "runtime/engine/run/restart_warnings.hpp"
 #include "runtime/engine/run/rules/restarts.hpp"
 #include "runtime/engine/run/scheduled_dates.hpp"
+#include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/run/signal_events.hpp"
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/run/version_change.hpp"
@@ -473,7 +474,12 @@ result<model::param_map> restarted_params(const run_context& run, const model::p
   workflow_functions functions{run.spec, around};
   inputs.host = functions.get();
   inputs.size_max = static_cast<std::size_t>(around.options->params_max_chars);
-  return params::evaluate_workflow_params(inputs, around.now);
+  auto made = params::evaluate_workflow_params(inputs, around.now);
+  if (!made)
+    return made;
+  const auto ok = check_overriding_params(run.workflow->workflow, changes, *made, nullptr,
+                                          around.language);
+  return ok ? std::move(made) : ok.error();
 }
 
 model::timeline_event failure_event(const error& why, std::string headline, time_ms now) {

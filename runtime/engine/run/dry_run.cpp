@@ -1,5 +1,6 @@
 #include "runtime/engine/run/dry_run.hpp"
 
+#include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -165,10 +166,16 @@ status try_trigger_params(const model::workflow& workflow, params::workflow_inpu
   if (!workflow.time_triggers)
     return unit{};
   for (const auto& trigger : *workflow.time_triggers) {
-    if (!trigger.params)
+    if (!trigger.params && !workflow.param_schema)
       continue;
-    inputs.run_params = &*trigger.params;
-    if (const auto tried = params::evaluate_workflow_params(inputs, some_time); !tried)
+    inputs.run_params = trigger.params ? &*trigger.params : nullptr;
+    const auto values = params::evaluate_workflow_params(inputs, some_time);
+    // The defaults may need the sample values, with which they were evaluated already.
+    if (!values && !trigger.params)
+      continue;
+    if (const auto tried = values ? check_constant_params(workflow, *values, inputs.evaluator)
+                                  : values.error();
+        !tried)
       return dry_run_error("with the params of time trigger "
                              + std::to_string(&trigger - workflow.time_triggers->data() + 1) + ": "
                              + tried.error().message,
@@ -183,6 +190,8 @@ status try_all(const model::workflow_create_request& request,
                std::string_view caller, const params::operator_defaults* default_params,
                const workflow_limits& limits) {
   auto& workflow = request.workflow;
+  if (auto ok = check_param_schema(workflow, language); !ok)
+    return ok;
   params::workflow_inputs inputs;
   inputs.instance.workflow_id = workflow.id;
   inputs.instance.run_ts = some_time;

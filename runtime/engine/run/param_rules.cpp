@@ -1,6 +1,7 @@
 #include "runtime/engine/run/param_rules.hpp"
 
 #include "runtime/engine/run/scheduled_dates.hpp"
+#include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/template/use.hpp"
 #include "runtime/params/evaluate.hpp"
@@ -107,6 +108,12 @@ result<model::param_map> evaluate_step_params(const step_scope& in) {
   if (out)
     if (auto ok = check_supplied_step_params(*out, *in.definition, inputs, in.now); !ok)
       return ok.error();
+  for (const auto* changes : {in.run_params, in.restart_params})
+    if (out && changes != nullptr && !in.definition->runs_on)
+      if (auto ok = check_overriding_params(in.run->workflow->workflow, *changes, *out,
+                                            inputs.definition, in.language);
+          !ok)
+        return ok.error();
   return out;
 }
 

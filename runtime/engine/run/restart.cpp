@@ -12,6 +12,7 @@
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/restart_warnings.hpp"
 #include "runtime/engine/run/rules/restarts.hpp"
+#include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/trial/single_step_run.hpp"
 #include "runtime/params/limits.hpp"
@@ -61,6 +62,22 @@ status check_given(const restart_instance& x, const surroundings& ctx) {
   return unit{};
 }
 
+/// Rejects early what would fail the attempt of the restarted step.
+status check_typed_step_params(const restart_instance& request, const run_context& run,
+                               const surroundings& ctx) {
+  const auto& definition = run.workflow->workflow;
+  if (!definition.param_schema || !request.restart || !request.restart->step_restart_params
+      || request.child || request.version || !is_target(*request.restart))
+    return unit{};
+  for (const auto& step : definition.steps)
+    if (const auto* changes = request.restart->step_restart_params->find(step.id))
+      if (auto ok = check_overriding_params(definition, *changes, *changes,
+                                            step.params ? &*step.params : nullptr, ctx.language);
+          !ok)
+        return ok;
+  return unit{};
+}
+
 started restarted_answer(const run_context& run, const step_again& again, time_ms now) {
   return {.workflow_id = run.spec.workflow_id,
           .version_id = run.version_id(),
@@ -103,6 +120,8 @@ status run_processor::on(const restart_instance& x) {
   if (auto conflict = unmet(x.expected, step_of(x) ? *step_of(x) : ""))
     return refuse(std::move(*conflict));
   if (auto ok = check_given(x, ctx_); !ok)
+    return refuse(ok.error());
+  if (auto ok = check_typed_step_params(x, *mem_.run, ctx_); !ok)
     return refuse(ok.error());
   if (!over() && step_of(x) && !x.child && !x.version)
     return restart_step(with_caller_on_path(x, ctx_));

@@ -4,6 +4,7 @@
 #include "runtime/access/run_params.hpp"
 #include "runtime/engine/run/restricted_preflight.hpp"
 #include "runtime/engine/run/scheduled_dates.hpp"
+#include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/run/validators.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/params/pass_down.hpp"
@@ -99,6 +100,8 @@ status check_supplied_run_params(const model::param_map& evaluated,
                          + std::string{model::to_string(*declared.mode)} + "] for parameter ["
                          + name + "]");
   }
+  if (auto ok = check_typed_params(definition, evaluated, language); !ok)
+    return ok;
   params::step_inputs scope;
   scope.instance = instance;
   scope.workflow_params = &evaluated;
@@ -109,7 +112,8 @@ status check_supplied_run_params(const model::param_map& evaluated,
 void withhold_unchecked_values(model::param_map& values, const model::workflow& definition) {
   for (auto& [name, x] : values) {
     const auto* declared = definition.params ? definition.params->find(name) : nullptr;
-    if (x.origin == 0 || !declared || !declared->validator)
+    const auto has_schema = definition.param_schema && definition.param_schema->contains(name);
+    if (x.origin == 0 || !declared || (!declared->validator && !has_schema))
       continue;
     // Any supplied value may be derived from this one.
     for (auto& entry : values)

@@ -32,7 +32,8 @@ process_fields process_fields_of(step_state& state) {
           .logs = state.logs,
           .files = state.files,
           .storage_obstacle = state.storage_obstacle,
-          .traceback = state.traceback};
+          .traceback = state.traceback,
+          .value_summaries = state.value_summaries};
 }
 
 /// Calls `action` with an executor of this kind.

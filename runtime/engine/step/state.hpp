@@ -421,6 +421,7 @@ struct step_state {
   std::vector<model::step_file> files{};
   bool awaits_environment = false; ///< counts only while the attempt is STARTING
   std::string traceback{};         ///< of the failure that its job reported
+  std::string value_summaries{};   ///< JSON, as its job reported them
   model::param_map hook_params;    ///< as in `start_step`
   /// It is among the live steps of its shard (table 6).
   bool counted = false;
@@ -483,6 +484,7 @@ struct step_state {
       field(60, "process", &self::process), field(210, "files", &self::files),
       field(211, "awaits_environment", &self::awaits_environment),
       field(810, "checkpoint", &self::checkpoint),
+      field(830, "value_summaries", &self::value_summaries),
       field(230, "traceback", &self::traceback), field(61, "counted", &self::counted),
       field(70, "hook_params", &self::hook_params), field(62, "worker", &self::worker),
       field(120, "cause_below", &self::cause_below), field(370, "awaits_past", &self::awaits_past),

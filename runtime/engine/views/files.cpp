@@ -1,12 +1,12 @@
 #include "runtime/engine/views/files.hpp"
 
-#include "runtime/base/error_reasons.hpp"
-#include "runtime/base/reason.hpp"
 #include "runtime/base/relative_path.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/job/file_params.hpp"
+#include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/trial/single_step_run.hpp"
 #include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/values/attempts.hpp"
 
 #include <fmt/core.h>
 
@@ -17,25 +17,6 @@
 namespace tutti::engine::views {
 
 namespace {
-
-struct attempt_in_run {
-  std::int64_t run_id = 0;
-  step_state state{};
-};
-
-result<attempt_in_run> effective_attempt(const shard_reader& from, const run_view& view,
-                                         std::size_t position, std::int64_t number = 0) {
-  auto id = step_entity(view.name.workflow_id, view.name.instance_id, view.name.run_id,
-                        view.steps()[position].id);
-  auto attempt = read_attempt(from, id, number);
-  while (attempt && attempt->attempt == 0 && !view.in_dag[position] && id.run_id > 1) {
-    --id.run_id;
-    attempt = read_attempt(from, id, number);
-  }
-  if (!attempt)
-    return attempt.error();
-  return attempt_in_run{id.run_id, std::move(*attempt)};
-}
 
 model::blob_scope step_blob_scope(const run_view& view, std::size_t position) {
   if (const auto& spec = view.run->spec; is_copied_step(spec, view.steps()[position].id))
@@ -67,6 +48,12 @@ std::string url_component(std::string_view name) {
   return encoded;
 }
 
+std::string blob_url(const model::blob_scope& scope, const std::string& sha256) {
+  return fmt::format("/api/v3/workflows/{}{}/blobs/{}", url_component(scope.workflow_id),
+                     scope.holds_bundles() ? "" : fmt::format("/instances/{}", scope.instance_id),
+                     sha256);
+}
+
 json::object file_entry(const model::step_file& file, const model::blob_scope& scope) {
   constexpr std::array<std::string_view, 6> kinds{"output", "file", "markdown",
                                                   "image",  "link", "notebook"};
@@ -77,15 +64,14 @@ json::object file_entry(const model::step_file& file, const model::blob_scope& s
     entry["link"] = text(file.link);
     return entry;
   }
-  const auto blob = fmt::format("/api/v3/workflows/{}/instances/{}/blobs/{}",
-                                url_component(scope.workflow_id), scope.instance_id, file.sha256);
   entry["size"] = file.size;
   entry["sha256"] = text(file.sha256);
-  entry["url"] = text(blob + "?filename=" + url_component(last_component(file.name)));
+  entry["url"] = download_url(scope, file.sha256, file.name);
   // An SVG image can hold scripts, so it is only offered as a download.
   if (const auto format = lower(file.name.substr(file.name.rfind('.') + 1));
       file.kind == model::file_kind::image && format != "svg")
-    entry["image_url"] = text(blob + "?type=image/" + (format == "jpg" ? "jpeg" : format));
+    entry["image_url"]
+      = text(blob_url(scope, file.sha256) + "?type=image/" + (format == "jpg" ? "jpeg" : format));
   return entry;
 }
 
@@ -143,6 +129,15 @@ public:
         == 0)
       return bad_request(fmt::format("step [{}] has not stored [{}]", id, source));
     return found_.files.size() > input_files_max ? too_many() : status{unit{}};
+  }
+
+  status add_upload(const model::upload_ref& upload, const run_spec& run,
+                    const std::string& target) {
+    auto ok = check_upload_owner(upload, run);
+    if (ok)
+      found_.files.push_back(
+        {target, {upload.workflow_id}, {.name = upload.name, .sha256 = upload.sha256}});
+    return ok;
   }
 
 private:
@@ -208,24 +203,16 @@ private:
   int foreach_depth_ = 0;
 };
 
-/// The run of a step, and then the runs that have the loops around it.
-result<std::vector<run_view>> enclosing_runs(const shard_reader& from, entity_id step) {
-  std::vector<run_view> runs;
-  for (;;) {
-    auto view = read_run(from, {step.workflow_id, step.instance_id, step.run_id});
-    if (!view)
-      return view.error();
-    const auto& loop = runs.emplace_back(std::move(*view)).run->loop;
-    if (!loop)
-      return runs;
-    step = loop->spec.parent;
-  }
-}
-
 status locate_input(input_locator& locator, const std::vector<run_view>& runs,
                     const std::string& name, const std::string& source) {
   const auto target = normalize_relative_path(name);
   const auto path = normalize_relative_path(source);
+  const auto& outermost = *runs.back().run;
+  if (const auto upload = model::parse_upload_ref(source); upload && target)
+    return locator.add_upload(*upload, outermost.spec, *target);
+  // An optional file param that the run has not set.
+  if (source.empty() && outermost.workflow->workflow.param_schema)
+    return unit{};
   if (!target || !path)
     return bad_request("both names must be relative paths without ..");
   const auto id = path->substr(0, path->find('/'));
@@ -237,25 +224,21 @@ status locate_input(input_locator& locator, const std::vector<run_view>& runs,
 
 } // namespace
 
+std::string download_url(const model::blob_scope& scope, const std::string& sha256,
+                         std::string_view name) {
+  return blob_url(scope, sha256) + "?filename=" + url_component(last_component(name));
+}
+
 json_result step_files(const shard_reader& from, const run_name& name, const std::string& step_id,
                        std::int64_t attempt) {
   const auto view = read_run(from, name);
   if (!view)
     return view.error();
-  const auto missing = [&](const std::string& message) {
-    return with_reason({ec::not_found, message}, error_reason::step_not_found,
-                       {{"workflow_id", name.workflow_id}, {"step_id", step_id}});
-  };
-  const auto position = view->run->workflow->position(step_id);
-  if (position == compiled_workflow::npos)
-    return missing(fmt::format("workflow [{}] has no step [{}]", name.workflow_id, step_id));
-  const auto found = effective_attempt(from, *view, position, attempt);
+  const auto found = requested_attempt(from, *view, step_id, attempt);
   if (!found)
     return found.error();
-  if (attempt != 0 && found->state.attempt == 0)
-    return missing(fmt::format("step [{}] has no attempt {}", step_id, attempt));
   json::array list;
-  list_files(*view, position, *found, list);
+  list_files(*view, view->run->workflow->position(step_id), *found, list);
   return json::value(json::object{{"files", std::move(list)}});
 }
 
@@ -284,7 +267,8 @@ result<located_inputs> locate_inputs(const shard_reader& from, const entity_id& 
     return runs.error();
   const auto names_producer = [&](const auto& input) {
     return std::any_of(runs->begin(), runs->end(), [&](const run_view& view) {
-      return names_file_producer(view.steps(), input.second);
+      return names_file_producer(view.steps(), input.second)
+             || model::parse_upload_ref(input.second);
     });
   };
   if (std::none_of(inputs.begin(), inputs.end(), names_producer))

@@ -10,6 +10,10 @@ namespace tutti::engine::views {
 
 inline constexpr std::size_t input_files_max = 10'000;
 
+/// The path and query at which a blob is saved as `name`.
+std::string download_url(const model::blob_scope& scope, const std::string& sha256,
+                         std::string_view name);
+
 /// The output files and attachments of one attempt; attempt 0 is the latest.
 json_result step_files(const shard_reader& from, const run_name& name, const std::string& step_id,
                        std::int64_t attempt);

@@ -112,8 +112,12 @@ status workflow_processor::check_first_run(const start_run& common, const backfi
                         .request = &request};
   auto spec = outline_run(in, ctx_);
   const auto valid = spec ? evaluate_run(*spec, in, ctx_) : status{spec.error()};
-  if (valid)
-    return unit{};
+  if (valid) {
+    // The first run may be created after an unused upload would expire.
+    spec->instance_id = mem_.state.latest_instance_id + 1;
+    const auto ok = require_uploads(*spec, *in.definition);
+    return ok && !out_.refusal ? retain_uploads(*spec, *in.definition) : ok;
+  }
   auto why = valid.error();
   why.message = "the run for " + time.label + " did not start: " + why.message;
   return refuse(std::move(why));

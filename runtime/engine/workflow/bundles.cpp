@@ -5,14 +5,15 @@
 #include "runtime/engine/blob/reasons.hpp"
 #include "runtime/engine/deployment/state.hpp"
 #include "runtime/engine/rows/retention.hpp"
+#include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/workflow/processor.hpp"
 
 #include <algorithm>
 #include <map>
 #include <set>
 
-/// The code bundles of a workflow. The workflow writes them itself, so that a push or a start and
-/// the expiry of a bundle cannot overtake each other.
+/// The code bundles of a workflow, and the files of its params. The workflow writes them itself, so
+/// that a push or a start and the expiry of a blob cannot overtake each other.
 namespace tutti::engine {
 
 namespace {
@@ -22,11 +23,32 @@ constexpr time_ms bundle_grace_ms = 86'400'000;
 /// The bundles of this many of the newest versions are kept.
 constexpr std::int64_t bundle_versions_kept = 10;
 constexpr std::int64_t unused_bundles_max_bytes = std::int64_t{256} << 20U;
+constexpr std::int64_t param_files_max_bytes = std::int64_t{1} << 30U;
 constexpr std::size_t bundles_per_sweep = 16;
 
 /// Small uploads count as one chunk, which also limits their number.
 std::int64_t unused_weight(const blob_manifest& bundle) {
-  return bundle.last_version == 0 ? std::max(bundle.size, blob_chunk_bytes) : 0;
+  const auto is_unused = bundle.last_version == 0 && bundle.first_instance == 0;
+  return is_unused ? std::max(bundle.size, blob_chunk_bytes) : 0;
+}
+
+std::int64_t param_file_weight(const blob_manifest& blob) {
+  return blob.first_instance == 0 ? 0 : blob.size;
+}
+
+/// Whether a run that has the blob as a param may exist, or may yet be created by a backfill.
+result<bool> is_param_file_needed(const blob_manifest& blob, const workflow_state& state,
+                                  const row_reader& reader) {
+  if (blob.first_instance == 0)
+    return false;
+  auto is_needed = !state.backfills.unfinished.empty();
+  const auto ok = reader.scan(rows::kept(state.workflow_id, blob.first_instance),
+                              rows::kept(state.workflow_id, blob.last_instance + 1),
+                              [&](std::string_view, std::string_view) {
+                                is_needed = true;
+                                return false;
+                              });
+  return ok ? result<bool>{is_needed} : ok.error();
 }
 
 void collect_bundles(const std::optional<model::param_map>& params, std::set<std::string>& found) {
@@ -143,6 +165,69 @@ status workflow_processor::retain_bundles(const model::workflow& definition, std
   return unit{};
 }
 
+/// Sets the refusal of the request if the run cannot have a file that its params name.
+status workflow_processor::require_uploads(const run_spec& spec,
+                                           const model::workflow& definition) {
+  const model::blob_scope scope{mem_.state.workflow_id};
+  std::int64_t added_bytes = 0;
+  for (const auto& upload : uploads_of(definition, spec.params)) {
+    if (const auto ok = check_upload_owner(upload, spec); !ok)
+      return refuse(ok.error());
+    if (upload.workflow_id != scope.workflow_id)
+      continue;
+    const auto blob = read_row<blob_manifest>(blob_manifest_key(scope, upload.sha256));
+    if (!blob)
+      return blob.error();
+    if (!*blob || !(*blob)->is_complete())
+      return refuse(with_reason(bad_request("the file [" + upload.name
+                                            + "] was not uploaded or has expired; upload it again"),
+                                error_reason::blob_not_found,
+                                {{"workflow_id", scope.workflow_id}, {"sha256", upload.sha256}}));
+    added_bytes += (*blob)->size - param_file_weight(**blob);
+  }
+  const auto summary = added_bytes == 0 ? bundle_summary{} : read_bundle_summary();
+  if (!summary)
+    return summary.error();
+  if (summary->param_bytes + added_bytes <= param_files_max_bytes)
+    return unit{};
+  return refuse({ec::too_large, "the runs of " + model::to_string(scope)
+                                  + " have reached the limit of "
+                                  + std::to_string(param_files_max_bytes >> 20U)
+                                  + " MiB for uploaded files; shorten the workflow's retention"});
+}
+
+/// Records that the instance needs the files that its params name.
+status workflow_processor::retain_uploads(const run_spec& spec, const model::workflow& definition) {
+  const model::blob_scope scope{mem_.state.workflow_id};
+  std::set<std::string> digests;
+  for (const auto& upload : uploads_of(definition, spec.params))
+    if (upload.workflow_id == scope.workflow_id)
+      digests.insert(upload.sha256);
+  if (digests.empty())
+    return unit{};
+  auto summary = read_bundle_summary();
+  if (!summary)
+    return summary.error();
+  for (const auto& digest : digests) {
+    const auto key = blob_manifest_key(scope, digest);
+    const auto row = read_row<blob_manifest>(key);
+    if (!row)
+      return row.error();
+    if (!*row)
+      continue;
+    auto blob = **row;
+    summary->unused_bytes -= unused_weight(blob);
+    summary->param_bytes += blob.size - param_file_weight(blob);
+    blob.first_instance = blob.first_instance == 0
+                            ? spec.instance_id
+                            : std::min(blob.first_instance, spec.instance_id);
+    blob.last_instance = std::max(blob.last_instance, spec.instance_id);
+    write_row(key, blob);
+  }
+  write_row(blob_summary_key(scope), *summary);
+  return unit{};
+}
+
 /// Stores references to the project's bundles in place of their bytes. Call it after
 /// `retain_bundles`, because it replaces incomplete uploads.
 status workflow_processor::borrow_bundles(const deployed_push& push, std::int64_t version) {
@@ -196,6 +281,8 @@ result<bool> workflow_processor::is_bundle_needed(std::string_view digest,
   if (bundle.last_version > std::max<std::int64_t>(0, state.latest_version - bundle_versions_kept)
       || bundle.last_instance > state.retention.cursor)
     return true;
+  if (auto is_needed = is_param_file_needed(bundle, state, *ctx_.rows); !is_needed || *is_needed)
+    return is_needed;
   auto is_pinned = false;
   const auto ok = ctx_.rows->scan(rows::version_pin(state.workflow_id, bundle.first_version, 0),
                                   rows::version_pin(state.workflow_id, bundle.last_version + 1, 0),
@@ -238,6 +325,7 @@ status workflow_processor::sweep_bundles(time_ms due) {
     if (expiry <= ctx_.now) {
       erase_blob_rows(scope, digest_of_manifest_key(key), bundle, out_);
       summary->unused_bytes -= unused_weight(bundle);
+      summary->param_bytes -= param_file_weight(bundle);
       if (!bundle.project.empty())
         send(deployments_entity(bundle.project),
              count_bundle_uses{{std::string{digest_of_manifest_key(key)}}, -1});

@@ -363,6 +363,8 @@ private:
   status require_bundles(const model::workflow& definition);
   status retain_bundles(const model::workflow& definition, std::int64_t version,
                         std::int64_t instance);
+  status require_uploads(const run_spec& spec, const model::workflow& definition);
+  status retain_uploads(const run_spec& spec, const model::workflow& definition);
   result<bool> is_bundle_needed(std::string_view digest, const blob_manifest& bundle);
   status sweep_bundles(time_ms due);
   status borrow_bundles(const deployed_push& push, std::int64_t version);

@@ -123,6 +123,10 @@ status workflow_processor::create_instance(const start_run& x, std::int64_t vers
     spec->properties.bundle_workflow_id = trial_->bundle_workflow_id;
   auto good = trial_ && trial_->inputs ? evaluate_single_step_run(*spec, in, *trial_->inputs, ctx_)
                                        : evaluate_run(*spec, in, ctx_);
+  if (auto ok = good ? require_uploads(*spec, (*definition)->workflow) : unit{}; !ok)
+    return ok;
+  if (out_.refusal)
+    good = *std::exchange(out_.refusal, std::nullopt);
   if (!good && !x.request.persist_failed_run)
     return refuse(good.error());
   spec->version_id = version;
@@ -161,6 +165,8 @@ status workflow_processor::check_restart_version(const run_spec& spec,
   if (spec.properties.bundle_workflow_id.empty())
     if (auto ok = require_bundles(definition->workflow); !ok || out_.refusal)
       return ok;
+  if (auto ok = require_uploads(spec, definition->workflow); !ok || out_.refusal)
+    return ok;
   const auto current = version_to_match(spec, mem_.state.active_version, mem_.state.latest_version);
   const auto newer = definition_of(current);
   if (!newer)
@@ -249,6 +255,8 @@ status workflow_processor::admit(run_spec&& spec, const model::initiator& by, ar
   if (!definition)
     return definition.error();
   if (auto ok = retain_bundles((*definition)->workflow, spec.version_id, spec.instance_id); !ok)
+    return ok;
+  if (auto ok = retain_uploads(spec, (*definition)->workflow); !ok)
     return ok;
   auto summary = summary_for(spec, (*definition)->workflow);
   if (auto ok = mark_backfill_run(spec, summary); !ok)

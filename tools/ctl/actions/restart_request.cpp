@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/restart_request.hpp"
 
+#include "tools/ctl/actions/file_params.hpp"
 #include "tools/ctl/actions/planned.hpp"
 #include "tools/ctl/run_param.hpp"
 
@@ -29,7 +30,7 @@ result<json_value> send_restart(const invocation& call, const address& target) {
                                                 : "RESTART_FROM_INCOMPLETE"}};
   if (call.given.has("version"))
     body["version"] = call.given.text("version");
-  if (call.given.has("param")) {
+  if (call.given.has("param") || call.given.has("file")) {
     const auto run = call.link().get(instance + "?enriched=false");
     if (!run)
       return run.error();
@@ -40,6 +41,9 @@ result<json_value> send_restart(const invocation& call, const address& target) {
                     declared_params(call.link(), target.workflow_id, version, target.step_id));
     if (!params)
       return params.error();
+    if (auto ok = upload_file_params(call.given, call.link(), target.workflow_id, version, *params);
+        !ok)
+      return ok.error();
     body[of_step ? "step_run_params" : "run_params"] = std::move(*params);
   }
   auto answer = send_action(call, "POST",

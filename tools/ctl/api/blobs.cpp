@@ -12,10 +12,17 @@ namespace tutti::ctl {
 
 status upload_blob(const server_link& link, const std::string& owner_path,
                    const std::string& sha256, std::string_view bytes, const std::string& query) {
+  const auto stored = upload_pieces(link, owner_path + "/blobs/" + client::percent_encode(sha256),
+                                    bytes, query);
+  return stored ? status{unit{}} : stored.error();
+}
+
+result<json_value> upload_pieces(const server_link& link, const std::string& path,
+                                 std::string_view bytes, const std::string& query) {
   // A node that has lost the upload asks for the first piece again.
   constexpr int restarts_max = 3;
-  const auto target = owner_path + "/blobs/" + client::percent_encode(sha256) + "?size="
-                      + std::to_string(bytes.size()) + "&upload=" + new_uuid() + query + "&offset=";
+  const auto target = path + "?size=" + std::to_string(bytes.size()) + "&upload=" + new_uuid()
+                      + query + "&offset=";
   std::int64_t offset = 0;
   for (int restarts = 0; restarts <= restarts_max;) {
     const std::string piece{
@@ -25,7 +32,7 @@ status upload_blob(const server_link& link, const std::string& owner_path,
     if (!response)
       return response.error();
     if (member(*response, "complete") == true)
-      return unit{};
+      return *response;
     const auto next = std::clamp<std::int64_t>(number_of(*response, "offset"), 0,
                                                std::ssize(bytes));
     restarts += next <= offset ? 1 : 0;

@@ -16,6 +16,10 @@ status upload_blob(const server_link& link, const std::string& owner_path,
                    const std::string& sha256, std::string_view bytes,
                    const std::string& query = {});
 
+/// The same for the whole `path` of an upload. Returns the last response.
+result<json_value> upload_pieces(const server_link& link, const std::string& path,
+                                 std::string_view bytes, const std::string& query = {});
+
 /// Writes the blob at `target` to `out`. Fails if the bytes have another digest.
 status download_blob(const server_link& link, const std::string& target, std::int64_t size,
                      const std::string& sha256, std::ostream& out);

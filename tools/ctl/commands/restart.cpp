@@ -51,6 +51,7 @@ command restart_command() {
     .flags = with_plan_flags(with_iteration_flags(
       {{"from-beginning", 0, "", "run all steps again, including completed ones"},
        {"version", 0, "V", "restart with this version: a number, latest, active or default"},
+       {"file", 0, "NAME=PATH", "upload another file for a file param; can be repeated"},
        {"param", 'p', "NAME=VALUE", "override a param; can be repeated"}})),
     .help
     = "  INSTANCE can be 'latest'. The restart creates the next run of the instance, and keeps\n"

@@ -1,3 +1,4 @@
+#include "tools/ctl/actions/file_params.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/run_files.hpp"
 #include "tools/ctl/actions/step_log.hpp"
@@ -56,6 +57,8 @@ result<run_order> read_order(const invocation& call) {
   order.is_trial = call.given.has("trial") || call.given.has("only");
   const auto given = call.given.all("param");
   if (auto ok = check_param_texts(given); !ok)
+    return ok.error();
+  if (auto ok = check_file_flags(call.given); !ok)
     return ok.error();
   auto wrong = [](const char* why) { return error{ec::bad_request, why}; };
   if (call.given.has("data") && call.given.has("server"))
@@ -289,6 +292,9 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
     if (auto ok = take_params(call, order, stored_workflow(link, what.workflow_id, what.version));
         !ok)
       return report_usage(call, ok.error().message);
+  if (auto ok = upload_file_params(call.given, link, what.workflow_id, what.version, order.params);
+      !ok)
+    return report(call, ok.error());
   if (node)
     call.around.interrupts.set([node] { node->stop(); });
   auto answer = call.given.has("only") ? start_only_step(call, link, order, what)
@@ -378,6 +384,7 @@ command run_command() {
     .arguments = {"FILE|ID", 1, 1},
     .flags
     = {{"param", 'p', "NAME=VALUE", "set a param of the run; can be repeated"},
+       {"file", 0, "NAME=PATH", "upload a file for a file param; can be repeated"},
        {"watch", 'w', "", "show progress even if standard output is not a terminal"},
        {"wait", 0, "", "wait without showing progress"},
        {"detach", 'd', "", "start the run and return immediately"},

@@ -23,6 +23,7 @@ struct process_fields {
   std::vector<model::step_file>& files;
   std::string& storage_obstacle;
   std::string& traceback;
+  std::string& value_summaries;
 };
 
 /// Runs a process on a node or in an executor pod. Its timer orders a job again that was rejected
@@ -71,6 +72,7 @@ private:
 
   void on_job_ended(const job_update& x);
   void reschedule(const job_update& update, const reported_outcome& request);
+  void conclude(const job_update& x);
   void fail_for_exit(const job_update& update);
 
   // -- where it runs (placement.cpp) --------------------------------------------------------------

@@ -1,6 +1,7 @@
 #include "runtime/base/failure_reasons.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/reported_failure.hpp"
+#include "runtime/engine/job/value_summaries.hpp"
 #include "runtime/engine/step/executors/job_outcome.hpp"
 #include "runtime/engine/step/executors/job_outputs.hpp"
 #include "runtime/engine/step/executors/process.hpp"
@@ -128,6 +129,14 @@ void process_executor::on_job_ended(const job_update& x) {
       failure_reason::invalid_outputs);
     return;
   }
+  if (!may_have_value_summaries(x))
+    return conclude(x);
+  auto rest = x;
+  process_.value_summaries = take_value_summaries(rest);
+  conclude(rest);
+}
+
+void process_executor::conclude(const job_update& x) {
   if (x.exit_code != 0 || x.signal != 0)
     return fail_for_exit(x);
   if (const auto next = conclude_job(attempt_, x.outputs_json, x.masked_outputs).reschedule)

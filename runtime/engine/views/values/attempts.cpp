@@ -1,0 +1,54 @@
+#include "runtime/engine/views/values/attempts.hpp"
+
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/base/reason.hpp"
+
+#include <fmt/core.h>
+
+namespace tutti::engine::views {
+
+result<attempt_in_run> effective_attempt(const shard_reader& from, const run_view& view,
+                                         std::size_t position, std::int64_t number) {
+  auto id = step_entity(view.name.workflow_id, view.name.instance_id, view.name.run_id,
+                        view.steps()[position].id);
+  auto attempt = read_attempt(from, id, number);
+  while (attempt && attempt->attempt == 0 && !view.in_dag[position] && id.run_id > 1) {
+    --id.run_id;
+    attempt = read_attempt(from, id, number);
+  }
+  if (!attempt)
+    return attempt.error();
+  return attempt_in_run{id.run_id, std::move(*attempt)};
+}
+
+result<attempt_in_run> requested_attempt(const shard_reader& from, const run_view& view,
+                                         const std::string& step_id, std::int64_t number) {
+  const auto missing = [&](const std::string& message) {
+    return with_reason({ec::not_found, message}, error_reason::step_not_found,
+                       {{"workflow_id", view.name.workflow_id}, {"step_id", step_id}});
+  };
+  const auto position = view.run->workflow->position(step_id);
+  if (position == compiled_workflow::npos)
+    return missing(fmt::format("workflow [{}] has no step [{}]", view.name.workflow_id, step_id));
+  auto found = effective_attempt(from, view, position, number);
+  if (!found)
+    return found.error();
+  if (number != 0 && found->state.attempt == 0)
+    return missing(fmt::format("step [{}] has no attempt {}", step_id, number));
+  return found;
+}
+
+result<std::vector<run_view>> enclosing_runs(const shard_reader& from, entity_id step) {
+  std::vector<run_view> runs;
+  for (;;) {
+    auto view = read_run(from, {step.workflow_id, step.instance_id, step.run_id});
+    if (!view)
+      return view.error();
+    const auto& loop = runs.emplace_back(std::move(*view)).run->loop;
+    if (!loop)
+      return runs;
+    step = loop->spec.parent;
+  }
+}
+
+} // namespace tutti::engine::views

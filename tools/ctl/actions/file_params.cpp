@@ -1,0 +1,86 @@
+#include "tools/ctl/actions/file_params.hpp"
+
+#include "actors/executors/blobs/sha256.hpp"
+#include "runtime/model/blob.hpp"
+#include "runtime/model/uploads/upload_ref.hpp"
+#include "runtime/params/interpolate.hpp"
+#include "tools/ctl/api/address.hpp"
+#include "tools/ctl/api/blobs.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <set>
+
+namespace tutti::ctl {
+
+namespace {
+
+result<std::string> read_param_file(const std::string& flag) {
+  const std::filesystem::path path = flag.substr(flag.find('=') + 1);
+  std::error_code failure;
+  const auto size = std::filesystem::file_size(path, failure);
+  if (failure)
+    return bad_request("--file " + flag + ": " + failure.message());
+  if (size > model::bundle_max_bytes)
+    return bad_request("--file " + flag + ": the limit is " + size_text(model::bundle_max_bytes));
+  std::string bytes(size, '\0');
+  if (std::ifstream in{path, std::ios::binary}; !in.read(bytes.data(), std::ssize(bytes)))
+    return bad_request("--file " + flag + ": cannot read the file");
+  return bytes;
+}
+
+bool accepts_file(const json_value& schema) {
+  return member(schema, "format") == "file"
+         || std::ranges::any_of(elements_of(schema, "anyOf"), accepts_file);
+}
+
+} // namespace
+
+status check_file_flags(const arguments& given) {
+  std::set<std::string> names;
+  for (const auto& flag : given.all("param"))
+    names.insert(flag.substr(0, flag.find('=')));
+  for (const auto& flag : given.all("file")) {
+    const auto equals = flag.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return bad_request("--file " + flag + ": must be NAME=PATH");
+    if (!names.insert(flag.substr(0, equals)).second)
+      return bad_request("--file " + flag + ": the param is given twice");
+    if (const auto bytes = read_param_file(flag); !bytes)
+      return bytes.error();
+  }
+  return unit{};
+}
+
+status upload_file_params(const arguments& given, const server_link& link,
+                          const std::string& workflow_id, const std::string& version,
+                          boost::json::object& params) {
+  if (auto ok = check_file_flags(given); !ok || !given.has("file"))
+    return ok;
+  const auto stored
+    = link.get(workflow_path(workflow_id) + "/versions/" + client::percent_encode(version));
+  if (!stored)
+    return stored.error();
+  for (const auto& flag : given.all("file")) {
+    const auto name = flag.substr(0, flag.find('='));
+    if (!accepts_file(member(member(member(*stored, "workflow"), "param_schema"), name)))
+      return bad_request("--file " + flag
+                         + ": the workflow has no such file param; give it format: file in "
+                           "param_schema, or the type Path in Python");
+    const auto bytes = read_param_file(flag);
+    if (!bytes)
+      return bytes.error();
+    const auto sha256 = blobs::sha256_hex(*bytes);
+    const auto blob = upload_pieces(link, workflow_path(workflow_id) + "/uploads/" + sha256,
+                                    *bytes);
+    if (!blob)
+      return blob.error();
+    const model::upload_ref upload{text_of(*blob, "workflow_id"), sha256,
+                                   std::filesystem::path{flag.substr(name.size() + 1)}.filename()};
+    params[name] = {{"type", "STRING"}, {"value", params::escape_dollars(to_string(upload))}};
+  }
+  return unit{};
+}
+
+} // namespace tutti::ctl
