@@ -4,6 +4,7 @@
 #include "actors/api/blobs/routes.hpp"
 #include "actors/api/cache/routes.hpp"
 #include "actors/api/coordination/declarations.hpp"
+#include "actors/api/dynamic/routes.hpp"
 #include "actors/api/environments/routes.hpp"
 #include "actors/api/executors/routes.hpp"
 #include "actors/api/insight/survey.hpp"
@@ -69,6 +70,7 @@ api::api(api_deps deps) {
   add_log_routes(*table, shared);
   add_run_log_routes(*table, shared);
   add_annotation_routes(*table, shared);
+  add_call_routes(*table, shared);
   add_output_routes(*table, shared);
   add_state_store_routes(*table, shared);
   add_cache_routes(*table, shared);

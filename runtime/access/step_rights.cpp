@@ -2,6 +2,7 @@
 
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/step_types/connections.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 
 #include <algorithm>
 #include <map>
@@ -60,6 +61,15 @@ void add_right(std::vector<right>& rights, std::set<std::string>& known, right w
     rights.push_back(std::move(wanted));
 }
 
+/// The names of one kind that a driver declares for its calls.
+std::vector<std::string> declared_names(const model::step& step, std::string_view prefix) {
+  std::vector<std::string> names;
+  for (const auto& use : model::step_types::python::declared_uses(step))
+    if (use.starts_with(prefix))
+      names.push_back(use.substr(prefix.size()));
+  return names;
+}
+
 } // namespace
 
 step_list all_steps(const std::vector<model::step>& steps) {
@@ -87,6 +97,10 @@ std::vector<right> credential_rights(const step_list& steps) {
         add_right(rights, known, {role::run, resource::connection, entry.second});
     if (model::step_types::may_inherit_connection(*step))
       add_right(rights, known, {role::run, resource::connection, "*"});
+    for (const auto& name : declared_names(*step, "secret:"))
+      add_right(rights, known, {role::run, resource::secret, name});
+    for (const auto& name : declared_names(*step, "connection:"))
+      add_right(rights, known, {role::run, resource::connection, name});
   }
   return rights;
 }
@@ -95,10 +109,14 @@ std::vector<right> step_type_rights(const step_list& steps,
                                     const std::vector<std::string>& restricted_types) {
   std::vector<right> rights;
   std::set<std::string> known;
-  for (const auto* step : steps)
-    if (const auto type = step->sub_type.value_or("");
-        step->type == model::step_type::worker && is_restricted_step_type(restricted_types, type))
-      add_right(rights, known, {role::view, resource::step_type, type});
+  for (const auto* step : steps) {
+    auto types = declared_names(*step, "step_type:");
+    if (step->type == model::step_type::worker)
+      types.push_back(step->sub_type.value_or(""));
+    for (const auto& type : types)
+      if (is_restricted_step_type(restricted_types, type))
+        add_right(rights, known, {role::view, resource::step_type, type});
+  }
   return rights;
 }
 

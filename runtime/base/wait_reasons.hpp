@@ -28,6 +28,7 @@ inline constexpr std::string_view worker_unassigned = "worker_unassigned";
 inline constexpr std::string_view pod_pending = "pod_pending";
 inline constexpr std::string_view sleeping = "sleeping";
 inline constexpr std::string_view rescheduled = "rescheduled";
+inline constexpr std::string_view calls = "calls";
 inline constexpr std::string_view iterations = "iterations";
 inline constexpr std::string_view subworkflow = "subworkflow";
 inline constexpr std::string_view running = "running";

@@ -7,6 +7,7 @@
 #include "runtime/model/names/permit_weight.hpp"
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/signals/signal_flaws.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
 
 #include <algorithm>
@@ -253,6 +254,9 @@ void check_steps(findings& out, const std::string& path, const std::vector<step>
     if (x.params)
       check_params(out, here + ".params", *x.params,
                    step_types::find_strict_code(x) ? param_scope::strict_step : param_scope::other);
+    out.add(here + ".steps",
+            x.steps && std::ranges::any_of(*x.steps, step_types::python::is_driver),
+            "cannot contain a step with python.dynamic; put that step into a subworkflow");
     if (x.steps)
       check_steps(out, here + ".steps", *x.steps, relaxed_ids);
   }

@@ -3,6 +3,7 @@
 #include "actors/node/version.hpp"
 #include "config/options/nearest.hpp"
 #include "runtime/model/projects/project.hpp"
+#include "tools/ctl/actions/calls.hpp"
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/contexts.hpp"
 #include "tools/ctl/help.hpp"
@@ -148,6 +149,7 @@ exit_code run_command_line(const command& top, const std::vector<std::string>& t
   if (auto ok = client::http_client::to(call.server); !ok)
     return report_usage(call, ok.error().message);
   const auto code = names_iterations(target, call.given) ? act_on_iterations(target, call)
+                    : names_call(target, call.given)     ? act_on_call(target, call)
                                                          : target.run(call);
   // A suggested command that repeats a plain name would act on production.
   if (call.given.has("env") && !call.json)

@@ -3,6 +3,7 @@
 #include "actors/http/filters.hpp"
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/engine/views/dynamic/calls.hpp"
 #include "runtime/engine/views/rows.hpp"
 
 #include <algorithm>
@@ -64,6 +65,7 @@ struct log_source {
   std::string step_id;
   std::int64_t attempt = 0;
   engine::time_ms start_time = 0; ///< of the step's latest attempt; orders lines without a time
+  std::string call_workflow_id{}; ///< of a call, whose `step_id` is its name
 };
 
 class run_log_merge {
@@ -90,6 +92,8 @@ public:
                                           {"offset", offset},
                                           {"time", line.time},
                                           {"text", line.text}});
+      if (const auto& id = sources_[source].call_workflow_id; !id.empty())
+        lines.back().as_object()["call_workflow_id"] = id;
     }
     return boost::json::value(boost::json::object{
       {"lines", std::move(lines)},
@@ -120,9 +124,12 @@ private:
     for (std::size_t i = 0; i < attempts->size(); ++i) {
       const auto& step = run_.steps()[i];
       const auto& latest = (*attempts)[i];
-      if (latest.attempt != 0 && may_have_log(step.type)
-          && (query_.steps.empty() || query_.steps.contains(step.id)))
-        sources_.push_back({step.id, latest.attempt, latest.state.start_time.value_or(0)});
+      if (latest.attempt == 0 || !may_have_log(step.type)
+          || !(query_.steps.empty() || query_.steps.contains(step.id)))
+        continue;
+      sources_.push_back({step.id, latest.attempt, latest.state.start_time.value_or(0)});
+      if (auto added = latest.driver ? add_calls(step.id, *latest.driver) : unit{}; !added)
+        return added;
     }
     std::stable_sort(sources_.begin(), sources_.end(),
                      [](const auto& a, const auto& b) { return a.start_time > b.start_time; });
@@ -135,9 +142,39 @@ private:
     return unit{};
   }
 
+  /// The latest calls of a driver, and the first ones that have failed.
+  status add_calls(const std::string& step_id, const engine::driver_state& state) {
+    using namespace engine::views;
+    constexpr std::int64_t latest_max = 150;
+    const auto& name = run_.name;
+    const driver_view driver{
+      engine::step_entity(name.workflow_id, name.instance_id, name.run_id, step_id), state};
+    const auto omitted = std::max<std::int64_t>(0, state.submitted - latest_max);
+    if (omitted > 0)
+      truncated_.insert(step_id);
+    std::set<std::int64_t> seen;
+    for (const auto& query : {call_query{.first = 20, .filter = call_filter::failed},
+                              call_query{.after = omitted, .first = latest_max}}) {
+      const auto page = read_calls(deps_.rows, driver, query);
+      if (!page)
+        return page.error();
+      for (const auto& call : page->calls) {
+        const auto latest = read_attempt(deps_.rows, call.step(), 0);
+        if (!latest)
+          return latest.error();
+        if (latest->attempt != 0 && seen.insert(call.number).second)
+          sources_.push_back(
+            {call.name(), latest->attempt, latest->state.start_time.value_or(0), call.inline_id});
+      }
+    }
+    return unit{};
+  }
+
   bool read_attempt_logs(std::size_t source) {
-    const auto attempt = engine::views::attempt(deps_.rows, run_.name, sources_[source].step_id,
-                                                sources_[source].attempt);
+    const auto& [name, number, start_time, call_id] = sources_[source];
+    const auto run = call_id.empty() ? run_.name : engine::views::run_name{call_id, 1, 1};
+    const auto attempt
+      = engine::views::attempt(deps_.rows, run, name.substr(0, name.find('#')), number);
     return attempt && (query_.stream == "stderr" || read_stream(source, *attempt, false))
            && (query_.stream == "stdout" || read_stream(source, *attempt, true));
   }

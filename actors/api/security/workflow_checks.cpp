@@ -338,6 +338,10 @@ status check_push_rights(const request& asked, model::workflow_create_request& b
   return check_demands(asked, id, *facts, body.properties.value_or(model::properties{}));
 }
 
+status check_call_rights(const request& asked, const model::workflow& call) {
+  return asked.rights ? check_definition_rights(asked, call, asked.caller.user) : unit{};
+}
+
 status check_property_rights(const request& asked, const std::string& workflow_id,
                              const model::properties& given) {
   if (auto ok = require_role_on_trial_id(asked, workflow_id, "change the properties of a trial");

@@ -13,6 +13,9 @@ status require_on_workflow(const request& asked, access::role level, const std::
 /// A first version without an owner gets the caller. `dry`: it is only validated.
 status check_push_rights(const request& asked, model::workflow_create_request& body, bool dry);
 
+/// What a push of the steps would require of the caller, a driver with the rights of its owner.
+status check_call_rights(const request& asked, const model::workflow& call);
+
 status check_property_rights(const request& asked, const std::string& workflow_id,
                              const model::properties& given);
 

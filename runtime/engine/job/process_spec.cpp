@@ -1,6 +1,7 @@
 #include "runtime/engine/job/process_spec.hpp"
 
 #include "runtime/engine/cache/key.hpp"
+#include "runtime/engine/dynamic/call_run.hpp"
 #include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/job/notebook.hpp"
@@ -403,6 +404,7 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
     return ok.error();
   b.external_id();
   set_call_variables(b.job.env, mem.state.call);
+  set_driver_variables(b.job.env, mem);
   if (model::is_mail_hook(mem.definition()))
     if (auto ok = use_sendmail(b.job, mem, options); !ok)
       return ok.error();

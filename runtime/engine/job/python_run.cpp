@@ -37,7 +37,7 @@ void describe_python_run(const step_memory& mem, model::python_launch& launch) {
   // A workflow that is deleted and pushed again counts its instances from 1.
   launch.run = fmt::format("{}/{}/{}/{}", top.workflow_id, top.instance_id, top.run_id,
                            run.run_ts());
-  launch.is_last_of_run = !run.loop
+  launch.is_last_of_run = !run.loop && !mem.state.driver
                           && !launch.entry.starts_with(model::step_types::data_host_package)
                           && is_last_python_step(mem.definition(), run.workflow->workflow.steps);
 }

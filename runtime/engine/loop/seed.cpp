@@ -73,7 +73,8 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
                           + " created by " + *spec.body.name;
   spec.body.params.emplace();
   spec.body.tags = definition.tags;
-  spec.body.steps = *definition.steps;
+  if (definition.steps)
+    spec.body.steps = *definition.steps;
   spec.body.instance_step_concurrency = run.tree_concurrency();
   static const model::param_map none;
   auto& own = mem.params ? *mem.params : none;

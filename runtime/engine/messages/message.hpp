@@ -11,6 +11,7 @@
 #include "runtime/engine/messages/datasets.hpp"
 #include "runtime/engine/messages/deadline.hpp"
 #include "runtime/engine/messages/dropped_signal.hpp"
+#include "runtime/engine/messages/dynamic/calls.hpp"
 #include "runtime/engine/messages/event_hooks.hpp"
 #include "runtime/engine/messages/job_update.hpp"
 #include "runtime/engine/messages/keys/declarations.hpp"
@@ -76,7 +77,8 @@ using message = std::variant<
   replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed,
   accept_deployment, deploy_object, object_deployed, count_bundle_uses, forget_deployments,
   change_state_entry, save_checkpoint, release_blob,
-  cache_inputs_read, look_up_cache, cache_looked_up, release_cache_key, clear_cache>;
+  cache_inputs_read, look_up_cache, cache_looked_up, release_cache_key, clear_cache,
+  submit_calls, call_finished>;
 
 using message_ptr = std::shared_ptr<const message>;
 

@@ -124,6 +124,10 @@ struct loop_spec {
   std::string upstream_digest{}; ///< as in `run_spec`
   /// The body has an approval, and steps outside the loop follow it.
   bool guards_later_steps = false;
+  /// Not 0: `parent` is a driver, and the only iteration runs its call of this number.
+  std::int64_t call_number = 0;
+  /// The inline ID of the call with the same key that a restart has discarded; may be empty.
+  std::string replaced_call_id{};
 
   template <class Self = loop_spec>
   static constexpr auto fields() {
@@ -144,6 +148,8 @@ struct loop_spec {
       field(30, "counted_in", &Self::counted_in), field(31, "signals", &Self::signals),
       field(70, "versions", &Self::versions), field(520, "upstream_digest", &Self::upstream_digest),
       field(521, "guards_later_steps", &Self::guards_later_steps),
+      field(790, "call_number", &Self::call_number),
+      field(791, "replaced_call_id", &Self::replaced_call_id),
       field(100, "outer_params", &Self::outer_params));
   }
 };

@@ -420,6 +420,11 @@ inline constexpr std::array all_tables{
              .owner = "workflow",
              .key = "workflow, kind (1), time or instance, name, digest",
              .purge = purge_scope::workflow},
+  table_info{.id = table_id{"#dh"},
+             .name = "call_history",
+             .owner = "step",
+             .key = "workflow, instance, run, step, attempt, kind (1), number or key",
+             .purge = purge_scope::run},
 };
 
 /// The ID of a table. An unknown name does not compile.

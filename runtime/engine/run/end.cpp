@@ -157,6 +157,11 @@ void run_processor::tell_parent() {
   mem_.waiters.clear();
   tell_step();
   auto& spec = mem_.run->spec;
+  if (mem_.run->is_call()) {
+    const auto& call = mem_.run->loop->spec;
+    return send(call.parent,
+                call_finished{call.call_number, call.inline_id, mem_.steps.front().brief.status});
+  }
   run_ended news{
     spec.instance_id,  spec.run_id, mem_.state.status, mem_.state.start_time, mem_.state.end_time,
     mem_.state.leaves, {}};

@@ -42,6 +42,9 @@ public:
   /// The evaluated workflow parameters; those of an iteration are made on first use.
   const model::param_map& params() const;
 
+  /// Whether it runs a call of a dynamic workflow.
+  bool is_call() const { return loop && loop->spec.call_number != 0; }
+
   const run_properties& properties() const {
     return loop ? loop->spec.properties : spec.properties;
   }

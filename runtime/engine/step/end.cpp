@@ -37,6 +37,11 @@ void step_processor::on_timeout() {
 // -- ends -----------------------------------------------------------------------------------------
 
 void step_processor::succeed() {
+  if (driver().has_running_calls()) {
+    mem_.state.skip.reset();
+    return fail_at_once("The function has returned before all its calls had finished, so they are "
+                        "being stopped. Wait for each call, or cancel it and wait");
+  }
   if (auto& skip = mem_.state.skip) {
     auto text = describe_requested_skip(mem_);
     if (!text) {
@@ -120,7 +125,7 @@ void step_processor::fail_for_good(step_status kind) {
   auto mode = mem_.definition().failure_mode.value_or(model::failure_mode::fail_after_running);
   mem_.state.retry.retryable = false;
   if (kind != step_status::fatally_failed || mem_.state.ignore_failure_mode
-      || mode != model::failure_mode::ignore_failure
+      || mode != model::failure_mode::ignore_failure || driver().has_running_calls()
       || must_be_approved(*mem_.run, mem_.id.step_id)) {
     end(kind);
     return;
@@ -139,8 +144,10 @@ void step_processor::internal_failure(const error& why) {
 
 void step_processor::end(step_status as) {
   forget_signals();
-  executors().on_end();
-  if (mem_.state.state.status != as)
+  const auto awaits_calls = driver().has_running_calls();
+  if (!awaits_calls)
+    executors().on_end();
+  if (!awaits_calls && mem_.state.state.status != as)
     move(as);
   clear_timer(timer_kind::step_timeout, mem_.state.timeout_due);
   // A pending retry never gets here: it makes the next attempt first.
@@ -151,6 +158,8 @@ void step_processor::end(step_status as) {
   step_attempt{*this}.cache().release();
   give_back_permits();
   forget_answers();
+  if (awaits_calls)
+    return driver().end_after_calls(as);
   add_exit_code(as);
   if (model::is_complete(as))
     evaluate_conditions(as != step_status::unsatisfied);
@@ -311,6 +320,7 @@ void step_processor::carry_out(const terminate_run& how) {
     note(model::log_level::info,
          action_note(how.caller, to_string(how.kind),
                      how.reason.empty() ? "manual workflow instance API call" : how.reason));
+  driver().stop_calls(how);
   if (!cancel_work(how))
     end_by(how);
 }

@@ -168,6 +168,9 @@ void step_executors::carry_over(step_state& next, model::step_status result) {
   next.checkpoint = state_.checkpoint;
   if (state_.worker)
     next.worker = worker_executor{attempt_, state_.worker}.state_for_retry(result);
+  // Calls keep running during a retry. A restart opens the history again.
+  if (model::is_retryable(result))
+    next.driver = state_.driver;
   // The job is not at fault, so the retry repeats only the call that was lost.
   if (const auto& call = state_.call; call && result == model::step_status::platform_failed)
     next.call

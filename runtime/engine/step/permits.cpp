@@ -8,6 +8,7 @@
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/names/permit_weight.hpp"
 #include "runtime/model/step_types/approval/approval.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 
 namespace tutti::engine {
 
@@ -32,6 +33,9 @@ void add_own_tags(const step_memory& mem, const engine_options& options,
   // It runs nothing, and may wait for days.
   if (mem.definition().type == model::step_types::approval::type_id)
     return;
+  // Its calls count instead.
+  if (model::step_types::python::is_driver(mem.definition()))
+    return;
   // An alert must not wait behind the steps whose blockage it reports.
   if (mem.definition().runs_on)
     return;
@@ -44,9 +48,11 @@ void add_own_tags(const step_memory& mem, const engine_options& options,
   };
   // A loop runs no more iterations at a time than that, so steps that run one after the other keep
   // the limit by themselves.
-  auto is_kept = run.loop && run.workflow->is_chain;
+  auto is_kept = run.loop && run.workflow->is_chain && !run.is_call();
+  // Each call has an inline workflow of its own.
+  const auto& workflow_id = run.is_call() ? run.defining_workflow() : mem.id.workflow_id;
   if (auto limit = properties.step_concurrency; limit && !is_kept && !holds_by_itself(run, *limit))
-    add(mem.id.workflow_id, *limit);
+    add(workflow_id, *limit);
   if (of_tree) {
     if (!has_runs_below(mem.definition().type))
       add(run.correlation_id(), *of_tree);
@@ -55,8 +61,8 @@ void add_own_tags(const step_memory& mem, const engine_options& options,
   if (usual == 0)
     return;
   if (!properties.step_concurrency && !holds_by_itself(run, usual))
-    add(mem.id.workflow_id, usual);
-  add(mem.id.workflow_id + ":" + mem.id.step_id, usual);
+    add(workflow_id, usual);
+  add(workflow_id + ":" + mem.id.step_id, usual);
 }
 
 std::string permit_tag_of(const step_memory& mem, const model::tag& tag) {

@@ -112,6 +112,7 @@ void step_processor::check_invariants() {
   invariant(!over() || !x.cache || x.cache->stage >= cache_stage::hit,
             "an attempt that has ended has no claim on a cache key");
   executors().check_invariants(before_);
+  driver().check_invariants();
 }
 
 void step_processor::count_status() {
@@ -159,7 +160,7 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
       || std::holds_alternative<http_answered>(what))
     return outcome{};
   if (std::holds_alternative<child_news>(what) || std::holds_alternative<values_told>(what)
-      || std::holds_alternative<iterations_ended>(what)
+      || std::holds_alternative<iterations_ended>(what) || std::holds_alternative<call_finished>(what)
       || std::holds_alternative<past_step_checked>(what))
     return outcome{};
   if (std::holds_alternative<cache_inputs_read>(what)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/dynamic/driver.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/step/entity.hpp"
@@ -43,6 +44,10 @@ public:
   void on(const cache_inputs_read& response);
   void on(const cache_looked_up& response);
   void on(const past_step_checked& response);
+
+  void on(const submit_calls& request) { driver().on(request); }
+
+  void on(const call_finished& report) { driver().on(report); }
 
   /// All other messages of the inbox belong to an executor.
   template <class Report>
@@ -91,6 +96,7 @@ private:
   // -- its work (work.cpp) ------------------------------------------------------------------------
 
   step_executors executors();
+  call_driver driver();
   void begin_work();
   void on_wake();
   /// Returns false if nothing runs, so that the caller ends the attempt.

@@ -50,6 +50,7 @@ void step_attempt::reschedule(const reported_outcome& request, std::int64_t run_
   state.step_uuid = context().make_uuid();
   processor_->give_back_permits();
   wake_after(request.delay_ms);
+  processor_->driver().on_rescheduled();
   rest();
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/value_members.hpp"
+#include "runtime/engine/dynamic/driver_state.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/rows/codec.hpp"
 #include "runtime/engine/run/spec.hpp"
@@ -440,6 +441,7 @@ struct step_state {
   std::int64_t timeouts_extended_until = 0; ///< see `extend_timeouts`
   std::optional<step_skip> skip{};
   std::optional<cache_state> cache{};
+  std::optional<driver_state> driver{};
   std::optional<call_state> call{}; ///< absent until its job asks for another call
 
   bool is_rescheduled() const { return call && call->is_waiting; }
@@ -491,6 +493,7 @@ struct step_state {
       field(371, "failure_log", &self::failure_log), field(760, "skip", &self::skip),
       field(650, "awaited_instance", &self::awaited_instance), field(770, "call", &self::call),
       field(590, "storage_obstacle", &self::storage_obstacle), field(800, "cache", &self::cache),
+      field(795, "driver", &self::driver),
       field(730, "is_priority_limited", &self::is_priority_limited),
       field(591, "timeouts_extended_until", &self::timeouts_extended_until),
       field(121, "cause_iteration", &self::cause_iteration), field(180, "failure", &self::failure));
@@ -522,6 +525,7 @@ struct step_memory {
   std::map<std::pair<std::int64_t, std::int64_t>, std::vector<model::param>> answers;
   /// Remembered by `position`; neither `id` nor `run` changes after that.
   mutable std::size_t known_position = compiled_workflow::npos;
+  recent_call_rows recent_calls{};
 
   /// Of the step in the definition of its run.
   std::size_t position() const;

@@ -1,6 +1,7 @@
 #include "runtime/engine/step/tags.hpp"
 
 #include "runtime/engine/template/use.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 
 #include <algorithm>
 
@@ -26,7 +27,7 @@ constexpr std::size_t kept_tags_max = 50;
 bool tells_its_tags(const model::step& x) {
   using enum model::step_type;
   auto runs_other = (x.type == subworkflow && x.sync.value_or(true)) || x.type == template_;
-  return !runs_other && !takes_template(x);
+  return !runs_other && !takes_template(x) && !model::step_types::python::is_driver(x);
 }
 
 known_tags tags_below(const std::vector<model::step>& steps) {

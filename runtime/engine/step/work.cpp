@@ -9,10 +9,14 @@ step_executors step_processor::executors() {
   return {step_attempt{*this}, mem_.state};
 }
 
+call_driver step_processor::driver() {
+  return {step_attempt{*this}, mem_};
+}
+
 void step_processor::begin_work() {
   using model::step_types::executor_kind;
   // Permits may arrive while an attempt that was stopped cancels its external work.
-  if (executors().is_cleaning_up())
+  if (executors().is_cleaning_up() || !driver().prepare())
     return;
   move(model::step_status::starting);
   if (mem_.state.is_past_first_call())

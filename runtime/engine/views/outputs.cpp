@@ -16,6 +16,21 @@ struct reported_outputs {
   json::array masked{};
 };
 
+status read_output_values(const shard_reader& from, const entity_id& id, std::int64_t attempt,
+                          reported_outputs& out) {
+  const auto row = read_row<model::param_map>(from.of(id), rows::step_params(id, attempt));
+  if (!row)
+    return row.error();
+  if (*row)
+    for (const auto& [key, one] : **row)
+      if (one.source == model::param_source::output_parameter && one.evaluated_result) {
+        out.values[key] = model::to_json(*one.evaluated_result);
+        if (!params::check_not_masked(one, key, id.step_id))
+          out.masked.emplace_back(key);
+      }
+  return unit{};
+}
+
 result<reported_outputs> read_reported(const shard_reader& from, const run_view& view,
                                        std::size_t at) {
   auto id = step_entity(view.name.workflow_id, view.name.instance_id, view.name.run_id,
@@ -28,17 +43,8 @@ result<reported_outputs> read_reported(const shard_reader& from, const run_view&
   if (!attempt)
     return attempt.error();
   reported_outputs out{.run_id = id.run_id, .attempt = std::move(*attempt)};
-  const auto row = read_row<model::param_map>(from.of(id),
-                                              rows::step_params(id, out.attempt.attempt));
-  if (!row)
-    return row.error();
-  if (*row)
-    for (const auto& [key, one] : **row)
-      if (one.source == model::param_source::output_parameter && one.evaluated_result) {
-        out.values[key] = model::to_json(*one.evaluated_result);
-        if (!params::check_not_masked(one, key, id.step_id))
-          out.masked.emplace_back(key);
-      }
+  if (auto read = read_output_values(from, id, out.attempt.attempt, out); !read)
+    return read.error();
   return out;
 }
 
@@ -68,6 +74,16 @@ json_result step_outputs(const shard_reader& from, const run_name& name,
   if (!found->masked.empty())
     out["masked"] = std::move(found->masked);
   return json::value(std::move(out));
+}
+
+status add_outputs(json::object& out, const shard_reader& from, const entity_id& step,
+                   std::int64_t attempt) {
+  reported_outputs found;
+  auto read = read_output_values(from, step, attempt, found);
+  out["outputs"] = std::move(found.values);
+  if (!found.masked.empty())
+    out["masked"] = std::move(found.masked);
+  return read;
 }
 
 json_result run_outputs(const shard_reader& from, const run_name& name) {

@@ -1,11 +1,13 @@
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/run/rules/step_outcomes.hpp"
+#include "runtime/engine/views/dynamic/calls.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/reason_codes.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/survey/run_fields.hpp"
 #include "runtime/engine/views/why.hpp"
 #include "runtime/model/datasets/dataset.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -70,6 +72,8 @@ json::object step_json(const model::step& definition, const step_state& attempt)
     for (const auto* name : {"row_count", "model_count"})
       if (const auto count = model::data_count_of(attempt.artifacts, name))
         out[name] = *count;
+  if (attempt.driver)
+    out["calls"] = call_counts_json(*attempt.driver);
   if (attempt.loop)
     out["foreach"] = loop_json(*attempt.loop);
   if (attempt.repeat)
@@ -127,6 +131,8 @@ json_result progress(const shard_reader& from, const run_name& name, time_ms now
       steps.push_back(carried_json(view->steps()[i], *old));
     else if (!view->steps()[i].runs_on || (*attempts)[i].attempt != 0)
       steps.push_back(step_json(view->steps()[i], (*attempts)[i]));
+    if (model::step_types::python::is_driver(view->steps()[i]))
+      steps.back().as_object()["dynamic"] = true;
     if (rules && !view->steps()[i].runs_on && rules->outcome_of(i) == outcome_bit::upstream_failed
         && steps.back().at("status") == "NOT_CREATED")
       add_code(steps.back().as_object(), wait_reason::upstream_failed);

@@ -59,6 +59,10 @@ status check_node(const shard_reader& from, const run_view& view, const model::r
                   restart_route& route) {
   route.runs.push_back(view.run);
   route.is_in_progress = !is_terminal(view.state.status);
+  if (view.run->is_call() && !route.is_in_progress)
+    return bad_request("Cannot restart or skip a call that has finished: restart the step "
+                       + to_string(view.run->loop->spec.parent)
+                       + ", which runs its failed calls again");
   if (!node.step_id) {
     if (is_terminal(view.state.status))
       return unit{};

@@ -226,7 +226,7 @@ result<std::optional<loop_view>> read_loop_view(const shard_reader& from,
   auto step = read_attempt(from, (*spec)->parent, 0);
   if (!step)
     return step.error();
-  if (!step->loop && !step->repeat)
+  if (!step->loop && !step->repeat && (*spec)->call_number == 0)
     return std::optional<loop_view>{};
   return std::optional{loop_view{std::move(**spec), std::move(*step)}};
 }

@@ -2,6 +2,7 @@
 
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/wait_reasons.hpp"
+#include "runtime/engine/views/dynamic/why_calls.hpp"
 #include "runtime/engine/views/why_dropped.hpp"
 #include "runtime/model/wording/plain_messages.hpp"
 
@@ -201,6 +202,11 @@ json_result why(const shard_reader& from, const run_name& name, const std::strin
       return ok.error();
     list.push_back(std::move(one));
   }
+  std::vector<reasons::reason> of_calls;
+  if (auto ok = reasons::add_call_reasons(of_calls, from, *view, step_id); !ok)
+    return ok.error();
+  for (const auto& call : of_calls)
+    list.push_back(reasons::reason_json(call));
   return json::value(json::object{{"workflow_id", text(view->name.workflow_id)},
                                   {"workflow_instance_id", view->name.instance_id},
                                   {"workflow_run_id", view->name.run_id},

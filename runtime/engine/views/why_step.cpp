@@ -6,6 +6,7 @@
 #include "runtime/engine/run/rules/step_outcomes.hpp"
 #include "runtime/engine/step/failure.hpp"
 #include "runtime/engine/step/retry.hpp"
+#include "runtime/engine/views/dynamic/why_calls.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/approvals.hpp"
 #include "runtime/engine/views/why.hpp"
@@ -70,6 +71,8 @@ public:
     reason out;
     out.step_id = view_.steps()[at].id;
     out.code = wait_reason::not_run;
+    if (explain_waiting_driver(out, attempt))
+      return out;
     if (const auto& when = view_.steps()[at].runs_on; when && attempt.attempt == 0)
       pending_hook(out, view_.steps()[at]);
     else if (!when && !view_.in_dag[at])

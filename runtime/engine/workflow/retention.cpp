@@ -2,6 +2,7 @@
 
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/workflow/processor.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 
 #include <algorithm>
 #include <set>
@@ -27,8 +28,9 @@ time_ms sweep_delay(const retention_policy& policy) {
 }
 
 bool has_loop_steps(const model::workflow& definition) {
-  return std::any_of(definition.steps.begin(), definition.steps.end(),
-                     [](const auto& step) { return step.steps.has_value(); });
+  return std::any_of(definition.steps.begin(), definition.steps.end(), [](const auto& step) {
+    return step.steps || model::step_types::python::is_driver(step);
+  });
 }
 
 result<std::vector<std::string>> first_keys(const row_reader& reader, const std::string& from,

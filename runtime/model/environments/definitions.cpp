@@ -4,6 +4,7 @@
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 
 #include <boost/json.hpp>
 
@@ -55,6 +56,20 @@ struct environment_renamer {
       rename_callee(*id);
   }
 
+  void rename_declared_uses(step& definition) const {
+    auto uses = step_types::python::declared_uses(definition);
+    if (uses.empty())
+      return;
+    for (auto& use : uses) {
+      const auto start = use.find(':') + 1;
+      const auto name = use.substr(start);
+      if (!use.starts_with("step_type:") && use != "connection:*" && !is_identity_token(name))
+        use.replace(start, name.size(), name_in_environment(environment, name));
+    }
+    auto& settings = std::get<param_map>(definition.params->find("python")->literal->v);
+    settings.find("uses")->literal = value{std::move(uses)};
+  }
+
   void rename_signals(step& definition) const {
     if (definition.signal_dependencies)
       for (auto& signal : *definition.signal_dependencies)
@@ -67,6 +82,7 @@ struct environment_renamer {
   // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
   void rename_in_step(step& definition) const {
     rename_signals(definition);
+    rename_declared_uses(definition);
     if (definition.secrets)
       for (auto& entry : *definition.secrets)
         if (!is_identity_token(entry.second.secret))

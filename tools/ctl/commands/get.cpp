@@ -1,3 +1,4 @@
+#include "tools/ctl/actions/calls.hpp"
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/api/locate.hpp"
@@ -44,7 +45,9 @@ exit_code get_step(const invocation& call, const address& asked) {
 exit_code get_instance(const invocation& call, const address& asked) {
   return show(
     call, call.link().get(instance_path(asked.workflow_id, asked.instance_id)),
-    [&](const json_value& x) { return instance_page(x, wall_clock_ms(), call.how); },
+    [&](const json_value& x) {
+      return instance_page(x, wall_clock_ms(), call.how) + (call.json ? "" : call_tables(call, x));
+    },
     "tutti runs " + asked.workflow_id);
 }
 
@@ -81,7 +84,7 @@ command get_command() {
       {{"definition", 0, "", "show the definition instead of an instance"},
        {"version", 0, "V", "show this version: a number, active, latest or default"}}),
     .help = "  INSTANCE defaults to 'latest'. You can also write ID INSTANCE STEP as\n"
-            "  ID/INSTANCE/STEP.\n",
+            "  ID/INSTANCE/STEP. A call of a dynamic workflow is a STEP such as 'load#17'.\n",
     .examples = "  tutti get backfill\n"
                 "  tutti get backfill 3 load\n"
                 "  tutti get backfill --definition --version latest -o json\n",

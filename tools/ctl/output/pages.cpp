@@ -183,7 +183,7 @@ std::string reasons_table(const json_value& answer, const std::string& step_id, 
                           const look& how) {
   table reasons{{"SUBJECT", "WAITS FOR", "SINCE", "UNTIL", "MESSAGE"}, {}};
   for (const auto& x : elements_of(answer, "reasons")) {
-    if (!concerns(x, step_id))
+    if (!concerns(x, step_id) && text_of(member(x, "fields"), "driver_step_id") != step_id)
       continue;
     auto subject = text_of(x, "subject");
     if (auto step = text_of(x, "step_id"); !step.empty() && !subject.ends_with(" " + step))

@@ -67,6 +67,15 @@ result<std::string> checkpoint_tracker::take_from_earlier_run() {
   const auto& memory = attempt_.memory();
   const auto& reader = *attempt_.context().rows;
   auto step = memory.id;
+  if (memory.run->is_call() && !memory.run->loop->spec.replaced_call_id.empty()) {
+    step.workflow_id = memory.run->loop->spec.replaced_call_id;
+    auto replaced = load_latest_attempt(step, reader);
+    if (!replaced)
+      return replaced.error();
+    state_.checkpoint = std::move(replaced->checkpoint);
+    attempt_.mark_changed();
+    return std::string{};
+  }
   auto continues = memory.run->spec.partial;
   for (int i = 0; i < checkpoint_search_runs_max; ++i) {
     const auto run_id = previous_run_id(step, reader);

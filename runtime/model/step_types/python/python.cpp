@@ -1,6 +1,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
 #include "runtime/model/step_types/settings.hpp"
 
@@ -10,6 +11,7 @@ namespace tutti::model::step_types::python {
 
 namespace {
 
+constexpr step_type python_type_id{14};
 constexpr std::size_t preload_max = 256;
 constexpr std::size_t name_bytes_max = 1024;
 /// The step of `tutti connection test`. It gets the drivers that a data step would get.
@@ -72,7 +74,40 @@ const value* literal_setting(const step& definition, std::string_view name) {
   return entry != nullptr && entry->literal ? &*entry->literal : nullptr;
 }
 
+bool has_python_setting(const step& definition, std::string_view name) {
+  const auto* map = definition.params ? definition.params->find("python") : nullptr;
+  if (map == nullptr || !map->literal)
+    return false;
+  const auto* entries = map->literal->as<param_map>();
+  const auto* strings = map->literal->as<string_map>();
+  return entries != nullptr ? entries->contains(name)
+                            : strings != nullptr && strings->contains(name);
+}
+
+status check_driver(const step& definition) {
+  const auto* dynamic = literal_setting(definition, "dynamic");
+  if (has_python_setting(definition, "dynamic") && !(dynamic != nullptr && dynamic->as<bool>()))
+    return bad_request("python.dynamic must be the literal true or false");
+  if (is_driver(definition) && definition.cache)
+    return bad_request("a step with python.dynamic cannot have cache; set it on its calls");
+  if (is_driver(definition) && definition.runs_on)
+    return bad_request("a hook cannot have python.dynamic; use a subworkflow");
+  const auto* uses = literal_setting(definition, "uses");
+  if (has_python_setting(definition, "uses")
+      && !(is_driver(definition) && uses != nullptr && uses->as<std::vector<std::string>>()))
+    return bad_request("python.uses must be a literal list, and requires python.dynamic");
+  for (const auto& use : declared_uses(definition))
+    if (!(use.starts_with("secret:") || use.starts_with("connection:")
+          || use.starts_with("step_type:"))
+        || use.ends_with(':') || use.find('$') != std::string::npos)
+      return bad_request("python.uses has \"" + use.substr(0, name_bytes_max)
+                         + "\"; write secret:NAME, connection:NAME or step_type:NAME");
+  return unit{};
+}
+
 status validate(const step& definition) {
+  if (auto checked = check_driver(definition); !checked)
+    return checked;
   if (auto checked = check_reuse(definition, literal_setting(definition, "reuse"),
                                  literal_setting(definition, "warm"));
       !checked)
@@ -125,13 +160,35 @@ std::vector<param_spec> entries() {
      .type = param_type::boolean,
      .help = "Whether the step may run in the interpreter of an earlier step of its run",
      .min_protocol = settings_protocol_5},
+    {.name = "dynamic",
+     .type = param_type::boolean,
+     .help = "Whether the function may submit [calls](dynamic-calls.md)",
+     .in_form = false,
+     .min_protocol = settings_protocol_5},
+    {.name = "uses",
+     .type = param_type::string_array,
+     .help = "The secrets, connections and restricted step types that its calls may use",
+     .in_form = false,
+     .min_protocol = settings_protocol_5},
     {.name = "runner", .help = "Set by the Python SDK", .in_form = false}};
 }
 
 } // namespace
 
+bool is_driver(const step& definition) {
+  const auto* dynamic = definition.type == python_type_id ? literal_setting(definition, "dynamic")
+                                                          : nullptr;
+  return dynamic != nullptr && *dynamic == value{true};
+}
+
+std::vector<std::string> declared_uses(const step& definition) {
+  const auto* uses = is_driver(definition) ? literal_setting(definition, "uses") : nullptr;
+  const auto* list = uses != nullptr ? uses->as<std::vector<std::string>>() : nullptr;
+  return list != nullptr ? *list : std::vector<std::string>{};
+}
+
 descriptor describe() {
-  return {.id = step_type{14},
+  return {.id = python_type_id,
           .name = "Python",
           .summary = "Calls a Python function",
           .map = "python",

@@ -1,0 +1,66 @@
+#include "runtime/engine/views/dynamic/why_calls.hpp"
+
+#include "runtime/base/wait_reasons.hpp"
+#include "runtime/engine/views/dynamic/calls.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
+
+namespace tutti::engine::views::reasons {
+
+namespace {
+
+constexpr std::int64_t explained_calls_max = 10;
+constexpr std::int64_t reads_below_call_max = 100;
+
+status explain_calls(std::vector<reason>& out, const shard_reader& from, const driver_view& driver,
+                     call_filter filter) {
+  const auto page = read_calls(from, driver, {.first = explained_calls_max, .filter = filter});
+  if (!page)
+    return page.error();
+  for (const auto& call : page->calls) {
+    const auto run = read_run(from, {call.inline_id, 1, 1});
+    // Its run is about to be created.
+    if (!run && run.error().code == ec::not_found)
+      continue;
+    const auto attempts = run ? latest_attempts(from, *run) : run.error();
+    if (!attempts)
+      return attempts.error();
+    auto& why
+      = out.emplace_back(of_steps(from, *run, *attempts, {0}, reads_below_call_max).front());
+    why.step_id = call.name();
+    why.code.fields["driver_step_id"] = text(driver.id.step_id);
+    why.code.fields["call_workflow_id"] = text(call.inline_id);
+  }
+  return unit{};
+}
+
+} // namespace
+
+bool explain_waiting_driver(reason& out, const step_state& attempt) {
+  const auto& driver = attempt.driver;
+  if (!driver || driver->running.empty() || !(driver->final_status || attempt.is_rescheduled()))
+    return false;
+  out.waits_for = driver->final_status ? "ending" : wait_reason::calls;
+  out.code = {driver->final_status ? wait_reason::stopping : wait_reason::calls,
+              call_counts_json(*driver)};
+  out.message = "waiting for " + number(driver->running.count(), "call", "calls")
+                + (driver->final_status ? " to stop" : ", without a process");
+  out.since = attempt.state.execute_time.value_or(0);
+  return true;
+}
+
+status add_call_reasons(std::vector<reason>& out, const shard_reader& from, const run_view& view,
+                        const std::string& step_id) {
+  for (const auto& step : view.steps()) {
+    if (!model::step_types::python::is_driver(step) || (!step_id.empty() && step.id != step_id))
+      continue;
+    const auto driver = read_driver(from, view.name, step.id);
+    if (!driver)
+      return driver.error();
+    for (const auto filter : {call_filter::failed, call_filter::running})
+      if (auto added = explain_calls(out, from, *driver, filter); !added)
+        return added;
+  }
+  return unit{};
+}
+
+} // namespace tutti::engine::views::reasons
