@@ -192,6 +192,7 @@ def visit_executors(call):
 
 
 def visit_run(call):
+    call("validate_start", MANUAL)
     for _ in range(2):
         call("start_run", MANUAL | {"request_id": REQUEST_ID}, existing_ids="true")
     call.wait()

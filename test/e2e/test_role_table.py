@@ -65,7 +65,7 @@ TABLE = [
     ("run on workflow", from_role("run", *WORKFLOW) | {"owner"}, """pause_workflow resume_workflow add_breakpoint
         remove_breakpoint resume_attempt restart_step stop_step kill_step skip_step bypass_signals restart_iterations
         create_bulk_action set_run_note acknowledge_run unacknowledge_run retry_step
-        start_run restart_instance stop_instance kill_instance stop_run kill_run stop_all_runs kill_all_runs
+        start_run validate_start restart_instance stop_instance kill_instance stop_run kill_run stop_all_runs kill_all_runs
         unblock_instance unblock_run unblock_workflow start_backfill stop_backfill resume_backfill upload_blob upload_param_file"""),
     ("edit on workflow", from_role("edit", *WORKFLOW) | {"owner"}, """push_workflow push_workflow_yaml update_properties
         add_tag remove_tag activate_version deactivate_workflow upload_outputs upload_bundle"""),

@@ -2,6 +2,7 @@
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
 #include "actors/api/runs/planned_action.hpp"
+#include "actors/api/runs/start_check.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
 #include "actors/http/errors.hpp"
@@ -165,7 +166,7 @@ std::string_view status_after(stop_kind kind) {
 
 // -- start ----------------------------------------------------------------------------------------
 
-void start(const api_deps& deps, const request& asked, const responder& to) {
+void start(bool dry_run, const api_deps& deps, const request& asked, const responder& to) {
   param_reader read{asked};
   auto body = read_body<model::workflow_start_request>(asked, "WorkflowStartRequest");
   if (!body)
@@ -204,6 +205,12 @@ void start(const api_deps& deps, const request& asked, const responder& to) {
   const auto with_ids = read.flag("existing_ids", false);
   if (read.refusal())
     return to(*read.refusal());
+  if (dry_run) {
+    order.request.persist_failed_run = false;
+    const auto ok = check_start(deps, read.required_text("workflowId"),
+                                *engine::make_message(std::move(order)));
+    return to(ok ? json_response(json::object{{"valid", true}}) : to_response(ok.error()));
+  }
   deps.ask(engine::workflow_entity(read.required_text("workflowId")),
            engine::make_message(std::move(order)), [to, with_ids](result<engine::answer> got) {
              auto* run = got ? std::get_if<engine::started>(&*got) : nullptr;
@@ -344,7 +351,12 @@ void add_action_routes(route_table& to, const deps_ptr& deps) {
                     kind, true});
   };
   add(needs::run_workflow.also_for_steps(), "POST",
-      workflow_path + "/versions/{version}/actions/start", start, body_kind::json);
+      workflow_path + "/versions/{version}/actions/start", std::bind_front(start, false),
+      body_kind::json);
+  // Release 0.3.0 would ignore the parameter dry_run, and start the run.
+  add(needs::run_workflow.unaudited(), "POST",
+      workflow_path + "/versions/{version}/actions/validate-start", std::bind_front(start, true),
+      body_kind::json);
   add(needs::edit_workflow, "PUT", workflow_path + "/versions/{version}/actions/activate", activate,
       body_kind::any);
   add(needs::edit_workflow, "PUT", workflow_path + "/actions/deactivate", deactivate,

@@ -3,6 +3,7 @@
 #include "actors/api/events/long_poll.hpp"
 #include "actors/api/named_values.hpp"
 #include "actors/api/runs/command_sequence.hpp"
+#include "actors/api/runs/start_check.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/checks.hpp"
@@ -14,6 +15,7 @@
 #include "runtime/engine/views/backfill.hpp"
 #include "runtime/engine/views/backfill_children.hpp"
 #include "runtime/engine/views/restart_point.hpp"
+#include "runtime/engine/views/rows.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <algorithm>
@@ -298,6 +300,20 @@ void warn_about_run_strategies(const api_deps& deps, const request& asked,
       plan.warnings.push_back(child.warning);
 }
 
+/// For a dry run. Without a param schema, it only lists the times.
+status check_backfill_params(const api_deps& deps, const request& asked,
+                             const views::backfill_plan& plan) {
+  const auto& state = plan.workflow;
+  const auto version = views::read_version(deps.rows, state.workflow_id,
+                                           state.active_version != 0 ? state.active_version
+                                                                     : state.latest_version);
+  if (!version || !*version || !(*version)->workflow.param_schema)
+    return version ? status{unit{}} : version.error();
+  const auto backfill = views::backfill_start(plan, asked.user, deps.make_uuid());
+  const auto ok = check_start(deps, state.workflow_id, *engine::make_message(backfill));
+  return ok || ok.error().code == ec::bad_request ? ok : unit{};
+}
+
 status serve_backfill_range(const deps_ptr& deps, const request& asked, const responder& to) {
   const auto args = named_values::read(asked,
                                        {"from", "to", "timezone", "daily", "name", "run_params",
@@ -317,6 +333,8 @@ status serve_backfill_range(const deps_ptr& deps, const request& asked, const re
   warn_about_run_strategies(*deps, asked, *plan);
   if (!*dry_run && asked.method == "POST")
     return run_backfill_plan(deps, asked, to, *plan, *options);
+  if (auto ok = asked.method == "POST" ? check_backfill_params(*deps, asked, *plan) : unit{}; !ok)
+    return ok;
   to(json_response(views::backfill_json(*plan)));
   return unit{};
 }
