@@ -85,6 +85,7 @@ std::vector<flag> with_filter_flags(std::vector<flag> flags) {
   flags.push_back({"tag", 0, "TAG", "only workflows with this tag"});
   flags.push_back({"match", 0, "TEXT", "only workflows whose id or name contains TEXT"});
   flags.push_back({"id-prefix", 0, "TEXT", "only workflows whose id starts with TEXT"});
+  flags.push_back({"production", 0, "", "exclude the workflows of all environments"});
   return flags;
 }
 
@@ -95,8 +96,8 @@ std::vector<flag> bulk_pause_flags() {
 }
 
 std::string with_filters(const invocation& call, std::string target) {
-  for (const std::string_view name :
-       {"owner", "tag", "match", "id-prefix", "status", "since", "until", "by", "hops", "event"})
+  for (const std::string_view name : {"owner", "tag", "match", "id-prefix", "production", "status",
+                                      "since", "until", "by", "hops", "event"})
     for (const auto& value : call.given.all(name))
       target.append(target.find('?') == std::string::npos ? "?" : "&")
         .append(name == "match"       ? "q"

@@ -85,8 +85,8 @@ bool has_bulk_filters(const invocation& call) {
 
 status check_bulk_usage(const invocation& call) {
   // An unset shell variable must not widen an action or drop its precondition.
-  for (const std::string_view name :
-       {"workflow", "owner", "tag", "match", "id-prefix", "since", "until", "version", "plan"})
+  for (const std::string_view name : {"workflow", "owner", "tag", "match", "id-prefix",
+                                      "production", "since", "until", "version", "plan"})
     if (const auto values = call.given.all(name);
         values.size() > 1 || std::ranges::count(values, ""))
       return bad_request("--" + std::string{name} + " needs exactly one value");
