@@ -384,6 +384,8 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
   b.job.attempt = mem.state.attempt;
   b.job.needs.is_hook = mem.definition().runs_on.has_value();
   b.hand_on_params();
+  if (mem.state.cache)
+    b.job.env.set("TUTTI_CACHE_KEY", mem.state.cache->key.digest);
   const auto* type = model::step_types::find(mem.definition().type);
   const auto is_translated = type && type->make_command;
   if (mem.params)
