@@ -79,6 +79,8 @@ constexpr const char* required_cases[] = {
   "plans: applied",
   "plans: rejected",
   "pods: successes",
+  "cache: hits",
+  "cache: misses",
   "reschedules: calls",
   "reschedules: successes",
   "pods: evictions",

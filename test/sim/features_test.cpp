@@ -36,6 +36,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"forgotten-executors", "is released while its job runs"},
   {"leaky-environments", "an environment has touched production"},
   {"lost-call-state", "has the wrong state"},
+  {"lost-claims", "a key was computed twice"},
   {"leaky-trials", "a trial has changed production"},
   {"wrong-overtaking", "is blocked by a heavy one"},
   {"forgotten-skips", "after a skip"},

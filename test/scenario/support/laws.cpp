@@ -1,3 +1,4 @@
+#include "runtime/engine/cache/state.hpp"
 #include "runtime/engine/permit/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -166,6 +167,12 @@ void world::check_timers() const {
     if (x.what.kind == timer_kind::keys) {
       auto workflow = load_workflow(x.entity.workflow_id, reader().of(x.entity));
       CHECK((workflow && workflow->state.keys.due == x.what.due));
+      continue;
+    }
+    if (x.what.kind == timer_kind::cache_expiry) {
+      const auto usage = read_row<cache_usage>(
+        reader().of(x.entity), cache_row_prefix(x.entity.workflow_id, cache_row::usage).key);
+      CHECK((usage && *usage && (*usage)->due == x.what.due));
       continue;
     }
     if (x.what.kind == timer_kind::trial_expiry) {
