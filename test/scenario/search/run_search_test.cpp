@@ -1,3 +1,4 @@
+#include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/engine/views/search/run_filter.hpp"
 #include "test/scenario/support/world.hpp"
@@ -143,6 +144,30 @@ TEST_CASE("a search reports the runs from before protocol 5 until they have expi
   w.pass(1800);
   CHECK(w.found(by_customer("ana")) == 1);
   CHECK(w.gaps() == 0);
+}
+
+TEST_CASE("the pages of a search pass many hidden runs without naming them") {
+  test::map_rows shard;
+  run_summary summary;
+  summary.status = model::run_status::succeeded;
+  summary.trigger = run_trigger::manual;
+  for (std::int64_t instance = 1; instance <= 6000; ++instance) {
+    const std::string id = instance % 1000 == 0 ? "shown" : "hidden";
+    summary.end_time = instance / 7;
+    shard.items[rows::catalog(id)] = model::encode(catalog_entry{});
+    shard.items[rows::summary(id, instance, 1)] = model::encode(summary);
+    shard.items[rows::run_terms(id, instance, 1, summary).front()] = "";
+  }
+  shard_reader from{[&](shard_no) -> const row_reader& { return shard; }, 1};
+  from.visible = [](auto, const std::string& id) { return id == "shown"; };
+  const survey::run_filter filter{.triggers = {run_trigger::manual}};
+  survey::query request;
+  const auto first = survey::search_runs(from, request, filter).value();
+  CHECK(model::to_text(first).find("hidden") == std::string::npos);
+  request.cursor = first.at("page_info").at("end_cursor").as_string().c_str();
+  const auto second = survey::search_runs(from, request, filter).value();
+  CHECK(first.at("elements").as_array().size() + second.at("elements").as_array().size() == 6);
+  CHECK_FALSE(second.at("page_info").at("has_next_page").as_bool());
 }
 
 TEST_CASE("the words of an error ignore case, punctuation and color codes") {
