@@ -424,6 +424,9 @@ private:
   std::string describe_own_slots() const {
     auto text = node_->slots().describe(static_cast<std::size_t>(options_.process_slots))
                 + " (option --process-slots)";
+    if (const auto usage = node_->slots().resources(); usage.used != model::resources{})
+      text += "; steps have reserved " + describe_resources(usage.used, usage.used) + ", out of "
+              + describe_resources(usage.capacity, usage.used);
     if (!node_->cluster())
       return text;
     return "on node " + std::to_string(node_->id()) + ", " + text

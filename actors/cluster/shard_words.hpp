@@ -323,6 +323,10 @@ struct room_told {
   std::int64_t memory_used_mb = 0;
   std::vector<std::string> features{}; ///< see `model::node_feature`
   std::vector<jobs::overdue_job> overdue{};
+  std::int64_t cpu_millis = 0;
+  std::int64_t cpu_millis_used = 0;
+  std::int64_t gpus = 0;
+  std::int64_t gpus_used = 0;
 
   template <class self = room_told>
   static constexpr auto fields() {
@@ -331,7 +335,11 @@ struct room_told {
                       model::field(4, "memory_mb", &self::memory_mb),
                       model::field(5, "memory_used_mb", &self::memory_used_mb),
                       model::field(6, "features", &self::features),
-                      model::field(550, "overdue", &self::overdue));
+                      model::field(550, "overdue", &self::overdue),
+                      model::field(820, "cpu_millis", &self::cpu_millis),
+                      model::field(821, "cpu_millis_used", &self::cpu_millis_used),
+                      model::field(822, "gpus", &self::gpus),
+                      model::field(823, "gpus_used", &self::gpus_used));
   }
 };
 

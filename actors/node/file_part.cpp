@@ -38,6 +38,9 @@ files::environment_tools environment_tools_of(const config::node_options& option
                            "no_proxy", "SSL_CERT_FILE", "SSL_CERT_DIR", "UV_HTTP_TIMEOUT"})
     if (auto value = server.variable(name); !value.empty())
       tools.variables.emplace_back(name, std::move(value));
+  for (const auto* name : {"UV_DEFAULT_INDEX", "UV_INDEX", "UV_EXCLUDE_NEWER"})
+    if (auto value = server.variable(name); !value.empty())
+      tools.index_variables.emplace_back(name, std::move(value));
   return tools;
 }
 

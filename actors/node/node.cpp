@@ -333,6 +333,7 @@ void node::start_executor() {
   work.queue_max_bytes = static_cast<std::size_t>(
     ::tutti::config::plan_memory(::tutti::config::memory_of_machine()).backlog_bytes / 16);
   work.room = room_of(options_, *isolation_);
+  work.gpus = *gpus_of(options_);
   work.limits = job_limits_of(options_);
   if (cluster_)
     cluster_->wire_up(work);

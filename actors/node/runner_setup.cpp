@@ -65,6 +65,9 @@ worker::runner_options runner_options_of(const config::node_options& options,
                 .warm_directory = std::filesystem::absolute(runs_dir.parent_path() / "warm")};
   for (const auto& name : split_list(options.step_variables))
     inherit_variables(name, out);
+  // A library would otherwise use GPUs that other steps have reserved.
+  if (!options.gpu_devices.empty())
+    out.base_env.emplace_back("CUDA_VISIBLE_DEVICES", "");
   out.python.node_settings = settings_of_warm_parents(options, out);
   return out;
 }
@@ -79,7 +82,9 @@ worker::job_limits job_limits_of(const config::node_options& options) {
 jobs::node_room room_of(const config::node_options& options, const node_isolation& isolation) {
   jobs::node_room room{.node = static_cast<jobs::node_no>(options.node_id),
                        .slots = static_cast<std::uint64_t>(options.process_slots),
-                       .memory_mb = options.process_memory_bytes / (std::int64_t{1} << 20U),
+                       .capacity
+                       = {.cpu_millis = options.process_cpus * model::millis_per_cpu,
+                          .memory_mb = options.process_memory_bytes / (std::int64_t{1} << 20U)},
                        .labels = config::labels_of(options)};
   for (auto& feature : isolation.features())
     room.labels.push_back(std::move(feature));

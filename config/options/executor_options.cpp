@@ -115,6 +115,7 @@ status validate_executor(const node_options& options) {
     return bad_request("process-slots is 0, so this executor could run no step");
   auto shared = defaults;
   shared.data = options.data;
+  shared.gpu_devices = options.gpu_devices;
   shared.labels = options.labels;
   shared.step_variables = options.step_variables;
   return validate(shared);
@@ -130,6 +131,8 @@ status validate_executor_port(const node_options& options) {
     return bad_request("executor-listen is '" + options.executor_listen + "'; expected IP:PORT");
   if (auto checked = validate_step_variables(options); !checked)
     return checked;
+  if (const auto gpus = gpus_of(options); !gpus)
+    return gpus.error();
   return validate_executor_pods(options);
 }
 

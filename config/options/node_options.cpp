@@ -5,12 +5,14 @@
 #include "config/options/owner_weights.hpp"
 #include "config/options/path_prefix.hpp"
 #include "config/options/sections.hpp"
+#include "runtime/base/job_allocation.hpp"
 #include "runtime/base/list_text.hpp"
 #include "runtime/base/text.hpp"
 
 #include <arpa/inet.h>
 
 #include <algorithm>
+#include <charconv>
 #include <fstream>
 
 namespace tutti::config {
@@ -31,6 +33,10 @@ constexpr std::size_t label_chars_max = 128;
 std::int64_t process_slots_of_machine() {
   const auto cores = own_machine_share().cores;
   return std::clamp(2 * cores, process_slots_bounds.min, process_slots_bounds.max);
+}
+
+std::int64_t cpus_of_machine() {
+  return std::min(own_machine_share().cores, node_cpus_max);
 }
 
 std::int64_t warm_memory_of_machine() {
@@ -103,6 +109,23 @@ std::vector<std::string> labels_of(const node_options& options) {
       !options.zone.empty() && std::ranges::count(labels, zone) == 0)
     labels.push_back(zone);
   return labels;
+}
+
+result<std::vector<std::int64_t>> gpus_of(const node_options& options) {
+  gpu_numbers gpus;
+  for (const auto& text : split_list(options.gpu_devices)) {
+    std::int64_t number = -1;
+    const auto* end = text.data() + text.size();
+    if (std::from_chars(text.data(), end, number).ptr != end || number < 0
+        || number >= node_gpus_max)
+      return bad_request("gpu-devices has '" + text
+                         + "'; expected GPU numbers as nvidia-smi shows them, such as 0,1");
+    if (std::ranges::count(gpus, number) > 0)
+      return bad_request("gpu-devices has '" + text + "' twice; list each GPU once");
+    gpus.push_back(number);
+  }
+  std::ranges::sort(gpus);
+  return gpus;
 }
 
 std::vector<std::string> http_step_hosts_of(const node_options& options) {

@@ -18,6 +18,7 @@ namespace tutti::config {
 
 /// Two for each processor core of this machine, within the bounds of `process-slots`.
 std::int64_t process_slots_of_machine();
+std::int64_t cpus_of_machine();
 /// All memory of the machine, or of the container.
 std::int64_t memory_of_machine();
 std::int64_t warm_memory_of_machine();
@@ -82,6 +83,8 @@ struct node_options : workflow_limits,
 
   std::int64_t process_slots = process_slots_of_machine();
   std::int64_t process_memory_bytes = memory_of_machine();
+  std::int64_t process_cpus = cpus_of_machine();
+  std::string gpu_devices{};
   std::int64_t step_log_max_bytes = 16LL << 20;
   std::int64_t step_log_retention_ms = 30LL * 24 * 3600 * 1000;
   std::int64_t orphan_grace_ms = 600'000;
@@ -165,6 +168,9 @@ std::vector<std::string> http_allowed_hosts_of(const node_options& options);
 
 /// `labels` as a list.
 std::vector<std::string> labels_of(const node_options& options);
+
+/// `gpu_devices` as a sorted list.
+result<std::vector<std::int64_t>> gpus_of(const node_options& options);
 
 /// `http_step_hosts` as a list, in lower case.
 std::vector<std::string> http_step_hosts_of(const node_options& options);

@@ -1,4 +1,5 @@
 #include "config/options/sections.hpp"
+#include "runtime/base/job_allocation.hpp"
 
 namespace tutti::config::sections {
 
@@ -9,8 +10,12 @@ lines process_lines() {
       "Maximum number of concurrent step processes on this node, plus two for hooks only. The "
       "default is two per CPU core. 0: this member runs no step processes."),
     bytes("process-memory", &self::process_memory_bytes, {mb, 64 * 1024 * gb},
-          "Total memory that steps can reserve with 'job_memory_mb'. The default is all memory of "
-          "the machine."),
+          "Total memory that steps can reserve. The default is all memory of the machine."),
+    integer("process-cpus", &self::process_cpus, {1, node_cpus_max},
+            "Total CPUs that steps can reserve. The default is all CPU cores of the machine."),
+    text("gpu-devices", &self::gpu_devices, 1000,
+         "Comma-separated numbers of the GPUs that steps can reserve, as nvidia-smi shows them, "
+         "such as 0,1. If set, other steps see no GPU. See docs/guide/resources.md."),
     bytes("step-log-max-bytes", &self::step_log_max_bytes, {64 * kb, 64 * gb},
           "Maximum log size per attempt and output stream. Of a longer log, the start and the end "
           "are kept."),

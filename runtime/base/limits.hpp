@@ -7,7 +7,7 @@
 namespace tutti {
 
 /// The limits that an operator can set. `node_options`, `model::limits` and `engine_options` derive
-/// from this struct; the table in `node_options.cpp` describes each member.
+/// from this struct; `engine_sections.cpp` describes each member.
 struct workflow_limits {
   std::int64_t steps_max = 1000;
   std::int64_t definition_max_bytes = 262'144;

@@ -67,11 +67,13 @@ constexpr foreign_key foreign_in_job[]
      {" params parameters ", "job_params"},
      {" steptype ", "type"}};
 constexpr foreign_key foreign_in_process[]
-  = {{" image container docker cpu gpu resources ", "",
+  = {{" image container docker ", "",
       "write container: {image: ...} and sandbox: {cpu: ...}; for a pod, kubernetes: {image: ...}"},
      {" envvars environment envs variables ", "env"},
      {" cwd workdir workingdirectory ", "working_dir"},
      {" cmd commandline commands bash bashcommand run args ", "command"},
+     {" cpu cpus gpu gpus jobcpus jobgpus resources ", "",
+      "to reserve resources, write job_resources: {cpus: 2, memory_mb: 1024, gpus: 1}"},
      {" memory mem ", "job_memory_mb"},
      {" nodelabel nodeselector runson ", "node_labels"},
      {" outputs output ", "",

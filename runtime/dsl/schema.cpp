@@ -177,6 +177,7 @@ defaults:
     timeout: *time
     node_labels: {type: [object, array]}
     job_memory_mb: {type: integer}
+    job_resources: {type: object}
     run_as: {type: string}
     sandbox: {type: object}
     container: {type: object}

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -14,12 +15,24 @@ namespace tutti::jobs {
 /// What this node has, what runs on it, and what the others have said that they have.
 class places {
 public:
-  explicit places(node_room own) : own_(std::move(own)) {}
+  /// The number of `gpus` replaces that in the capacity of `own`.
+  explicit places(node_room own, gpu_numbers gpus = {});
 
   node_no self() const { return own_.node; }
 
+  const model::resources& capacity() const { return own_.capacity; }
+
+  const model::resources& used() const { return own_.used; }
+
+  /// The GPUs that the job has, or else the first `count` free ones. There are enough whenever
+  /// `can_run` is true.
+  std::optional<gpu_numbers> gpus_for(const std::string& uuid, std::int64_t count) const;
+
+  /// A job that is counted already keeps its GPUs. @pre `gpus` is empty, or is from `gpus_for`
   void take(const std::string& uuid, const needs& what,
-            std::optional<engine::job_share> share = std::nullopt);
+            std::optional<engine::job_share> share = std::nullopt, gpu_numbers gpus = {});
+  /// Counts a job that an earlier server process has started.
+  void restore(const std::string& uuid, const job_allocation& allocated);
   /// A job that was found here; what it needs is not known.
   void adopt(const std::string& uuid);
   void free(const std::string& uuid);
@@ -49,11 +62,16 @@ public:
 
 private:
   struct running_job {
-    std::int64_t memory_mb = 0;
+    model::resources amounts{};
     std::optional<engine::job_share> share{};
+    gpu_numbers gpus{};
   };
 
+  void insert(const std::string& uuid, running_job job);
+
   node_room own_;
+  gpu_numbers gpus_;
+  std::multiset<std::int64_t> used_gpus_;
   std::unordered_map<std::string, running_job> running_;
   engine::slot_usage usage_;
   std::map<node_no, node_room> told_;

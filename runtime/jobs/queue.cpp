@@ -150,34 +150,42 @@ std::optional<launch_order> queue::remove(const std::string& uuid) {
 }
 
 void queue::record_start(const needs& started, const node_room& here) {
-  if (started.memory_mb == 0)
-    return;
+  for (auto& passed : passed_)
+    if (started.amounts().*passed.kind != 0)
+      record_pass(passed, here);
+}
+
+void queue::record_pass(passed_job& passed, const node_room& here) {
   const waiting* oldest = nullptr;
   for (const auto& [wanted, lines] : lanes_) {
-    if (wanted.memory_mb == 0 || !could_run(wanted, here))
+    if (wanted.amounts().*passed.kind == 0 || !could_run(wanted, here))
       continue;
     for (const auto& line : lines)
       if (oldest == nullptr || line.second.jobs.front().number < oldest->number)
         oldest = &line.second.jobs.front();
   }
   if (oldest == nullptr)
-    return reservation_.watch(std::nullopt);
+    return passed.reserved.watch(std::nullopt);
   const auto& job = oldest->what.job;
-  reservation_.watch(overdue_job{job.needs, job.share.promote_time});
-  if (std::exchange(passed_uuid_, job.step_uuid) != job.step_uuid)
-    reservation_.record_use();
-  reservation_.record_pass();
+  passed.reserved.watch(overdue_job{job.needs, job.share.promote_time});
+  if (std::exchange(passed.uuid, job.step_uuid) != job.step_uuid)
+    passed.reserved.record_use();
+  passed.reserved.record_pass();
 }
 
 bool queue::may_reserve() const {
-  return reservation_.is_armed() && !empty();
+  return !empty() && std::ranges::any_of(passed_, [](const auto& passed) {
+    return passed.reserved.is_armed();
+  });
 }
 
-std::int64_t queue::reserved_memory_mb(const needs& what, engine::time_ms now) const {
-  const auto* reserved = reservation_.needs_at(now);
-  const auto applies = reserved != nullptr && contains(passed_uuid_) && !what.is_hook
-                       && what != *reserved;
-  return applies ? reserved->memory_mb : 0;
+model::resources queue::reserved_from(const needs& what, engine::time_ms now) const {
+  model::resources amounts;
+  for (const auto& passed : passed_)
+    if (const auto* reserved = passed.reserved.needs_at(now);
+        reserved != nullptr && contains(passed.uuid) && !what.is_hook && what != *reserved)
+      amounts.*passed.kind = reserved->amounts().*passed.kind;
+  return amounts;
 }
 
 std::vector<launch_order> queue::take_all() {

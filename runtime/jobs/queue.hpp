@@ -5,6 +5,7 @@
 #include "runtime/jobs/reservation.hpp"
 #include "runtime/jobs/room.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -36,7 +37,7 @@ struct slot_state {
 };
 
 /// Jobs that wait for a slot, in the order of `fair_shares`. One that fits nowhere at present holds
-/// up only those that ask for the same, until memory is reserved for it.
+/// up only those that ask for the same, until resources are reserved for it.
 class queue {
 public:
   std::size_t size() const { return positions_.size(); }
@@ -82,14 +83,14 @@ public:
 
   std::optional<launch_order> remove(const std::string& uuid);
 
-  /// Counts a start on the node `here` against the oldest job that waits for its memory.
+  /// Counts a start on the node `here` against the oldest job that waits for each of its resources.
   void record_start(const needs& started, const node_room& here);
 
-  /// Whether `reserved_memory_mb` can change without an event, so that jobs must be checked again.
+  /// Whether `reserved_from` can change without an event, so that jobs must be checked again.
   bool may_reserve() const;
 
-  /// The memory that a job with these needs must leave free for one that was passed for too long.
-  std::int64_t reserved_memory_mb(const needs& what, engine::time_ms now) const;
+  /// What a job with these needs must leave free for those that were passed for too long.
+  model::resources reserved_from(const needs& what, engine::time_ms now) const;
 
   std::vector<launch_order> take_all();
   void clear();
@@ -114,7 +115,16 @@ private:
     std::list<waiting>::iterator in_line;
   };
 
+  /// Each resource is reserved separately, so that a backlog for GPUs does not delay a reservation
+  /// of CPUs. The oldest of these jobs is the oldest for all its resources, so none blocks it.
+  struct passed_job {
+    std::int64_t model::resources::*kind = nullptr;
+    reservation reserved{};
+    std::string uuid{};
+  };
+
   void insert(waiting one, bool first);
+  void record_pass(passed_job& passed, const node_room& here);
 
   lane_map lanes_; ///< no lane or line is empty
   engine::fair_shares shares_;
@@ -123,8 +133,8 @@ private:
   std::size_t bytes_ = 0;
   std::uint64_t last_number_ = 0;
   std::uint64_t taken_number_ = 0;
-  reservation reservation_;
-  std::string passed_uuid_; ///< the job that `reservation_` watches
+  std::array<passed_job, model::resource_kinds.size()> passed_{
+    {{model::resource_kinds[0]}, {model::resource_kinds[1]}, {model::resource_kinds[2]}}};
 };
 
 } // namespace tutti::jobs

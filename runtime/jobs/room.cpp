@@ -39,25 +39,51 @@ std::string lacking_feature(const needs& what, const node_room& self,
   return {};
 }
 
+/// `largest` has the most of each kind that any node with the labels has.
+std::string lacking_resources(const model::resources& request, const model::resources& largest,
+                              const std::string& with_labels) {
+  const auto start = "the step needs " + describe_resources(request, request) + ", and no node"
+                     + with_labels;
+  if (request.fits_in(largest))
+    return start + " offers all of that together";
+  if (request.gpus > largest.gpus)
+    return start + " offers jobs "
+           + (largest.gpus == 0 ? "a GPU" : "more than " + describe_resources(largest, {.gpus = 1}))
+           + " (option `gpu-devices`)";
+  if (request.cpu_millis > largest.cpu_millis)
+    return start + " offers jobs more than " + describe_resources(largest, {.cpu_millis = 1})
+           + " (option `process-cpus`)";
+  return start + " offers jobs more than " + std::to_string(largest.memory_mb) + " MB";
+}
+
 } // namespace
+
+model::resources node_room::available() const {
+  model::resources left;
+  for (const auto kind : model::resource_kinds)
+    left.*kind = std::max<std::int64_t>(0, capacity.*kind - used.*kind);
+  return left;
+}
 
 void node_room::take(const needs& what) {
   ++slots_used;
-  memory_used_mb += what.memory_mb;
+  used += what.amounts();
 }
 
-void node_room::set_aside(std::int64_t slot_count, std::int64_t aside_mb) {
+void node_room::set_aside(std::int64_t slot_count, const model::resources& amounts) {
   slots_used += static_cast<std::uint64_t>(slot_count);
-  memory_used_mb += std::max<std::int64_t>(0, std::min(aside_mb, memory_mb - memory_used_mb));
+  const auto left = available();
+  for (const auto kind : model::resource_kinds)
+    used.*kind += std::min(amounts.*kind, left.*kind);
 }
 
 bool could_run(const needs& what, const node_room& where) {
-  return where.slots > 0 && what.memory_mb <= where.memory_mb && has_labels(what, where);
+  return where.slots > 0 && what.amounts().fits_in(where.capacity) && has_labels(what, where);
 }
 
 bool can_run(const needs& what, const node_room& where) {
   return could_run(what, where) && where.slots_used < where.slots + (what.is_hook ? hook_slots : 0)
-         && what.memory_mb <= where.memory_mb - where.memory_used_mb;
+         && what.amounts().fits_in(where.available());
 }
 
 node_no choose_node(const needs& what, const node_room& self,
@@ -77,14 +103,15 @@ node_no choose_node(const needs& what, const node_room& self,
 std::string why_nowhere(const needs& what, const node_room& self,
                         const std::vector<node_room>& others, std::string_view* reason) {
   auto labels = self.slots > 0 && has_labels(what, self);
-  auto largest = labels ? self.memory_mb : 0;
+  auto largest = labels ? self.capacity : model::resources{};
   auto fits = could_run(what, self);
   for (auto& x : others) {
     fits = fits || could_run(what, x);
     if (x.slots == 0 || !has_labels(what, x))
       continue;
     labels = true;
-    largest = std::max(largest, x.memory_mb);
+    for (const auto kind : model::resource_kinds)
+      largest.*kind = std::max(largest.*kind, x.capacity.*kind);
   }
   if (fits)
     return {};
@@ -104,8 +131,7 @@ std::string why_nowhere(const needs& what, const node_room& self,
   if (!labels)
     return "no node has all of the labels [" + joined(what.labels)
            + "]; `tutti cluster status` lists those of each node";
-  return "the step needs " + std::to_string(what.memory_mb) + " MB of memory, and no node" + wanted
-         + " offers jobs more than " + std::to_string(largest) + " MB";
+  return lacking_resources(what.amounts(), largest, wanted);
 }
 
 } // namespace tutti::jobs

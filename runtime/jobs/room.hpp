@@ -37,16 +37,19 @@ struct node_room {
   bool open = true;
   std::uint64_t slots = 0;
   std::uint64_t slots_used = 0;
-  std::int64_t memory_mb = 0; ///< for all jobs together
-  std::int64_t memory_used_mb = 0;
+  model::resources capacity{}; ///< for all jobs together
+  /// Exceeds the capacity if a node restarts with less than its running jobs have.
+  model::resources used{};
   std::vector<std::string> labels;
   std::vector<overdue_job> overdue{}; ///< the oldest of each kind of needs that wait at the node
 
   bool operator==(const node_room&) const = default;
 
+  model::resources available() const;
+
   void take(const needs& what);
-  /// Counts capacity as used that a job must leave free. Jobs without memory needs still fit.
-  void set_aside(std::int64_t slot_count, std::int64_t aside_mb);
+  /// Counts capacity as used that a job must leave free. Jobs that reserve none of it still fit.
+  void set_aside(std::int64_t slot_count, const model::resources& amounts);
 };
 
 /// The node is fit for it, if it were empty.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/model/fields.hpp"
+#include "runtime/model/jobs/resources.hpp"
 
 #include <array>
 #include <compare>
@@ -17,13 +18,18 @@ struct job_needs {
   std::vector<std::string> labels;
   std::int64_t memory_mb = 0; ///< kept free for it; 0: it does not say
   bool is_hook = false;       ///< it goes before other jobs, and may take a reserved slot
+  std::int64_t cpu_millis = 0;
+  std::int64_t gpus = 0;
 
   auto operator<=>(const job_needs&) const = default;
+
+  resources amounts() const { return {cpu_millis, memory_mb, gpus}; }
 
   template <class self = job_needs>
   static constexpr auto fields() {
     return field_list(field(1, "labels", &self::labels), field(2, "memory_mb", &self::memory_mb),
-                      field(120, "is_hook", &self::is_hook));
+                      field(120, "is_hook", &self::is_hook),
+                      field(820, "cpu_millis", &self::cpu_millis), field(821, "gpus", &self::gpus));
   }
 };
 
@@ -67,7 +73,9 @@ inline constexpr char memory[] = "tutti:memory limits";
 inline constexpr char cpu[] = "tutti:cpu limits";
 inline constexpr char pids[] = "tutti:process limits";
 inline constexpr char images[] = "tutti:container images";
-inline constexpr std::array<const char*, 7> all{sandbox, users, network, memory, cpu, pids, images};
+inline constexpr char packages[] = "tutti:step packages";
+inline constexpr std::array<const char*, 8> all{sandbox, users, network, memory,
+                                                cpu,     pids,  images,  packages};
 
 } // namespace node_feature
 

@@ -126,6 +126,9 @@ std::vector<std::string> podman_command(const worker::step_order& order,
   for (const auto& mount : volumes)
     words.push_back("--volume=" + mount.source + ":" + mount.target
                     + (mount.writable ? ":rw" : ":ro"));
+  // The Container Device Interface also mounts the libraries of the driver.
+  for (const auto gpu : order.allocated.gpus)
+    words.push_back("--device=nvidia.com/gpu=" + std::to_string(gpu));
   add_hidden_paths(order, words);
   std::error_code failure;
   if (plan.image == worker::empty_image)

@@ -17,6 +17,7 @@
 #include <array>
 #include <cerrno>
 #include <climits>
+#include <filesystem>
 #include <iterator>
 #include <utility>
 
@@ -52,6 +53,17 @@ public:
                  == 0,
           "cannot bind ", mount.source);
     trees_.emplace_back(mount.target, std::move(tree));
+  }
+
+  /// All of them: the number of a device file need not be that of its GPU, and CUDA would renumber
+  /// the GPUs if some were missing.
+  void take_gpu_devices() {
+    std::error_code failure;
+    for (std::filesystem::directory_iterator entry{"/dev", failure}, end; !failure && entry != end;
+         entry.increment(failure))
+      if (const auto& path = entry->path().native(); path.starts_with("/dev/nvidia"))
+        take_tree({path, path, false});
+    check(!failure, "cannot list /dev");
   }
 
   void take_job_files() {
@@ -224,6 +236,8 @@ status enter_sandbox_root(const worker::step_order& order, const worker::job_sec
   for (const auto* device :
        {"/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"})
     root.take_tree({device, device, false});
+  if (!order.allocated.gpus.empty())
+    root.take_gpu_devices();
   if (has_folder)
     root.take_job_files();
   for (const auto& mount : plan.mounts)

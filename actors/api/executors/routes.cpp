@@ -43,6 +43,10 @@ boost::json::object executor_json(const executor_info& executor) {
                           {"running", executor.running},
                           {"memory_mb", executor.memory_mb},
                           {"memory_used_mb", executor.memory_used_mb},
+                          {"cpus", executor.cpu_millis / model::millis_per_cpu},
+                          {"cpus_used", model::to_cpus(executor.cpu_millis_used)},
+                          {"gpus", executor.gpus.size()},
+                          {"gpus_used", executor.gpus_used},
                           {"start_time", executor.start_time}};
   if (!executor.problem.empty())
     out["problem"] = executor.problem;

@@ -1,6 +1,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/events/change_feed.hpp"
 #include "actors/api/security/permissions.hpp"
+#include "actors/executors/pool/pool_handle.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/views/survey/forecast.hpp"
@@ -119,6 +120,13 @@ json_result why(const api_deps& deps, param_reader& read) {
   auto* step_id = read.text("stepId");
   auto rows = deps.rows;
   rows.visible = visibility_for(read.asked().rights);
+  std::optional<result<actors::pool_status>> nodes;
+  if (deps.executors)
+    rows.why_unschedulable = [&](const model::job_needs& needs) {
+      if (!nodes)
+        nodes = deps.executors->status();
+      return *nodes ? (*nodes)->why_unschedulable(needs) : std::string{};
+    };
   auto out = views::why(rows, *name, step_id ? *step_id : std::string{});
   if (out && !step_id)
     if (const auto ok = views::survey::add_late_reason(out->as_object(), rows, deps.now()); !ok)

@@ -4,6 +4,7 @@
 #include "runtime/engine/job/file_checks.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/pod_choice.hpp"
+#include "runtime/engine/job/resources/resource_request.hpp"
 #include "runtime/engine/run/dry_run.hpp"
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/evaluator.hpp"
@@ -50,6 +51,9 @@ private:
       check_condition(name + ", if", *x.run_if);
     if (const auto checked = engine::check_isolation(x); !checked)
       add(name + ": " + checked.error().message);
+    if (engine::may_request_resources(x))
+      if (const auto request = engine::resource_request_of(*x.params); !request)
+        add(name + ": " + request.error().message);
     if (x.params && !engine::has_optional_pod(x, *x.params))
       if (const auto checked = engine::check_pod_settings(x, *x.params); !checked)
         add(name + ": " + checked.error().message);

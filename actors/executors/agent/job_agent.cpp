@@ -32,11 +32,13 @@ job_agent::job_agent(pool::executor_info self, agent_host& host, worker::job_run
   : self_(std::move(self)),
     host_(host),
     runner_(runner),
-    places_({.slots = self_.slots, .memory_mb = self_.memory_mb, .labels = self_.labels}),
+    places_({.slots = self_.slots, .capacity = self_.capacity(), .labels = self_.labels},
+            self_.gpus),
     forgotten_(1, forgotten_jobs_max) {
   for (const auto& uuid : runner_.live_jobs()) {
-    survivors_[uuid] = runner_.reserved_memory_mb(uuid);
-    places_.take(uuid, {.labels = {}, .memory_mb = survivors_[uuid]});
+    const auto allocated = runner_.allocation_of(uuid);
+    survivors_[uuid] = model::amounts_of(allocated);
+    places_.restore(uuid, allocated);
   }
 }
 
@@ -80,11 +82,11 @@ void job_agent::send_heartbeat() {
   // Members count an unhealthy executor that disappears as lost.
   if (shutting_down_)
     beat.info.problem.clear();
-  for (const auto& [uuid, memory_mb] : survivors_)
-    beat.jobs.set(uuid, memory_mb);
+  for (const auto& [uuid, amounts] : survivors_)
+    beat.add_job(uuid, amounts);
   for (const auto& [uuid, target] : jobs_)
     if (target.phase != job_phase::ended && target.storage_obstacle.empty())
-      beat.jobs.set(uuid, target.memory_mb);
+      beat.add_job(uuid, target.amounts);
   host_.send({.body = std::move(beat)});
 }
 
@@ -186,9 +188,10 @@ void job_agent::on_run(pool::run_request request) {
   auto& added = jobs_[uuid];
   added = {.step = order.step,
            .scope = engine::blob_scope_of(order.job.credentials, order.step),
-           .memory_mb = order.job.needs.memory_mb};
+           .amounts = order.job.needs.amounts()};
   if (*has_run) {
-    survivors_.erase(uuid);
+    if (survivors_.erase(uuid) == 0 && runner_.is_live(uuid))
+      places_.restore(uuid, runner_.allocation_of(uuid));
     places_.take(uuid, order.job.needs);
     if (const auto attached = runner_.attach(uuid); !attached)
       log::warning("job-not-attached", {{"why", attached.error().message}});
@@ -259,15 +262,17 @@ void job_agent::start_waiting() {
   for (auto at = waiting_.begin(); at != waiting_.end() && has_lease();) {
     auto& next = jobs_.at(*at);
     const auto& needs = next.request->order.job.needs;
-    const auto started = jobs::can_run(needs, places_.own(true))
-                           ? host_.launch(*next.request, ack_->lease_ms / 2, ack_->login_required)
+    const auto gpus = places_.gpus_for(*at, needs.gpus);
+    const auto started = gpus && jobs::can_run(needs, places_.own(true))
+                           ? host_.launch(*next.request, *gpus, ack_->lease_ms / 2,
+                                          ack_->login_required)
                            : error{ec::overloaded, {}};
     if (!started && started.error().code == ec::overloaded) {
       ++at;
       continue;
     }
     if (started) {
-      places_.take(*at, needs);
+      places_.take(*at, needs, std::nullopt, *gpus);
       next.phase = job_phase::running;
       next.request.reset();
     } else {

@@ -24,8 +24,8 @@ public:
   virtual void send(const jobs::pool::frame& frame) = 0;
 
   /// Gives the job to the runner. Its supervisor stops it after `lease_ms` without `keep_alive`.
-  virtual status launch(const jobs::pool::run_request& request, std::int64_t lease_ms,
-                        bool login_required)
+  virtual status launch(const jobs::pool::run_request& request, const gpu_numbers& gpus,
+                        std::int64_t lease_ms, bool login_required)
     = 0;
 
   virtual result<jobs::pool::log_piece> read_log(const std::string& step_uuid, bool of_stderr,
@@ -97,7 +97,7 @@ private:
   struct job {
     engine::entity_id step{};
     model::blob_scope scope{};
-    std::int64_t memory_mb = 0;
+    model::resources amounts{};
     job_phase phase = job_phase::running;
     std::optional<jobs::pool::run_request> request{}; ///< while it waits for a slot
     std::optional<engine::job_update> update{};       ///< the latest
@@ -129,8 +129,8 @@ private:
   jobs::places places_;
   std::map<std::string, job> jobs_;
   std::deque<std::string> waiting_;
-  /// Processes of an earlier session that no member has asked for, and the MB that they reserve.
-  std::map<std::string, std::int64_t> survivors_;
+  /// Processes of an earlier session that no member has asked for, and what they reserve.
+  std::map<std::string, model::resources> survivors_;
   jobs::fence forgotten_;
   std::optional<jobs::pool::heartbeat_ack> ack_;
   std::uint64_t starts_received_ = 0;

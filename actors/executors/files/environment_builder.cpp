@@ -10,7 +10,7 @@
 #include "runtime/base/relative_path.hpp"
 #include "runtime/base/text.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -56,12 +56,31 @@ remedy() {
 trap 'code=$?; [ $code = 0 ] || remedy "$@"; exit $code' EXIT
 )script";
 
+/// `--system-site-packages` would miss those of a Python that is itself in a virtual environment.
+constexpr std::string_view inherit_packages_script = R"script(
+packages=$("$3/bin/python" -c 'import site; print(site.getsitepackages()[0])')
+"$2" - > "$packages/tutti-node.pth" <<'END'
+import site
+for directory in site.getsitepackages():
+    print(f"import site; site.addsitedir({directory!a})")
+END
+)script";
+
+/// The packages follow the arguments of `install_script`.
+constexpr std::string_view step_packages_script = R"script(
+uv=$1 environment=$3 limit=$4
+shift 5
+exec timeout "$limit" "$uv" pip install --compile-bytecode --python "$environment/bin/python" "$@"
+)script";
+
 /// The arguments are uv, Python, the environment, the time limit, and the directory of the lock.
 /// A supplied lock comes as the job's params, which only have to be a file.
 std::string install_script(lock_source from) {
   const std::string start = R"(set -e
 "$1" venv --quiet --no-project --python "$2" "$3"
 )";
+  if (from == lock_source::node_python)
+    return start + std::string{inherit_packages_script};
   if (from == lock_source::bundled_project)
     return start + R"(UV_PROJECT_ENVIRONMENT="$3" exec timeout "$4" "$1" sync --frozen --no-dev \
   --no-install-project --no-editable --compile-bytecode --python "$3/bin/python" --project "$5"
@@ -72,9 +91,11 @@ std::string install_script(lock_source from) {
 )";
 }
 
-std::string build_script(lock_source from) {
-  if (from != lock_source::drivers)
-    return install_script(from);
+std::string build_script(const environment_recipe& recipe) {
+  if (!recipe.packages.empty())
+    return fmt::format("set -e\n({}){}", install_script(recipe.from), step_packages_script);
+  if (recipe.from != lock_source::drivers)
+    return install_script(recipe.from);
   return fmt::format("{}({})\n", driver_probe_script, install_script(lock_source::supplied_lock));
 }
 
@@ -150,10 +171,12 @@ result<std::optional<environment_recipe>> find_recipe(const std::string& supplie
 std::string environment_builder::key_of(const environment_recipe& recipe) const {
   const auto uses_bundle = recipe.bundle && installs_from_bundle(recipe.lock);
   // Virtual environments of one interpreter have the same identity, but not the same packages.
-  const auto probed_python = recipe.from == lock_source::drivers ? tools_.python : "";
+  const auto probed_python
+    = recipe.from == lock_source::drivers || recipe.from == lock_source::node_python ? tools_.python
+                                                                                     : "";
   // No owner chooses what drivers install. The account that builds them could still change them.
   const auto owner = recipe.from == lock_source::drivers ? "" : recipe.owner;
-  const auto content = fmt::format("{:?} {:?} {}",
+  const auto content = fmt::format("{}{:?} {:?} {}", fmt::join(recipe.packages, ";"),
                                    interpreter_identity(tools_.python) + probed_python,
                                    uses_bundle ? recipe.bundle->key : "", recipe.lock);
   auto key = blobs::sha256_hex(fmt::format("{:?} {} {} {}", owner, recipe.sandbox.has_value(),
@@ -196,12 +219,15 @@ result<worker::job_spec> environment_builder::make_job(const environment_recipe&
     }
   }
   job.step_uuid = fmt::format("{}{}", build_id_prefix, last_component(directory));
-  job.script = build_script(recipe.from);
+  job.script = build_script(recipe);
   job.argv = {uv.value_or(""), tools_.python, environment,
               fmt::format("{}m", build_timeout_minutes), lock_directory};
   job.argv.insert(job.argv.end(), recipe.requirements.begin(), recipe.requirements.end());
+  job.argv.insert(job.argv.end(), recipe.packages.begin(), recipe.packages.end());
   job.params_json = recipe.bundle ? "" : recipe.lock;
   job.env = tools_.variables;
+  if (!recipe.packages.empty())
+    job.env.insert(job.env.end(), tools_.index_variables.begin(), tools_.index_variables.end());
   job.env.insert(job.env.end(), {{"UV_CACHE_DIR", "uv-cache"},
                                  {"UV_LINK_MODE", job.sandbox ? "copy" : "hardlink"},
                                  {"UV_PYTHON_DOWNLOADS", "never"},

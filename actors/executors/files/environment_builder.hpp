@@ -24,6 +24,8 @@ struct environment_tools {
   std::string python{}; ///< a path, or a name in the PATH of steps
   /// Proxies and certificates.
   std::vector<std::pair<std::string, std::string>> variables{};
+  /// Where uv finds the packages of a step. A lock has the URLs of its own packages.
+  std::vector<std::pair<std::string, std::string>> index_variables{};
 };
 
 struct environment_recipe {
@@ -32,6 +34,7 @@ struct environment_recipe {
     bundled_lock,    ///< `pylock.toml`
     bundled_project, ///< `uv.lock` and `pyproject.toml`
     drivers,         ///< a supplied lock, unless the node's Python meets `requirements`
+    node_python,     ///< no lock: the packages of the node's Python
   };
 
   source from = source::supplied_lock;
@@ -40,6 +43,7 @@ struct environment_recipe {
   std::string owner{};
   std::vector<std::string> requirements{}; ///< of drivers: `name[extra]>=version`
   std::optional<worker::sandbox_plan> sandbox{};
+  std::vector<std::string> packages{}; ///< of the step, installed last; never with drivers
 };
 
 /// Nothing if there is no lock. Leaves the owner and the sandbox to the caller.

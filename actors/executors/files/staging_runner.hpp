@@ -66,8 +66,8 @@ public:
     return deps_.runner->is_live(step_uuid);
   }
 
-  std::int64_t reserved_memory_mb(const std::string& step_uuid) const override {
-    return deps_.runner->reserved_memory_mb(step_uuid);
+  job_allocation allocation_of(const std::string& step_uuid) const override {
+    return deps_.runner->allocation_of(step_uuid);
   }
 
   /// Takes the events of the process runner.

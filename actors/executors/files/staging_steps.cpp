@@ -52,6 +52,14 @@ void add_drivers(worker::job_spec& spec, std::optional<environment_recipe>& reci
                               .requirements = drivers->requirements};
 }
 
+void add_step_packages(const worker::job_spec& spec, std::optional<environment_recipe>& recipe) {
+  if (!spec.python || spec.python->packages.empty())
+    return;
+  if (!recipe)
+    recipe = environment_recipe{.from = environment_recipe::source::node_python};
+  recipe->packages = spec.python->packages;
+}
+
 /// A step that has a home or a cache directory of its own may expect files there.
 bool needs_step_cache(const worker::job_spec& spec) {
   const auto names_directory = [](const auto& variable) {
@@ -134,6 +142,7 @@ void staging_runner::stage_environment(const job_ptr& one) {
   if (!found)
     return on_environment(one, found.error());
   add_drivers(one->spec, *found);
+  add_step_packages(one->spec, *found);
   if (!*found)
     return stage_step_cache(one);
   auto& recipe = **found;

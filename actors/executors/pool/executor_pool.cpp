@@ -195,8 +195,18 @@ void executor_pool::on_roster(jobs::node_no from, std::vector<pool::executor_inf
   }
 }
 
+std::string pool_status::why_unschedulable(const jobs::needs& what) const {
+  auto nodes = members;
+  for (const auto& executor : executors)
+    nodes.push_back(
+      {.slots = executor.slots, .capacity = executor.capacity(), .labels = executor.labels});
+  if (std::ranges::all_of(nodes, [](const jobs::node_room& node) { return node.slots == 0; }))
+    return "no executor is connected";
+  return jobs::why_nowhere(what, {}, nodes);
+}
+
 pool_status executor_pool::status() const {
-  pool_status out{.executors = slots_.list()};
+  pool_status out{.executors = slots_.list(), .members = scheduler_.member_capacities()};
   for (const auto& [id, known] : routes_)
     if (known.connected && known.info.node != deps_.node && !slots_.find(id))
       out.executors.push_back(known.info);
@@ -212,6 +222,10 @@ pool_status executor_pool::status() const {
     lanes.push_back(std::move(lane));
   std::map<std::vector<std::string>, pool::slot_demand> by_labels;
   for (auto& lane : lanes) {
+    // `job_memory_mb` has no upper bound, and the sum must not overflow.
+    constexpr std::int64_t amount_max = 1LL << 32;
+    for (const auto kind : model::resource_kinds)
+      out.requested.*kind += lane.count * std::min(lane.what.amounts().*kind, amount_max);
     std::erase_if(lane.what.labels, [&](const std::string& label) {
       return label.starts_with(model::node_feature::prefix) && !all_lack(out.executors, label);
     });

@@ -51,6 +51,9 @@ public:
   /// be alive without this node knowing.
   virtual bool sees_all_live_members() const = 0;
   virtual engine::time_ms wall_time() const = 0;
+
+  /// What all members offer to jobs themselves.
+  virtual std::vector<jobs::node_room> member_capacities() const { return {}; }
 };
 
 /// The connection of one executor. Any thread may call its functions.
@@ -76,6 +79,11 @@ struct pool_status {
   std::vector<jobs::pool::slot_demand> waiting{};
   /// Of the last hour, unless an executor of that name has connected since.
   std::vector<lost_executor> lost{};
+  model::resources requested{}; ///< by all jobs that wait
+  std::vector<jobs::node_room> members{};
+
+  /// Why no member or executor could run the job even if all were idle; empty if one could.
+  std::string why_unschedulable(const jobs::needs& what) const;
 };
 
 /// A member's side of executor nodes. It grants the slots of the executors that are connected here

@@ -2,6 +2,7 @@
 
 #include "actors/executors/process/python/python_job.hpp"
 #include "actors/executors/process/sandbox_plan.hpp"
+#include "runtime/base/job_allocation.hpp"
 #include "runtime/base/masker.hpp"
 
 #include <cstdint>
@@ -85,8 +86,8 @@ struct job_spec {
   bool repeated = false;
   std::optional<sandbox_plan> sandbox{};
   job_secrets secrets{};
-  /// What the node keeps free for it. Only noted, for a daemon that finds the job running.
-  std::int64_t reserved_memory_mb = 0;
+  /// What the node keeps free for it. A daemon that finds the job running counts it again.
+  job_allocation allocated{};
   /// In place of `argv` and `script`. The runner turns it into `argv` and `warm`.
   std::optional<python_job> python{};
   std::optional<warm_start> warm{};

@@ -4,9 +4,12 @@
 #include "runtime/base/command_words.hpp"
 #include "runtime/base/failure_reasons.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <numeric>
 #include <sstream>
 #include <string_view>
 
@@ -112,11 +115,25 @@ std::optional<sandbox_plan> plan_with_defaults(const job_spec& spec, const runne
   return plan;
 }
 
+void set_gpu_variables(const job_spec& spec, variable_map& all) {
+  auto gpus = spec.allocated.gpus;
+  if (gpus.empty())
+    return;
+  all["TUTTI_GPUS"] = fmt::to_string(fmt::join(gpus, ","));
+  // A container has only its own GPUs, which CUDA counts from 0.
+  if (has_image(spec))
+    std::iota(gpus.begin(), gpus.end(), 0);
+  all["CUDA_VISIBLE_DEVICES"] = fmt::to_string(fmt::join(gpus, ","));
+  // By default CUDA sorts GPUs by speed, unlike nvidia-smi.
+  all["CUDA_DEVICE_ORDER"] = "PCI_BUS_ID";
+}
+
 std::vector<std::string> environment(const job_spec& spec, const runner_options& options,
                                      const std::string& folder) {
   auto all = has_image(spec) ? variable_map{} : default_variables(spec, options, folder);
   for (const auto& [name, value] : spec.env)
     all[name] = value;
+  set_gpu_variables(spec, all);
   all["MAESTRO_OUTPUT_START"] = output_start_token;
   all["MAESTRO_OUTPUT_END"] = output_end_token;
   all["TUTTI_EXTERNAL_ID_FILE"] = folder + "/" + file_name::external_id;
@@ -246,7 +263,7 @@ step_order make_order(const job_spec& spec, const runner_options& options) {
           .boot_id = options.boot_id,
           .sandbox = plan_with_defaults(spec, options, path),
           .has_secrets = !spec.secrets.empty(),
-          .reserved_memory_mb = spec.reserved_memory_mb,
+          .allocated = spec.allocated,
           .warm = spec.warm,
           .file_plan = spec.file_plan,
           .fallback_argv = fallback_command_line(spec, path)};

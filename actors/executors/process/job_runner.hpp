@@ -42,8 +42,8 @@ public:
   /// Whether it is one of them. Looks at the disk.
   virtual bool is_live(const std::string&) const { return false; }
 
-  /// That of the spec of a live job; 0 if its folder does not say. Looks at the disk.
-  virtual std::int64_t reserved_memory_mb(const std::string&) const { return 0; }
+  /// That of the spec of a live job; empty if its folder does not say. Looks at the disk.
+  virtual job_allocation allocation_of(const std::string&) const { return {}; }
 
   /// SIGTERM, and SIGKILL after the grace (negative: that of the spec), to all of the job.
   /// May be repeated; the shortest grace counts. Fails with not_found if the job is neither

@@ -199,14 +199,14 @@ bool process_runner::is_live(const std::string& step_uuid) const {
   return !lock && lock.error().code == ec::conflict;
 }
 
-std::int64_t process_runner::reserved_memory_mb(const std::string& step_uuid) const {
+job_allocation process_runner::allocation_of(const std::string& step_uuid) const {
   if (!check_uuid(step_uuid))
-    return 0;
+    return {};
   const auto folder = run_folder::open(options_.runs_dir + "/" + step_uuid);
   // The start mark is the former spec.json.
   const auto text = folder ? folder->read(file_name::started, spec_max_bytes) : folder.error();
   const auto order = text ? decode_order(*text) : text.error();
-  return order ? order->reserved_memory_mb : 0;
+  return order ? order->allocated : job_allocation{};
 }
 
 status process_runner::terminate(const std::string& step_uuid, std::int64_t grace_ms) {

@@ -58,7 +58,7 @@ public:
   result<bool> has_record(const std::string& step_uuid) const override;
   std::vector<std::string> live_jobs() const override;
   bool is_live(const std::string& step_uuid) const override;
-  std::int64_t reserved_memory_mb(const std::string& step_uuid) const override;
+  job_allocation allocation_of(const std::string& step_uuid) const override;
   status terminate(const std::string& step_uuid, std::int64_t grace_ms) override;
   void confirm_external_id(const std::string& step_uuid, std::int64_t seq) override;
 

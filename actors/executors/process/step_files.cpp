@@ -115,6 +115,26 @@ void for_objects_of(const json::object& from, const char* name, const Take& take
         take(one.get_object());
 }
 
+void add_allocation(json::object& order, const job_allocation& allocated) {
+  if (allocated.cpu_millis != 0)
+    order["reserved_cpu_millis"] = allocated.cpu_millis;
+  if (allocated.memory_mb != 0)
+    order["reserved_memory_mb"] = allocated.memory_mb;
+  if (allocated.gpus.empty())
+    return;
+  auto& gpus = order["gpus"].emplace_array();
+  for (const auto number : allocated.gpus)
+    gpus.push_back(json::object{{"number", number}});
+}
+
+job_allocation decode_allocation(const json::object& order) {
+  job_allocation allocated{.cpu_millis = int_of(order, "reserved_cpu_millis", 0),
+                           .memory_mb = int_of(order, "reserved_memory_mb", 0)};
+  for_objects_of(order, "gpus",
+                 [&](const auto& gpu) { allocated.gpus.push_back(int_of(gpu, "number", -1)); });
+  return allocated;
+}
+
 json::object encode_plan(const sandbox_plan& plan) {
   json::array groups;
   for (const auto gid : plan.groups)
@@ -256,8 +276,7 @@ std::string encode(const step_order& order) {
     object["fallback_argv"] = array_of(order.fallback_argv);
   if (order.has_secrets)
     object["has_secrets"] = true;
-  if (order.reserved_memory_mb != 0)
-    object["reserved_memory_mb"] = order.reserved_memory_mb;
+  add_allocation(object, order.allocated);
   if (order.warm)
     object["warm"] = encode_warm_start(*order.warm);
   return json::serialize(object);
@@ -279,7 +298,7 @@ result<step_order> decode_order(std::string_view text) {
   order.reused_folder = flag_of(*object, "reused_folder");
   order.has_secrets = flag_of(*object, "has_secrets");
   order.file_plan = text_of(*object, "file_plan");
-  order.reserved_memory_mb = int_of(*object, "reserved_memory_mb", 0);
+  order.allocated = decode_allocation(*object);
   if (const auto* plan = object->if_contains("sandbox"); plan && plan->is_object())
     order.sandbox = decode_plan(plan->get_object());
   if (const auto* warm = object->if_contains("warm"); warm && warm->is_object())

@@ -28,8 +28,8 @@ struct step_order {
   std::optional<sandbox_plan> sandbox{};
   /// The job must not start before its `job_secrets` have come over the link.
   bool has_secrets = false;
-  /// For a later daemon; see `job_spec`.
-  std::int64_t reserved_memory_mb = 0;
+  /// For a later daemon, and for the devices of a sandbox.
+  job_allocation allocated{};
   /// If set, `argv` starts a warm parent, which forks the job.
   std::optional<warm_start> warm{};
   /// For a later daemon; see `job_spec`.

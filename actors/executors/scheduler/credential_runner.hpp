@@ -54,8 +54,8 @@ public:
 
   bool is_live(const std::string& step_uuid) const override { return inner_->is_live(step_uuid); }
 
-  std::int64_t reserved_memory_mb(const std::string& step_uuid) const override {
-    return inner_->reserved_memory_mb(step_uuid);
+  job_allocation allocation_of(const std::string& step_uuid) const override {
+    return inner_->allocation_of(step_uuid);
   }
 
   void confirm_external_id(const std::string& step_uuid, std::int64_t seq) override {

@@ -152,6 +152,9 @@ void executor::resume_here(const launch_order& what) {
   note("job-launched", uuid, what.term);
   searches_.erase(uuid);
   queue_.remove(uuid);
+  // Its supervisor may have started it after this daemon had listed the running jobs.
+  if (what.job.needs.gpus > 0 && deps_.runner->is_live(uuid))
+    places_.restore(uuid, deps_.runner->allocation_of(uuid));
   // A daemon may have died between making the folder and starting the job.
   const auto may_begin = !what.job.find_only && !may_be_given_up() && deps_.runner->knows(uuid);
   if (may_begin && launch_here(what))
@@ -205,7 +208,8 @@ void executor::erase(const std::string& uuid) {
 void executor::reserve_for_survivors() {
   survivors_ = deps_.runner->live_jobs();
   for (const auto& uuid : survivors_)
-    places_.take(uuid, {.labels = {}, .memory_mb = deps_.runner->reserved_memory_mb(uuid)});
+    places_.restore(uuid, deps_.runner->allocation_of(uuid));
+  deps_.slots->set_resources({places_.capacity(), places_.used()});
   look_later();
 }
 
@@ -249,6 +253,7 @@ void executor::on_room(const jobs::node_room& x) {
 }
 
 void executor::room_later() {
+  deps_.slots->set_resources({places_.capacity(), places_.used()});
   if (!deps_.peers || std::exchange(telling_room_, true))
     return;
   delayed_send(this, room_pause, wire::tell_room{});
@@ -386,10 +391,14 @@ bool executor::place_now(const launch_order& what, jobs::node_no node) {
 }
 
 status executor::launch_here(const launch_order& what) {
+  auto gpus = places_.gpus_for(what.job.step_uuid, what.job.needs.gpus);
+  if (!gpus)
+    return error{ec::overloaded, "too few GPUs are free"};
   auto limits = deps_.limits;
   if (deps_.peers)
     limits.lease_ms = deps_.lease_ms / 2;
   auto spec = staged_spec_of(what, limits, deps_.grace_ms);
+  spec.allocated.gpus = *gpus;
   // Its first news may be here before this function ends.
   steps_[what.job.step_uuid] = what.step;
   auto ok = deps_.credentials ? deps_.credentials->launch_for(what.step, what.job.credentials,
@@ -402,7 +411,7 @@ status executor::launch_here(const launch_order& what) {
       return error{ec::overloaded, ok.error().message};
     return ok;
   }
-  places_.take(what.job.step_uuid, what.job.needs, what.job.share);
+  places_.take(what.job.step_uuid, what.job.needs, what.job.share, std::move(*gpus));
   queue_.record_start(what.job.needs, places_.own(true));
   deps_.slots->take(what.job.step_uuid, what.step);
   room_later();

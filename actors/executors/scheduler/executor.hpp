@@ -88,6 +88,7 @@ struct executor_deps {
   worker::job_limits limits;
   /// What this node has; all of it is free at first.
   jobs::node_room room;
+  gpu_numbers gpus{};
   std::shared_ptr<slot_table> slots = std::make_shared<slot_table>();
   /// Both may be null where jobs leave no files, or nothing runs outside.
   std::shared_ptr<worker::job_cleaner> cleaner{};

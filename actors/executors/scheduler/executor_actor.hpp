@@ -52,7 +52,7 @@ public:
   executor(caf::actor_config& cfg, executor_deps deps)
     : super(cfg),
       deps_(std::move(deps)),
-      places_(deps_.room),
+      places_(deps_.room, deps_.gpus),
       pool_(std::in_place, std::move(deps_.pool), static_cast<pool_scheduler&>(*this)) {}
 
   behavior_type make_behavior() override;
@@ -195,6 +195,7 @@ private:
   std::optional<launch_order> take_job(const jobs::pool::slot_grant& grant) override;
   void update_step(const engine::entity_id& step, const engine::job_update& update) override;
   bool still_leads(const launch_order& order) const override;
+  std::vector<jobs::node_room> member_capacities() const override;
   bool reaches_majority() const override;
   bool sees_all_live_members() const override;
   engine::time_ms wall_time() const override;

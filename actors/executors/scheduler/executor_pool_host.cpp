@@ -37,6 +37,12 @@ bool executor::still_leads(const launch_order& order) const {
   return !is_superseded(order);
 }
 
+std::vector<jobs::node_room> executor::member_capacities() const {
+  auto members = rooms_abroad();
+  members.push_back(room());
+  return members;
+}
+
 bool executor::reaches_majority() const {
   return !may_be_given_up();
 }

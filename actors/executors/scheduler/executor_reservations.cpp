@@ -10,12 +10,12 @@ jobs::node_room executor::room_for(const jobs::needs& what, const engine::job_sh
   if (what.is_hook)
     return here;
   if (queue_.may_reserve())
-    here.set_aside(0, queue_.reserved_memory_mb(what, deps_.now()));
+    here.set_aside(0, queue_.reserved_from(what, deps_.now()));
   if (const auto* reserved = reserved_for_abroad())
-    here.set_aside(1, reserved->memory_mb);
+    here.set_aside(1, reserved->amounts());
   if (share != nullptr) {
     const auto held = places_.usage().held_from(*share);
-    here.set_aside(held.slots, held.memory_mb);
+    here.set_aside(held.slots, held.amounts);
   }
   return here;
 }
@@ -35,11 +35,11 @@ bool executor::has_room_for_offer(const engine::launch_job& job) {
 
 jobs::node_room executor::room_to_tell() const {
   auto here = room();
-  // Other nodes would keep offering jobs for the reserved memory.
+  // Other nodes would keep offering jobs for the reserved resources.
   if (const auto* reserved = reserved_for_abroad(); reserved == nullptr)
-    here.set_aside(0, queue_.reserved_memory_mb({}, deps_.now()));
+    here.set_aside(0, queue_.reserved_from({}, deps_.now()));
   else if (!can_run(*reserved, here))
-    here.set_aside(0, reserved->memory_mb);
+    here.set_aside(0, reserved->amounts());
   here.overdue = queue_.overdue(deps_.now());
   return here;
 }

@@ -19,6 +19,16 @@ std::unordered_map<std::string, engine::entity_id> slot_table::holders() const {
   return holders_;
 }
 
+void slot_table::set_resources(const resource_usage& usage) {
+  const std::scoped_lock guard{mutex_};
+  resources_ = usage;
+}
+
+resource_usage slot_table::resources() const {
+  const std::scoped_lock guard{mutex_};
+  return resources_;
+}
+
 std::size_t slot_table::taken() const {
   const std::scoped_lock guard{mutex_};
   return holders_.size();

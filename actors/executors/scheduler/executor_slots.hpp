@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/model/jobs/resources.hpp"
 
 #include <atomic>
 #include <cstddef>
@@ -9,6 +10,11 @@
 #include <unordered_map>
 
 namespace tutti::actors {
+
+struct resource_usage {
+  model::resources capacity{};
+  model::resources used{};
+};
 
 /// Which steps have the process slots of this node. The executor writes it, any thread reads it.
 class slot_table {
@@ -20,6 +26,9 @@ public:
     waiting_ = count;
     waiting_since_ = since;
   }
+
+  void set_resources(const resource_usage& usage);
+  resource_usage resources() const;
 
   std::size_t taken() const;
 
@@ -38,6 +47,7 @@ public:
 private:
   mutable std::mutex mutex_;
   std::unordered_map<std::string, engine::entity_id> holders_; ///< guarded by `mutex_`
+  resource_usage resources_;                                   ///< guarded by `mutex_`
   std::atomic<std::size_t> waiting_{0};
   std::atomic<engine::time_ms> waiting_since_{0};
 };

@@ -76,7 +76,7 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
   spec.working_dir = job.working_dir;
   spec.grace_ms = grace_ms;
   spec.repeated = job.again;
-  spec.reserved_memory_mb = job.needs.memory_mb;
+  spec.allocated = {.cpu_millis = job.needs.cpu_millis, .memory_mb = job.needs.memory_mb};
   if (const auto& python = job.python)
     spec.python = worker::python_job{.entry = python->entry,
                                      .preload = python->preload,
@@ -84,7 +84,8 @@ worker::job_spec spec_of(const engine::launch_job& job, const worker::job_limits
                                      .warm = {job.isolation.owner, python->job_variables},
                                      .run = python->run,
                                      .reuse = python->reuse,
-                                     .is_last_of_run = python->is_last_of_run};
+                                     .is_last_of_run = python->is_last_of_run,
+                                     .packages = python->packages};
   spec.limits = limits;
   spec.limits.graceful_stop_ms = job.graceful_stop_ms;
   // Two segments of a log always stay, so they must be small beside its bound.

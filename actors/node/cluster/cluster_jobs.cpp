@@ -112,8 +112,10 @@ void cluster_part::send_capacity(const jobs::node_room& x) {
   std::erase_if(features,
                 [](const auto& label) { return !label.starts_with(model::node_feature::prefix); });
   links_->send_all(shard_word::room,
-                   model::encode(room_told{x.open, x.slots, x.slots_used, x.memory_mb,
-                                           x.memory_used_mb, std::move(features), x.overdue}));
+                   model::encode(room_told{x.open, x.slots, x.slots_used, x.capacity.memory_mb,
+                                           x.used.memory_mb, std::move(features), x.overdue,
+                                           x.capacity.cpu_millis, x.used.cpu_millis,
+                                           x.capacity.gpus, x.used.gpus}));
 }
 
 bool cluster_part::forward_event(const engine::entity_id& step, const engine::message_ptr& event) {
@@ -150,8 +152,11 @@ void cluster_part::on_job_frame(cluster::node_no from, shard_word kind, std::str
     case shard_word::room:
       if (auto x = model::decode<room_told>(payload))
         caf::anon_send(executor,
-                       wire::room_told{{from, x->open, x->slots, x->slots_used, x->memory_mb,
-                                        x->memory_used_mb, x->features, x->overdue}});
+                       wire::room_told{
+                         {from, x->open, x->slots, x->slots_used,
+                          model::resources{x->cpu_millis, x->memory_mb, x->gpus},
+                          model::resources{x->cpu_millis_used, x->memory_used_mb, x->gpus_used},
+                          x->features, x->overdue}});
       return;
     default:
       if (auto x = model::decode<job_ordered>(payload))

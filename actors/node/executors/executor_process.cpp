@@ -177,9 +177,11 @@ jobs::pool::executor_info executor_process::describe() const {
           .version = std::string{program_version},
           .labels = std::move(room.labels),
           .slots = room.slots,
-          .memory_mb = room.memory_mb,
+          .memory_mb = room.capacity.memory_mb,
           .draining = directory_.is_draining(),
-          .start_time = executor_wall_ms()};
+          .start_time = executor_wall_ms(),
+          .cpu_millis = room.capacity.cpu_millis,
+          .gpus = *config::gpus_of(options_)};
 }
 
 // -- the connection -------------------------------------------------------------------------------
@@ -359,8 +361,8 @@ void executor_process::post_update(engine::job_update update) {
   });
 }
 
-status executor_process::launch(const jobs::pool::run_request& request, std::int64_t lease_ms,
-                                bool login_required) {
+status executor_process::launch(const jobs::pool::run_request& request, const gpu_numbers& gpus,
+                                std::int64_t lease_ms, bool login_required) {
   const auto& job = request.order.job;
   login_required_ = login_required;
   if (job.isolation.sandbox && options_.sandbox == "off" && !std::exchange(sandbox_warned_, true))
@@ -373,6 +375,7 @@ status executor_process::launch(const jobs::pool::run_request& request, std::int
   auto spec = staged_spec_of(request.order, limits, executor_stop_grace_ms);
   // The agent has looked among the finished attempts already.
   spec.repeated = false;
+  spec.allocated.gpus = gpus;
   // A Python environment extends the job's own search path.
   if (pod_)
     spec.env.emplace(spec.env.begin(), "PATH", pod_->search_path());

@@ -70,8 +70,8 @@ private:
   std::int64_t steady_ms() const override;
   engine::time_ms wall_time() const override;
   void send(const jobs::pool::frame& frame) override;
-  status launch(const jobs::pool::run_request& request, std::int64_t lease_ms,
-                bool login_required) override;
+  status launch(const jobs::pool::run_request& request, const gpu_numbers& gpus,
+                std::int64_t lease_ms, bool login_required) override;
   result<jobs::pool::log_piece> read_log(const std::string& step_uuid, bool of_stderr,
                                          std::int64_t offset, std::int64_t limit) override;
   void store_logs(const std::string& step_uuid, const model::blob_scope& scope,

@@ -1,10 +1,31 @@
 #include "actors/node/metrics/executors.hpp"
 
+#include "actors/node/metrics/resources.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 
 namespace tutti::actors::metrics {
+
+namespace {
+
+void add_executor_resources(exposition& out, const pool_status& cluster) {
+  model::resources capacity;
+  model::resources used;
+  for (const auto& executor : cluster.executors) {
+    capacity += executor.draining ? model::resources{} : executor.capacity();
+    used += executor.used();
+  }
+  add_resource_gauge(out, "tutti_executor_resources", "Resources of all active executors.",
+                     capacity);
+  add_resource_gauge(out, "tutti_executor_resources_used",
+                     "Resources that steps have reserved on all executors.", used);
+  add_resource_gauge(out, "tutti_executor_queue_resources",
+                     "Resources that the waiting steps of the cluster request.", cluster.requested);
+}
+
+} // namespace
 
 void add_executors(exposition& out, pool_handle& pool, engine::time_ms now) {
   const auto cluster = pool.status();
@@ -32,6 +53,7 @@ void add_executors(exposition& out, pool_handle& pool, engine::time_ms now) {
     .add(cluster->lost.size());
   out.gauge("tutti_executor_slots", "Process slots of all active executors.").add(slots);
   out.gauge("tutti_executor_slots_used", "Steps on all executors.").add(used);
+  add_executor_resources(out, *cluster);
   out.gauge("tutti_executor_warm_interpreters", "Idle warm Python interpreters of all executors.")
     .add(warm_count);
   out

@@ -1,6 +1,7 @@
 #include "actors/node/metrics/work.hpp"
 
 #include "actors/executors/workers/job_broker.hpp"
+#include "actors/node/metrics/resources.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/index/state.hpp"
@@ -90,6 +91,12 @@ queue_summary add_workers(exposition& out, const jobs::broker_counts& counts) {
 queue_summary add_process_slots(exposition& out, const node& of, engine::time_ms now) {
   out.gauge("tutti_process_slots", "Processes that may run at a time.").add(of.job_slots());
   out.gauge("tutti_process_slots_used", "Processes of steps.").add(of.slots().taken());
+  const auto usage = of.slots().resources();
+  add_resource_gauge(out, "tutti_process_resources",
+                     "Resources that steps can reserve on this node.",
+                     of.job_slots() > 0 ? usage.capacity : model::resources{});
+  add_resource_gauge(out, "tutti_process_resources_used",
+                     "Resources that steps have reserved on this node.", usage.used);
   const auto warm = of.runner().idle_interpreters();
   out.gauge("tutti_warm_interpreters", "Idle warm Python interpreters.").add(warm.count);
   out.gauge("tutti_warm_memory_bytes", "Resident memory of idle Python interpreters.")

@@ -91,7 +91,8 @@ bool is_process_setting(const entry& item) {
   const auto& key = item.key.text;
   // `env: prod` is a common param.
   return (key == "env" && item.value.kind == node_kind::map) || key == "working_dir"
-         || key == "node_labels" || key == "job_memory_mb" || key == "interpreter";
+         || key == "node_labels" || key == "job_memory_mb" || key == "job_resources"
+         || key == "interpreter";
 }
 
 } // namespace tutti::dsl

@@ -21,7 +21,8 @@ bool fits_default(const entry& item) {
     return has_secret_references(item.value);
   if (key == "reuse")
     return item.value.kind == node_kind::scalar && resolve(item.value).kind == scalar_kind::boolean;
-  const auto is_map = key == "env" || key == "sandbox" || key == "container";
+  const auto is_map = key == "env" || key == "sandbox" || key == "container"
+                      || key == "job_resources";
   return !is_map || item.value.kind == node_kind::map;
 }
 

@@ -6,8 +6,8 @@
 namespace tutti::dsl {
 
 inline constexpr std::string_view defaults_words[]
-  = {"shell",       "env",           "working_dir", "secrets", "retry",     "timeout",
-     "node_labels", "job_memory_mb", "run_as",      "sandbox", "container", "reuse"};
+  = {"shell",         "env",    "working_dir", "secrets",   "retry", "timeout",      "node_labels",
+     "job_memory_mb", "run_as", "sandbox",     "container", "reuse", "job_resources"};
 
 bool is_defaults(const node& value);
 

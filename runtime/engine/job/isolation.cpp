@@ -1,6 +1,7 @@
 #include "runtime/engine/job/isolation.hpp"
 
 #include "runtime/base/text.hpp"
+#include "runtime/engine/job/resources/setting_entries.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/coerce.hpp"
 
@@ -13,43 +14,22 @@ namespace tutti::engine {
 
 namespace {
 
-/// Without a value: it is known only when the step runs.
-using isolation_entries = std::map<std::string, std::optional<std::string>>;
-
-isolation_entries entries_in_value(const model::value& map) {
-  isolation_entries out;
-  if (const auto* texts = map.as<model::string_map>())
-    out.insert(texts->begin(), texts->end());
-  if (const auto* values = map.as<model::value_map>())
-    for (const auto& [key, x] : *values)
-      out[key] = params::to_text(x);
-  if (const auto* nested = map.as<model::param_map>())
-    for (const auto& [key, x] : *nested)
-      out[key] = x.literal ? std::optional{params::to_text(*x.literal)} : std::nullopt;
-  return out;
-}
-
 /// Empty unless the param has one of `keys`.
-isolation_entries entries_of_param(const model::param* given,
-                                   std::initializer_list<const char*> keys) {
-  if (!given || (!given->evaluated_result && !given->literal))
-    return {};
-  auto out = entries_in_value(given->evaluated_result ? *given->evaluated_result : *given->literal);
+setting_entries entries_of_param(const model::param* given,
+                                 std::initializer_list<const char*> keys) {
+  auto out = entries_of_setting(given);
   if (std::none_of(keys.begin(), keys.end(), [&](const char* x) { return out.contains(x); }))
     return {};
-  for (auto& [key, text] : out)
-    if (!given->evaluated_result && text && text->find('$') != std::string::npos)
-      text.reset();
   return out;
 }
 
 /// Likely slips count, too, so that they are refused and not passed over.
-isolation_entries sandbox_entries(const model::param_map& all) {
+setting_entries sandbox_entries(const model::param_map& all) {
   return entries_of_param(all.find("sandbox"),
                           {"network", "memory_mb", "cpu", "pids", "memory", "mem", "cpus", "net"});
 }
 
-isolation_entries container_entries(const model::param_map& all) {
+setting_entries container_entries(const model::param_map& all) {
   return entries_of_param(all.find("container"), {"image"});
 }
 

@@ -7,6 +7,7 @@
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/pod.hpp"
 #include "runtime/engine/job/python_run.hpp"
+#include "runtime/engine/job/resources/resource_request.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -152,35 +153,6 @@ struct builder {
   void pod_environment() {
     for (const auto& [name, value] : pod_variables(mem))
       job.env.set(name, value);
-  }
-
-  status labels() {
-    auto* v = mem.params ? result_of(*mem.params, "node_labels") : nullptr;
-    if (!v)
-      return unit{};
-    auto& out = job.needs.labels;
-    if (auto* map = v->as<model::string_map>())
-      for (auto& [name, value] : *map)
-        out.push_back(name + "=" + value);
-    else if (auto* list = v->as<std::vector<std::string>>())
-      out = *list;
-    else
-      return bad("parameter node_labels must be a map or a list of strings, found "
-                 + std::string{params::type_name(*v)});
-    std::sort(out.begin(), out.end());
-    return unit{};
-  }
-
-  status memory() {
-    auto* v = mem.params ? result_of(*mem.params, "job_memory_mb") : nullptr;
-    if (!v)
-      return unit{};
-    auto* mb = v->as<std::int64_t>();
-    if (!mb || *mb < 0)
-      return bad("parameter job_memory_mb must be a LONG of 0 or more, found "
-                 + params::to_text(*v));
-    job.needs.memory_mb = *mb;
-    return unit{};
   }
 
   status notebook(const std::string& papermill) {
@@ -397,13 +369,18 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
        {is_translated ? status{unit{}}
         : is_notebook ? b.notebook(mem.state.executor_pod ? "papermill" : options.papermill)
                       : b.program(),
-        b.text("working_dir", b.job.working_dir), b.environment(), b.labels(), b.memory()})
+        b.text("working_dir", b.job.working_dir), b.environment()})
     if (!ok)
       return ok.error();
   if (mem.state.executor_pod)
     b.pod_environment();
   if (auto ok = is_translated ? b.translate(*type) : unit{}; !ok)
     return ok.error();
+  // After `translate`, so that a warm parent gets the sizes of the thread pools before its imports.
+  if (mem.params)
+    if (auto ok = apply_resource_request(*mem.params, mem.state.executor_pod.has_value(), b.job);
+        !ok)
+      return b.bad(ok.error().message);
   b.external_id();
   set_call_variables(b.job.env, mem.state.call);
   set_driver_variables(b.job.env, mem);
@@ -422,8 +399,8 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
 result<launch_job> make_pod_job(const step_memory& mem, const model::step_types::descriptor& type) {
   builder b{mem, {}, {}};
   for (const auto& spec : model::step_types::process_params())
-    if (spec.name != "env" && spec.name != "working_dir" && spec.name != "run_as" && mem.params
-        && mem.params->contains(spec.name))
+    if (spec.name != "env" && spec.name != "working_dir" && spec.name != "run_as"
+        && spec.name != "job_resources" && mem.params && mem.params->contains(spec.name))
       return b.bad(std::string{spec.name}
                    + " does not apply to a pod; remove it, or remove kubernetes");
   b.hand_on_params();

@@ -4,6 +4,7 @@
 #include "runtime/engine/job/identity_token.hpp"
 #include "runtime/engine/job/isolation.hpp"
 #include "runtime/engine/job/pod_choice.hpp"
+#include "runtime/engine/job/resources/resource_request.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
 #include "runtime/model/loops/loop_rows.hpp"
@@ -54,6 +55,7 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
     protocol = std::max({protocol, protocol_of_type(step.type, step.params), protocol_of_code(step),
                          uses_executor_pod_settings(step) ? protocol_5 : 1,
                          has_identity_token(step) ? protocol_5 : 1,
+                         may_request_resources(step) ? protocol_5 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }

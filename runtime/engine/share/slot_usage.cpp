@@ -49,14 +49,15 @@ void slot_usage::finish(const job_share& share) {
 }
 
 void slot_usage::hold(const job_share& share, time_ms now, std::string place,
-                      std::int64_t memory_mb) {
+                      const model::resources& amounts) {
   expire(now);
   if (!share.continues || holds.size() >= slot_holds_max)
     return;
   const auto at = std::find_if(holds.begin(), holds.end(), [&](const slot_hold& held) {
     return class_key_of(share) < class_key_of(held.share);
   });
-  holds.insert(at, slot_hold{share, std::move(place), memory_mb, now + slot_hold_ms});
+  holds.insert(at, slot_hold{share, std::move(place), amounts.memory_mb, now + slot_hold_ms,
+                             amounts.cpu_millis, amounts.gpus});
 }
 
 void slot_usage::expire(time_ms now) {
@@ -90,7 +91,7 @@ held_capacity slot_usage::held_from(const job_share& share, std::string_view pla
                               && holder.is_behind(own));
     if (outranks && held.place == place) {
       ++total.slots;
-      total.memory_mb += held.memory_mb;
+      total.amounts += {held.cpu_millis, held.memory_mb, held.gpus};
     }
   }
   return total;

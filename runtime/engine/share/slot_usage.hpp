@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/job_share.hpp"
+#include "runtime/model/jobs/resources.hpp"
 
 #include <cstdint>
 #include <string>
@@ -51,6 +52,8 @@ struct slot_hold {
   std::string place{}; ///< the worker or executor, if the queue has several
   std::int64_t memory_mb = 0;
   time_ms until = 0;
+  std::int64_t cpu_millis = 0;
+  std::int64_t gpus = 0;
 
   bool operator==(const slot_hold&) const = default;
 
@@ -58,13 +61,14 @@ struct slot_hold {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "share", &Self::share), field(2, "place", &Self::place),
-                      field(3, "memory_mb", &Self::memory_mb), field(4, "until", &Self::until));
+                      field(3, "memory_mb", &Self::memory_mb), field(4, "until", &Self::until),
+                      field(5, "cpu_millis", &Self::cpu_millis), field(6, "gpus", &Self::gpus));
   }
 };
 
 struct held_capacity {
   std::int64_t slots = 0;
-  std::int64_t memory_mb = 0;
+  model::resources amounts{};
 };
 
 /// Both lists are bounded. Beyond the bounds, a class counts as idle and no slot is held.
@@ -79,7 +83,7 @@ struct slot_usage {
   void finish(const job_share& share);
   /// Does nothing unless another step of the run may follow.
   void hold(const job_share& share, time_ms now, std::string place = {},
-            std::int64_t memory_mb = 0);
+            const model::resources& amounts = {});
   void expire(time_ms now);
 
   std::int64_t count(std::int64_t priority, std::string_view owner) const;

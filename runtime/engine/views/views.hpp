@@ -6,8 +6,9 @@
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/engine/step/calls.hpp"
 #include "runtime/engine/template/use.hpp"
-#include "runtime/model/jobs/executor_job.hpp"
 #include "runtime/model/instance.hpp"
+#include "runtime/model/job_needs.hpp"
+#include "runtime/model/jobs/executor_job.hpp"
 
 #include <boost/json/fwd.hpp>
 
@@ -49,6 +50,8 @@ struct shard_reader {
     describe_workers{};
   /// For views that say whether a source is overdue. May be absent.
   std::function<time_ms()> now{};
+  /// Why no node can ever run a job with these needs; empty if one can. May be absent.
+  std::function<std::string(const model::job_needs&)> why_unschedulable{};
 
   const row_reader& of(const entity_id& id) const { return rows(shard_of(id, shards)); }
 };

@@ -1,5 +1,6 @@
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/cache/step_cache.hpp"
+#include "runtime/engine/job/resources/resource_request.hpp"
 #include "runtime/engine/loop/failures.hpp"
 #include "runtime/engine/loop/foreach.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -99,6 +100,8 @@ public:
       add_cause_below(out, attempt);
     else
       out.held_up = is_held_up(out, attempt);
+    if (out.code.reason == wait_reason::process_slot)
+      add_resource_request(out, at);
     if (attempt.priority != 0
         && (out.code.reason == wait_reason::process_slot
             || out.code.reason == wait_reason::worker_unassigned)) {
@@ -114,6 +117,26 @@ public:
   }
 
 private:
+  void add_resource_request(reason& out, std::size_t at) const {
+    const auto& run = view_.name;
+    const auto step = step_entity(run.workflow_id, run.instance_id, run.run_id, out.step_id);
+    const auto own = read_row<model::param_map>(from_.of(step),
+                                                rows::step_params(step, attempts_[at].attempt));
+    if (!own || !*own)
+      return;
+    const auto needs = job_needs_of(**own);
+    const auto request = needs ? needs->amounts() : model::resources{};
+    if (request == model::resources{})
+      return;
+    const auto obstacle = from_.why_unschedulable ? from_.why_unschedulable(*needs) : "";
+    if (obstacle.empty()) {
+      out.message += "; the step needs " + describe_resources(request, request);
+      return;
+    }
+    out.message = "waiting for a node that can run it: " + obstacle;
+    out.code.fields["unschedulable"] = true;
+  }
+
   static void pending_hook(reason& out, const model::step& hook) {
     out.code = wait_reason::hook_pending;
     out.message = "this hook runs after "

@@ -4,6 +4,12 @@
 
 namespace tutti::jobs::pool {
 
+void heartbeat::add_job(const std::string& uuid, const model::resources& amounts) {
+  jobs.set(uuid, amounts.memory_mb);
+  if (amounts != model::resources{.memory_mb = amounts.memory_mb})
+    reserved.set(uuid, amounts);
+}
+
 std::string encode_frame(const frame& message) {
   return model::encode(message);
 }

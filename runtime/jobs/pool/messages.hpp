@@ -35,6 +35,9 @@ struct executor_info {
   /// Its idle warm Python interpreters. 0 before protocol 5.
   std::uint64_t warm_count = 0;
   std::uint64_t warm_bytes = 0;
+  /// None before protocol 5, so that such an executor gets no job that reserves them.
+  std::int64_t cpu_millis = 0;
+  gpu_numbers gpus{};
   // The member that it is connected to fills in the rest.
   node_no node = 0;
   std::uint64_t link = 0;
@@ -42,6 +45,12 @@ struct executor_info {
   std::uint64_t running = 0;
   std::int64_t memory_used_mb = 0;
   bool is_pod = false; ///< it runs one job, and offers no slots
+  std::int64_t cpu_millis_used = 0;
+  std::int64_t gpus_used = 0;
+
+  model::resources capacity() const { return {cpu_millis, memory_mb, std::ssize(gpus)}; }
+
+  model::resources used() const { return {cpu_millis_used, memory_used_mb, gpus_used}; }
 
   template <class Self = executor_info>
   static constexpr auto fields() {
@@ -55,7 +64,10 @@ struct executor_info {
       field(681, "is_pod", &Self::is_pod), field(12, "memory_used_mb", &Self::memory_used_mb),
       field(590, "problem", &Self::problem),
       field(591, "connection_count", &Self::connection_count),
-      field(600, "warm_count", &Self::warm_count), field(601, "warm_bytes", &Self::warm_bytes));
+      field(600, "warm_count", &Self::warm_count), field(601, "warm_bytes", &Self::warm_bytes),
+      field(820, "cpu_millis", &Self::cpu_millis), field(821, "gpus", &Self::gpus),
+      field(822, "cpu_millis_used", &Self::cpu_millis_used),
+      field(823, "gpus_used", &Self::gpus_used));
   }
 };
 
@@ -84,7 +96,7 @@ struct slot_demand {
 struct slot_grant {
   std::uint64_t number = 0;
   model::executor_ref executor{};
-  /// The labels of the executor, the reserved memory, and whether only a hook may use the slot.
+  /// The labels of the executor, the reserved resources, and whether only a hook may use it.
   needs offers{};
   engine::slot_usage usage{}; ///< the running jobs of all executors of the sender
   bool is_for_oldest = false; ///< the slot was reserved for an overdue job
@@ -242,12 +254,16 @@ struct heartbeat {
   ordered_map<std::int64_t> jobs{};
   std::uint64_t starts_received = 0; ///< requests on this link that may start a job
   std::int64_t sent_ms = 0;          ///< on the executor's monotonic clock
+  /// All that a job reserves, if that is more than memory.
+  ordered_map<model::resources> reserved{};
+
+  void add_job(const std::string& uuid, const model::resources& amounts);
 
   template <class Self = heartbeat>
   static constexpr auto fields() {
     return field_list(field(1, "info", &Self::info), field(2, "jobs", &Self::jobs),
                       field(3, "starts_received", &Self::starts_received),
-                      field(4, "sent_ms", &Self::sent_ms));
+                      field(4, "sent_ms", &Self::sent_ms), field(820, "reserved", &Self::reserved));
   }
 };
 

@@ -21,7 +21,7 @@ slot_demand demand_of(lane_summary lane) {
 
 bool fits(const needs& what, const slot_grant& grant) {
   const auto& slot = grant.offers;
-  return (what.is_hook || !slot.is_hook) && what.memory_mb <= slot.memory_mb
+  return (what.is_hook || !slot.is_hook) && what.amounts().fits_in(slot.amounts())
          && std::all_of(what.labels.begin(), what.labels.end(), [&](const auto& label) {
               return std::find(slot.labels.begin(), slot.labels.end(), label) != slot.labels.end();
             });
@@ -29,13 +29,15 @@ bool fits(const needs& what, const slot_grant& grant) {
 
 void slot_allocator::connected::recount() {
   info.running = jobs.size();
-  info.memory_used_mb = 0;
-  for (const auto& [uuid, memory_mb] : jobs)
-    info.memory_used_mb += memory_mb;
+  room.used = {};
+  for (const auto& [uuid, amounts] : jobs)
+    room.used += amounts;
+  info.cpu_millis_used = room.used.cpu_millis;
+  info.memory_used_mb = room.used.memory_mb;
+  info.gpus_used = room.used.gpus;
   room.slots_used = jobs.size() + grants.size();
-  room.memory_used_mb = info.memory_used_mb;
   for (const auto& [number, grant] : grants)
-    room.memory_used_mb += grant.memory_mb;
+    room.used += grant.amounts;
 }
 
 const executor_info* slot_allocator::find(std::uint64_t executor) const {
@@ -65,13 +67,15 @@ bool slot_allocator::on_heartbeat(heartbeat beat) {
   executor.info = std::move(beat.info);
   executor.room = {.open = !executor.info.is_pod && !executor.info.draining,
                    .slots = executor.info.slots,
-                   .memory_mb = executor.info.memory_mb,
+                   .capacity = executor.info.capacity(),
                    .labels = executor.info.labels};
   // The list of the heartbeat lacks the jobs that were still on their way.
   if (beat.starts_received == executor.starts_sent) {
     executor.jobs.clear();
     for (const auto& [uuid, memory_mb] : beat.jobs)
-      executor.jobs.emplace(uuid, memory_mb);
+      executor.jobs.emplace(uuid, model::resources{.memory_mb = memory_mb});
+    for (const auto& [uuid, amounts] : beat.reserved)
+      executor.jobs[uuid] = amounts;
     drop_shares(executor);
   }
   executor.recount();
@@ -99,7 +103,7 @@ void slot_allocator::on_start_sent(std::uint64_t executor, const run_request& re
     return;
   ++found->second.starts_sent;
   const auto& job = request.order.job;
-  found->second.jobs[job.step_uuid] = job.needs.memory_mb;
+  found->second.jobs[job.step_uuid] = job.needs.amounts();
   if (!job.find_only && !found->second.info.is_pod
       && found->second.shares.emplace(job.step_uuid, job.share).second)
     usage_.start(job.share, std::to_string(executor));
@@ -114,7 +118,8 @@ void slot_allocator::on_job_ended(std::uint64_t executor, const std::string& ste
   const auto job = found->second.jobs.extract(step_uuid);
   if (const auto share = found->second.shares.extract(step_uuid)) {
     usage_.finish(share.mapped());
-    usage_.hold(share.mapped(), now_ms, std::to_string(executor), job ? job.mapped() : 0);
+    usage_.hold(share.mapped(), now_ms, std::to_string(executor),
+                job ? job.mapped() : model::resources{});
   }
   found->second.recount();
 }
@@ -185,9 +190,9 @@ bool slot_allocator::has_room(const connected& executor, const slot_demand& lane
   const auto place = std::to_string(executor.info.ref.id);
   const auto fits_beside = [&](const engine::held_capacity& held) {
     auto room = executor.room;
-    room.set_aside(held.slots, held.memory_mb);
+    room.set_aside(held.slots, held.amounts);
     if (reserved != nullptr)
-      room.set_aside(1, reserved->memory_mb);
+      room.set_aside(1, reserved->amounts());
     return can_run(lane.what, room);
   };
   if (lane.shares.empty())
@@ -272,7 +277,9 @@ slot_grant slot_allocator::make_grant(connected& executor, const needs& what, bo
                   .executor = executor.info.ref,
                   .offers = {.labels = executor.info.labels,
                              .memory_mb = what.memory_mb,
-                             .is_hook = executor.room.slots_used >= executor.room.slots},
+                             .is_hook = executor.room.slots_used >= executor.room.slots,
+                             .cpu_millis = what.cpu_millis,
+                             .gpus = what.gpus},
                   .usage = {.running = usage_.running},
                   .is_for_oldest = is_for_oldest};
   if (is_for_oldest || (what.is_hook && executor.overdue.is_for(what)))
@@ -280,7 +287,7 @@ slot_grant slot_allocator::make_grant(connected& executor, const needs& what, bo
   else
     executor.overdue.record_pass();
   executor.last_grant = made.number;
-  executor.grants[made.number] = {what.memory_mb, now_ms + grant_timeout_ms};
+  executor.grants[made.number] = {what.amounts(), now_ms + grant_timeout_ms};
   executor.recount();
   return made;
 }

@@ -61,14 +61,14 @@ public:
 
 private:
   struct open_grant {
-    std::int64_t memory_mb = 0;
+    model::resources amounts{};
     std::int64_t deadline_ms = 0;
   };
 
   struct connected {
     executor_info info{};
     node_room room{}; ///< counts `jobs` and `grants`
-    std::map<std::string, std::int64_t> jobs{};
+    std::map<std::string, model::resources> jobs{};
     std::map<std::string, engine::job_share> shares{}; ///< of the jobs that this member has sent
     std::map<std::uint64_t, open_grant> grants{};
     reservation overdue{};

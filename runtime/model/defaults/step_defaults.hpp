@@ -12,7 +12,8 @@ namespace tutti::model {
 
 /// The params of process steps that can have a default.
 inline constexpr std::string_view default_param_names[]
-  = {"env", "working_dir", "node_labels", "job_memory_mb", "run_as", "sandbox", "container"};
+  = {"env",    "working_dir", "node_labels", "job_memory_mb",
+     "run_as", "sandbox",     "container",   "job_resources"};
 
 /// Settings for all steps of a workflow or loop. Never stored: readers copy them into the steps.
 struct step_defaults {

@@ -27,6 +27,13 @@ const std::vector<param_spec>& process_params() {
      .type = param_type::integer,
      .help = "Memory to reserve for the step. The reservations on a node cannot exceed its "
              "`process-memory`. This is not a limit"},
+    {.name = "job_resources",
+     .type = param_type::map,
+     .help = "[Resources](../guide/resources.md) to reserve for the step: a map of `cpus`, "
+             "`memory_mb` and `gpus`",
+     .entries = {{.name = "cpus", .type = param_type::decimal},
+                 {.name = "memory_mb", .type = param_type::integer},
+                 {.name = "gpus", .type = param_type::integer}}},
     {.name = "run_as", .help = "The account that the process runs as"},
     {.name = "sandbox",
      .type = param_type::map,

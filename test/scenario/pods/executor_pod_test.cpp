@@ -377,4 +377,33 @@ TEST_CASE("a rescheduled step has no pod while it waits, and a new one for its n
   CHECK(w.attempts("a") == "#1 SUCCEEDED");
 }
 
+TEST_CASE("the resources of a step become the limits of its pod") {
+  pod_world pods;
+  const std::string request
+    = "job_resources: {cpus: 2.5, memory_mb: 512, gpus: 1}, kubernetes: {image: a}";
+  SUBCASE("with an executor, which counts nothing") {
+    pods.start_job("type: shell, command: work, " + request);
+    pods.run_job();
+    REQUIRE(pods.launches.size() == 1);
+    CHECK((pods.launches[0].needs == model::job_needs{}));
+    CHECK(*pods.launches[0].env.find("OMP_NUM_THREADS") == "2");
+  }
+  SUBCASE("without an executor") {
+    pods.start_job("jar: {path: /app.jar}, " + request);
+  }
+  const auto container = pods.manifest().at_pointer("/spec/containers/0");
+  CHECK(boost::json::serialize(container.at("resources"))
+        == R"({"limits":{"cpu":"2500m","memory":"512Mi","nvidia.com/gpu":"1"}})");
+  CHECK(boost::json::serialize(container.at("env")).find(R"("OMP_NUM_THREADS","value":"2")")
+        != std::string::npos);
+}
+
+TEST_CASE("a limit of a pod cannot be set twice") {
+  pod_world pods;
+  pods.start_job(
+    "type: shell, command: work, job_resources: {gpus: 1}, kubernetes: {image: a, gpu: '2'}");
+  CHECK(pods.reason().find("job_resources and kubernetes.gpu set the same limit")
+        != std::string::npos);
+}
+
 } // namespace tutti::scenario

@@ -13,7 +13,7 @@ node_room node(node_no number, std::uint64_t slots, std::uint64_t used,
   out.node = number;
   out.slots = slots;
   out.slots_used = used;
-  out.memory_mb = 1'000;
+  out.capacity.memory_mb = 1'000;
   out.labels = std::move(labels);
   return out;
 }
@@ -75,7 +75,7 @@ TEST_CASE("a job is counted once, however often it is taken or found") {
   all.take("a", {{}, 20});
   all.adopt("a");
   CHECK(all.own(true).slots_used == 1);
-  CHECK(all.own(true).memory_used_mb == 20);
+  CHECK(all.own(true).used.memory_mb == 20);
 }
 
 TEST_CASE("a node that has told nothing yet gets no jobs, and is not taken for too small") {

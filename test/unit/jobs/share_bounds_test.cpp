@@ -15,14 +15,18 @@ namespace {
 /// Executors of member 1. The steps of the owner `bulk` wait at the member `bulk_member`.
 class modeled_executors : public test::shared_capacity {
 public:
-  modeled_executors(std::int64_t slots, jobs::node_no bulk_member) : bulk_member_(bulk_member) {
+  modeled_executors(std::int64_t slots, jobs::node_no bulk_member,
+                    std::int64_t jobs::needs::*resource)
+    : bulk_member_(bulk_member),
+      resource_(resource) {
     const std::int64_t count = slots % 2 == 0 ? 2 : 1;
-    step_mb_ = memory_mb / (slots / count);
+    step_amount_ = capacity / (slots / count);
     for (std::int64_t id = 1; id <= count; ++id) {
       jobs::pool::heartbeat beat;
       beat.info.ref.id = static_cast<std::uint64_t>(id);
       beat.info.slots = static_cast<std::uint64_t>(slots / count);
-      beat.info.memory_mb = memory_mb;
+      beat.info.memory_mb = beat.info.cpu_millis = capacity;
+      beat.info.gpus.resize(capacity);
       allocator_.on_heartbeat(std::move(beat));
     }
   }
@@ -36,7 +40,7 @@ public:
     jobs::launch_order order;
     order.job.step_uuid = std::to_string(id);
     order.job.share = share;
-    order.job.needs.memory_mb = size == test::step_size::large ? memory_mb : step_mb_;
+    order.job.needs.*resource_ = size == test::step_size::large ? capacity : step_amount_;
     order.queue_time = now_;
     queues_[share.owner == "bulk" ? bulk_member_ : 1].push(std::move(order));
     grant();
@@ -50,7 +54,7 @@ public:
   std::vector<std::int64_t> take_started() override { return std::exchange(started_, {}); }
 
 private:
-  static constexpr std::int64_t memory_mb = 1000;
+  static constexpr std::int64_t capacity = 1000;
 
   void report_demand() {
     for (auto& [member, queue] : queues_) {
@@ -79,10 +83,11 @@ private:
 
   jobs::pool::slot_allocator allocator_{1};
   jobs::node_no bulk_member_;
+  std::int64_t jobs::needs::*resource_;
   std::map<jobs::node_no, jobs::queue> queues_;
   std::map<std::int64_t, std::uint64_t> executor_of_;
   std::vector<std::int64_t> started_;
-  std::int64_t step_mb_ = 0;
+  std::int64_t step_amount_ = 0;
   engine::time_ms now_ = 0;
 };
 
@@ -182,9 +187,20 @@ TEST_CASE("executors keep the bounds on waits, wherever the steps wait") {
   for (const jobs::node_no member : {1U, 2U}) {
     CAPTURE(member);
     test::check_share_bounds(
-      [member](std::int64_t slots) { return std::make_unique<modeled_executors>(slots, member); },
+      [member](std::int64_t slots) {
+        return std::make_unique<modeled_executors>(slots, member, &jobs::needs::memory_mb);
+      },
       15);
   }
+}
+
+TEST_CASE("executors keep the bounds on waits for CPUs and GPUs") {
+  for (const auto resource : {&jobs::needs::cpu_millis, &jobs::needs::gpus})
+    test::check_share_bounds(
+      [resource](std::int64_t slots) {
+        return std::make_unique<modeled_executors>(slots, 2, resource);
+      },
+      3);
 }
 
 TEST_CASE("workers keep the bounds on waits, whichever node they are connected to") {

@@ -2,11 +2,11 @@
 // faults. Steps, shards, links and processes are models.
 #include "actors/executors/agent/job_agent.hpp"
 #include "actors/executors/pool/executor_pool.hpp"
+#include "runtime/jobs/queue.hpp"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <memory>
 #include <random>
@@ -21,6 +21,8 @@ using jobs::pool::decode_frame;
 
 constexpr std::int64_t simulated_lease_ms = 60'000;
 constexpr std::uint64_t slots = 2;
+constexpr std::int64_t cpu_millis = 2000;
+const gpu_numbers machine_gpus{3, 7};
 
 struct member;
 struct machine;
@@ -31,6 +33,8 @@ struct modeled_step {
   std::int64_t dispatch_count = 0;
   std::optional<phase> end{};
   int starts = 0;
+  jobs::needs needs{};
+  job_allocation allocated{};
   std::int64_t alive_until_ms = 0; ///< of its process
 };
 
@@ -69,7 +73,7 @@ struct member final : actors::pool_scheduler {
   world& all;
   std::size_t index;
   std::optional<actors::executor_pool> pool{};
-  std::deque<jobs::launch_order> queue{};
+  jobs::queue queue{};
   std::set<std::int64_t> alarms{};
 
   member(world& owner, std::size_t position) : all(owner), index(position) { start(); }
@@ -111,17 +115,14 @@ struct member final : actors::pool_scheduler {
   }
 
   std::vector<jobs::pool::slot_demand> waiting_jobs() const override {
-    if (queue.empty())
-      return {};
-    return {{.count = std::ssize(queue), .since = queue.front().queue_time}};
+    std::vector<jobs::pool::slot_demand> lanes;
+    for (auto& lane : queue.lanes())
+      lanes.push_back(jobs::pool::demand_of(std::move(lane)));
+    return lanes;
   }
 
   std::optional<jobs::launch_order> take_job(const jobs::pool::slot_grant& grant) override {
-    if (queue.empty() || !jobs::pool::fits({}, grant))
-      return std::nullopt;
-    auto next = std::move(queue.front());
-    queue.pop_front();
-    return next;
+    return queue.take([&](const jobs::needs& what) { return jobs::pool::fits(what, grant); });
   }
 
   void update_step(const engine::entity_id& /*step*/, const engine::job_update& update) override {
@@ -153,8 +154,11 @@ struct machine final : actors::agent_host, worker::job_runner {
 
   void start() {
     session = ++all.last_number;
-    agent.emplace(jobs::pool::executor_info{.ref = {id, session, "e"}, .slots = slots}, *this,
-                  *this);
+    agent.emplace(jobs::pool::executor_info{.ref = {id, session, "e"},
+                                            .slots = slots,
+                                            .cpu_millis = cpu_millis,
+                                            .gpus = machine_gpus},
+                  *this, *this);
     tick(session);
     connect();
   }
@@ -213,8 +217,24 @@ struct machine final : actors::agent_host, worker::job_runner {
     });
   }
 
-  status launch(const jobs::pool::run_request& request, std::int64_t job_lease_ms,
-                bool /*login_required*/) override {
+  void check_resources() const {
+    auto free_millis = cpu_millis;
+    std::set<std::int64_t> free_gpus{machine_gpus.begin(), machine_gpus.end()};
+    for (const auto& uuid : live_jobs()) {
+      const auto allocated = allocation_of(uuid);
+      free_millis -= allocated.cpu_millis;
+      for (const auto gpu : allocated.gpus)
+        REQUIRE(free_gpus.erase(gpu) == 1);
+    }
+    REQUIRE(free_millis >= 0);
+  }
+
+  job_allocation allocation_of(const std::string& uuid) const override {
+    return all.steps.at(uuid).allocated;
+  }
+
+  status launch(const jobs::pool::run_request& request, const gpu_numbers& gpus,
+                std::int64_t job_lease_ms, bool /*login_required*/) override {
     const auto uuid = request.order.job.step_uuid;
     auto& step = all.steps.at(uuid);
     REQUIRE(++step.starts == 1);
@@ -222,6 +242,9 @@ struct machine final : actors::agent_host, worker::job_runner {
     REQUIRE(live_jobs().size() < slots);
     step.alive_until_ms = all.now + job_lease_ms;
     directories[uuid];
+    REQUIRE(std::ssize(gpus) == step.needs.gpus);
+    step.allocated = {.cpu_millis = step.needs.cpu_millis, .gpus = gpus};
+    check_resources();
     report(uuid, phase::started);
     all.after(all.below(20) == 0 ? 100'000 : 500 + all.below(5000), [this, uuid, &step] {
       const auto result = all.now <= step.alive_until_ms ? phase::ended : phase::lost;
@@ -280,12 +303,13 @@ void world::dispatch(const std::string& uuid) {
   jobs::launch_order order;
   order.step.step_id = order.job.step_uuid = uuid;
   order.queue_time = now;
+  order.job.needs = step.needs;
   order.job.executor = step.executor;
   order.job.dispatch_count = ++step.dispatch_count;
   auto& leader = *members[step.leader];
   leader.run([&](auto& pool) {
     if (!pool.launch(order))
-      leader.queue.push_back(order);
+      leader.queue.push(order);
   });
 }
 
@@ -343,7 +367,10 @@ std::size_t simulate(std::uint64_t seed, std::size_t member_count, std::size_t e
     all.machines.push_back(std::make_unique<machine>(all, i + 1));
   for (std::size_t i = 0; i < 10 * executor_count; ++i) {
     all.after(all.below(20'000), [&all, uuid = std::to_string(i)] {
-      all.steps[uuid].leader = all.below(all.members.size());
+      auto& step = all.steps[uuid];
+      step.leader = all.below(all.members.size());
+      step.needs.cpu_millis = 500 * static_cast<std::int64_t>(all.below(4));
+      step.needs.gpus = static_cast<std::int64_t>(all.below(3));
       all.dispatch(uuid);
     });
   }

@@ -545,12 +545,12 @@ TEST_CASE_FIXTURE(runner_fixture, "a job that outlived the daemon is found and n
 TEST_CASE_FIXTURE(runner_fixture,
                   "a job that outlived the daemon says what memory is kept for it") {
   auto spec = script("u", "exec sleep 1000");
-  spec.reserved_memory_mb = 300;
+  spec.allocated = {.cpu_millis = 1500, .memory_mb = 300, .gpus = {0, 3}};
   launch(spec);
   REQUIRE(events.wait<job_started>("u").has_value());
   restart_runner();
-  CHECK(runner->reserved_memory_mb("u") == 300);
-  CHECK(runner->reserved_memory_mb("unknown") == 0);
+  CHECK(runner->allocation_of("u") == spec.allocated);
+  CHECK(runner->allocation_of("unknown") == tutti::job_allocation{});
 }
 
 TEST_CASE_FIXTURE(runner_fixture, "a job that outlived the daemon can be terminated") {

@@ -39,14 +39,20 @@ std::string executor_summary(const json_value& response) {
   std::int64_t draining = 0;
   std::int64_t running = 0;
   std::int64_t slots = 0;
+  std::int64_t gpus = 0;
+  std::int64_t gpus_used = 0;
   for (const auto& executor : executors) {
     draining += text_of(executor, "state") == "draining" ? 1 : 0;
     running += number_of(executor, "running");
     slots += number_of(executor, "slots");
+    gpus += number_of(executor, "gpus");
+    gpus_used += number_of(executor, "gpus_used");
   }
   auto out = counted(static_cast<std::int64_t>(executors.size()), "executor")
              + (draining > 0 ? " (" + std::to_string(draining) + " draining)" : "") + ", "
              + std::to_string(running) + " of " + counted(slots, "slot") + " in use\n";
+  if (gpus > 0)
+    out += std::to_string(gpus_used) + " of " + counted(gpus, "GPU") + " in use\n";
   for (const auto& executor : executors)
     if (const auto problem = text_of(executor, "problem"); !problem.empty())
       out += "Warning: executor " + one_line(text_of(executor, "name"))

@@ -41,6 +41,7 @@ struct python_job {
   std::string run{};
   bool reuse = false;
   bool is_last_of_run = false;
+  std::vector<std::string> packages{};
 };
 
 /// What an idle supervisor reports about its warm parent.

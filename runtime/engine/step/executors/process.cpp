@@ -8,6 +8,7 @@
 #include "runtime/engine/job/mail.hpp"
 #include "runtime/engine/job/notebook.hpp"
 #include "runtime/engine/job/process_spec.hpp"
+#include "runtime/engine/job/resources/resource_request.hpp"
 #include "runtime/engine/job/variables.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/hooks/message_hook.hpp"
@@ -75,6 +76,8 @@ void process_executor::send_launch(bool again, bool first) {
                                  failure_reason::isolation_unavailable);
   if (warning && !warning->empty() && first)
     attempt_.note(model::log_level::warn, *warning);
+  if (auto text = first && mem_.params ? resource_warning(*mem_.params) : ""; !text.empty())
+    attempt_.note(model::log_level::warn, std::move(text));
   dispatch(std::move(*job));
 }
 

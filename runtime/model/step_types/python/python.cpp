@@ -2,6 +2,7 @@
 #include "runtime/model/step_types/data_host.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/python/driver.hpp"
+#include "runtime/model/step_types/python/packages.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
 #include "runtime/model/step_types/settings.hpp"
 
@@ -105,8 +106,29 @@ status check_driver(const step& definition) {
   return unit{};
 }
 
+status check_packages_apply(const param_map& params) {
+  for (const std::string name : {"container", "interpreter"})
+    if (params.contains(name))
+      return bad_request("python.packages does not apply to a step with " + name
+                         + ", which has its own Python environment; install the packages there");
+  return unit{};
+}
+
+status validate_packages(const step& definition) {
+  const auto* setting = literal_setting(definition, "packages");
+  const auto* list = setting != nullptr ? setting->as<std::vector<std::string>>() : nullptr;
+  if (list == nullptr || list->empty())
+    return unit{};
+  auto known = *list;
+  std::erase_if(known, [](const auto& package) { return package.find('$') != std::string::npos; });
+  const auto checked = check_packages(known);
+  return checked ? check_packages_apply(*definition.params) : checked;
+}
+
 status validate(const step& definition) {
   if (auto checked = check_driver(definition); !checked)
+    return checked;
+  if (auto checked = validate_packages(definition); !checked)
     return checked;
   if (auto checked = check_reuse(definition, literal_setting(definition, "reuse"),
                                  literal_setting(definition, "warm"));
@@ -132,11 +154,17 @@ result<process_command> make_command(const command_inputs& inputs) {
   const auto* reuse = inputs.settings.find("reuse");
   if (auto checked = check_reuse(inputs.definition, reuse, warm); !checked)
     return checked.error();
-  return process_command{
-    .python = python_launch{.entry = "tutti._runtime.runner:main",
-                            .preload = std::move(preload),
-                            .warm = warm == nullptr || *warm == value{true},
-                            .reuse = reuse != nullptr && *reuse == value{true}}};
+  auto packages = list_setting(inputs.settings, "packages");
+  std::ranges::sort(packages);
+  if (!packages.empty())
+    for (const auto& checked : {check_packages(packages), check_packages_apply(inputs.step_params)})
+      if (!checked)
+        return checked.error();
+  return process_command{.python = python_launch{.entry = "tutti._runtime.runner:main",
+                                                 .preload = std::move(preload),
+                                                 .warm = warm == nullptr || *warm == value{true},
+                                                 .reuse = reuse != nullptr && *reuse == value{true},
+                                                 .packages = std::move(packages)}};
 }
 
 std::vector<param_spec> entries() {
@@ -169,6 +197,11 @@ std::vector<param_spec> entries() {
      .type = param_type::string_array,
      .help = "The secrets, connections and restricted step types that its calls may use",
      .in_form = false,
+     .min_protocol = settings_protocol_5},
+    {.name = "packages",
+     .type = param_type::string_array,
+     .help = "[Packages](../guide/resources.md#packages-for-one-step) to install for this step, "
+             "each as `NAME==VERSION`",
      .min_protocol = settings_protocol_5},
     {.name = "runner", .help = "Set by the Python SDK", .in_form = false}};
 }

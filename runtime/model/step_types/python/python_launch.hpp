@@ -26,6 +26,7 @@ struct python_launch {
   std::string run{};
   /// No later step of the run can reuse an interpreter. False if that is not known.
   bool is_last_of_run = false;
+  std::vector<std::string> packages{}; ///< installed on top of the lock; sorted
 
   bool operator==(const python_launch&) const = default;
 
@@ -35,7 +36,8 @@ struct python_launch {
                       field(3, "warm", &Self::warm), field(4, "scope", &Self::scope),
                       field(5, "job_variables", &Self::job_variables),
                       field(6, "reuse", &Self::reuse), field(7, "run", &Self::run),
-                      field(8, "is_last_of_run", &Self::is_last_of_run));
+                      field(8, "is_last_of_run", &Self::is_last_of_run),
+                      field(820, "packages", &Self::packages));
   }
 };
 
