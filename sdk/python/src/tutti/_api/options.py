@@ -48,7 +48,10 @@ class StepOptions(TypedDict, total=False):
     description: str
     secrets: Mapping[str, str | Mapping[str, Any]]
     env: Mapping[str, str]
+    cpus: float
     memory_mb: int
+    gpus: int
+    packages: Sequence[str]
     labels: Mapping[str, str] | Sequence[str]
     image: str
     kubernetes: Mapping[str, Any]

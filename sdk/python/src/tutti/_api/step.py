@@ -106,7 +106,10 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         secrets: Environment variables and their secrets, such as `{"URL": "db/url"}`.
         env: Environment variables and their values.
         working_dir: Default: a new, empty directory.
-        memory_mb: Memory to reserve on the node.
+        cpus: CPUs to reserve, such as 4 or 0.5. Thread pools get this size.
+        memory_mb: Memory to reserve.
+        gpus: GPUs to reserve. `CUDA_VISIBLE_DEVICES` names them.
+        packages: Packages to install for this step, with exact versions, such as `["xgboost==2.1.1"]`.
         labels: Labels that the node or the worker must have.
         image: A container image to run in, with Podman on a node.
         kubernetes: Runs the step in a pod, such as `{"image": "trainer:1", "memory": "8Gi", "gpu": 1}`.

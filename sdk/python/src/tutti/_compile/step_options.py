@@ -9,6 +9,7 @@ from typing import Any
 
 from tutti._api.options import Duration
 from tutti._compile.pod_settings import pod_param
+from tutti._compile.resources import NODE_OPTIONS, RESOURCE_OPTIONS, package_list, resource_settings
 from tutti._values.annotations import schema_of_value
 from tutti._values.params import literal_param
 from tutti._values.schema import STR, list_of
@@ -74,14 +75,12 @@ _FIELDS: dict[str, Callable[[Any], Any]] = {
 # Options of steps that run a process, and the parameters that they become.
 _PROCESS_PARAMS: dict[str, Callable[[Any], dict[str, Any]]] = {
     "env": lambda env: {"env": {name: str(value) for name, value in env.items()}},
-    "memory_mb": lambda megabytes: {"job_memory_mb": megabytes},
     "labels": lambda labels: {"node_labels": labels},
     "image": lambda image: {"container": {"image": image}},
     "run_as": lambda account: {"run_as": account},
     "working_dir": lambda path: {"working_dir": str(path)},
     "sandbox": lambda limits: {"sandbox": limits},
 }
-NODE_OPTIONS = frozenset({"image", "sandbox", "labels", "memory_mb"})
 _WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "Approval", "subworkflow"})
 
 
@@ -97,11 +96,11 @@ def _retry(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def applies(option: str, step_type: str) -> bool:
-    if option in ("warm", "reuse"):
+    if option in ("warm", "reuse", "packages"):
         return step_type == "Python"
     if step_type == "Approval" and option in (*_RETRY_OPTIONS, "secrets"):
         return False
-    if option in _PROCESS_PARAMS or option == "kubernetes":
+    if option in _PROCESS_PARAMS or option in RESOURCE_OPTIONS or option == "kubernetes":
         return step_type not in _WITHOUT_PROCESS or (option, step_type) == ("labels", "Worker")
     return step_type != "subworkflow" or option not in (*_RETRY_OPTIONS, "secrets")
 
@@ -112,9 +111,16 @@ def reuses_interpreter(options: Mapping[str, Any], is_default: bool) -> bool:
     if not isinstance(reuse, bool):
         raise ValueError(f"the option reuse must be True or False, not {reuse!r}")
     obstacle = "warm=False" if options.get("warm") is False else min(options.keys() & {"image", "kubernetes"}, default="")
+    obstacle = "gpus" if options.get("gpus") else obstacle
     if reuse and obstacle and not is_default:
         raise ValueError(f"the option reuse does not apply to a step with {obstacle}, which starts a new interpreter; remove one")
     return reuse and not obstacle
+
+
+def _add_settings(params: dict[str, Any], option: str, settings: Mapping[str, Any]) -> None:
+    if taken := settings.keys() & params.keys():
+        raise ValueError(f"the option {option} sets the parameter {min(taken)}, which the step already has")
+    params |= {key: setting_param(setting) for key, setting in settings.items()}
 
 
 def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[str, Any]) -> None:
@@ -122,6 +128,7 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
     if step_type != "subworkflow" and "retry_policy" not in options.get("extra", {}):
         step["retry"] = _retry(options)
     params = step.setdefault("params", {})
+    resources = resource_settings(options)
     for name, value in options.items():
         if not applies(name, step_type):
             raise ValueError(f"the option {name} does not apply to a {step_type} step")
@@ -139,9 +146,14 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
             params[name] = pod_param(value, step_type)
         elif name in _PROCESS_PARAMS or name == "params":
             settings = value if name == "params" else {"worker_labels": value} if step_type == "Worker" else _PROCESS_PARAMS[name](value)
-            if taken := settings.keys() & params.keys():
-                raise ValueError(f"the option {name} sets the parameter {min(taken)}, which the step already has")
-            params |= {key: setting_param(setting) for key, setting in settings.items()}
+            _add_settings(params, name, settings)
+        elif name in RESOURCE_OPTIONS:
+            _add_settings(params, name, resources)
+            resources = {}
+    if packages := package_list(options):
+        if params.get("python", {}).get("type") != "MAP":
+            raise ValueError("the option packages applies only to a function; add the entry packages to the parameter python instead")
+        params["python"]["value"]["packages"] = setting_param(packages)
     extra = options.get("extra", {})
     if isinstance(extra.get("retry"), Mapping) and "retry" in step:
         if twice := [name for kind, name in _RETRY_FIELDS if kind in extra["retry"] and name in options]:

@@ -14,8 +14,9 @@ from tutti._compile.code import CodeReferences
 from tutti._compile.forms import State, TableOf
 from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, state_code
+from tutti._compile.resources import RESOURCE_OPTIONS, compatible_defaults
 from tutti._compile.sel import render
-from tutti._compile.step_options import NODE_OPTIONS, applies, apply_step_options, duration_json, reuses_interpreter
+from tutti._compile.step_options import applies, apply_step_options, duration_json, reuses_interpreter
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
@@ -117,12 +118,8 @@ class StepWriter:
     def _with_options(self, step: Json, step_type: str, node: Node) -> Json:
         defaults = {name: value for name, value in self._defaults.items() if step_type != "subworkflow" and applies(name, step_type)}
         if node.kind in ("evaluate", "split"):
-            defaults = {name: value for name, value in defaults.items() if name not in ("tags", "failure_mode", "memory_mb")}
-        # A step's own choice of a pod or a node replaces the defaults for the other.
-        if "kubernetes" in node.options:
-            defaults = {name: value for name, value in defaults.items() if name not in NODE_OPTIONS}
-        elif node.options.keys() & NODE_OPTIONS:
-            defaults.pop("kubernetes", None)
+            defaults = {name: value for name, value in defaults.items() if name not in ("tags", "failure_mode", *RESOURCE_OPTIONS)}
+        defaults = compatible_defaults(defaults, node.options)
         options = defaults | node.options
         apply_step_options(step, step_type, options)
         if options.get("warm") is False:

@@ -6,7 +6,8 @@ import importlib.metadata
 import importlib.util
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from tutti._project.lock import Lock
 from tutti._project.workspace import normalized
@@ -35,6 +36,14 @@ def _missing(locked: set[str], libraries: Mapping[str, str], root: str) -> list[
 def _outside_packages(lock: Lock) -> list[str]:
     return [f"{lock.source} has a package at {path}, which is outside the bundle, so nodes cannot install it. Make both projects members of "
             "a uv workspace" for path in re.findall(r'\bpath = "(\.\.(?:/[^"]*)?)"', lock.content.decode(errors="replace"))]
+
+
+def without_step_packages(required: Mapping[str, str], python_settings: Iterable[Mapping[str, Any]]) -> dict[str, str]:
+    """Leaves out the libraries that a step installs with its option `packages`."""
+    packages = {normalized(re.split(r"[ =\[]", package)[0]) for settings in python_settings
+                for package in settings.get("packages", {}).get("value", ())}
+    providers = importlib.metadata.packages_distributions() if packages else {}
+    return {name: path for name, path in required.items() if packages.isdisjoint(map(normalized, (name, *providers.get(name, ()))))}
 
 
 def describe_environment(lock: Lock | None, required: Mapping[str, str], roots: list[str], images: list[str | None]) -> tuple[str, list[str]]:

@@ -13,7 +13,7 @@ from typing import Any
 from tutti._api.workflow import Workflow
 from tutti._compile.definition import Compiled, compile_workflow
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, Precompressed, build_bundle, has_data_step_code, package_archive, precompress
-from tutti._project.environment import describe_environment
+from tutti._project.environment import describe_environment, without_step_packages
 from tutti._project.imports import Imports, scan_imports
 from tutti._project.layout import ProjectFiles, find_root, import_directories, list_files
 from tutti._project.lock import LOCK_NAME, Lock, UnusableWorkspaceLock, find_lock, script_metadata
@@ -194,7 +194,8 @@ class Bundler:
         code.link(root, bundle.sha256, imports.preload)
         if not code.python_settings:
             return Exported(compiled, bundle, [*bundle.notices(), *(f"warning: {warning}" for warning in lock_warnings)])
-        environment, warnings = describe_environment(lock, imports.required, roots, _images(compiled))
+        required = without_step_packages(imports.required, code.python_settings)
+        environment, warnings = describe_environment(lock, required, roots, _images(compiled))
         return Exported(compiled, bundle, [*bundle.notices(), environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)])
 
 
