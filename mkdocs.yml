@@ -85,6 +85,7 @@ nav:
           - guide/rescheduling.md
           - guide/state.md
           - guide/limits.md
+          - guide/resources.md
           - guide/priorities.md
           - guide/approvals.md
       - Handle failures:
