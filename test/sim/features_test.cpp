@@ -35,6 +35,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"dropped-messages", "is lost"},
   {"forgotten-executors", "is released while its job runs"},
   {"leaky-environments", "an environment has touched production"},
+  {"forgotten-calls", "has run twice"},
   {"lost-call-state", "has the wrong state"},
   {"lost-claims", "a key was computed twice"},
   {"leaky-trials", "a trial has changed production"},

@@ -160,6 +160,7 @@ std::unique_ptr<feature> make_cache(feature_context context);
 std::unique_ptr<feature> make_checkpoints(feature_context context);
 std::unique_ptr<feature> make_deadlines(feature_context context);
 std::unique_ptr<feature> make_deployments(feature_context context);
+std::unique_ptr<feature> make_dynamic_calls(feature_context context);
 std::unique_ptr<feature> make_environments(feature_context context);
 std::unique_ptr<feature> make_executor_pods(feature_context context);
 std::unique_ptr<feature> make_job_hooks(feature_context context);

@@ -47,6 +47,7 @@ constexpr std::array feature_entries{
   feature_entry{{"projects", "no-slot-limit"}, make_projects},
   feature_entry{{"nested-rules", "forgotten-rejections"}, make_nested_rules},
   feature_entry{{"cache", "lost-claims"}, make_cache},
+  feature_entry{{"dynamic", "forgotten-calls"}, make_dynamic_calls},
   feature_entry{{"overtaking", "wrong-overtaking"}, make_overtaking, true},
   feature_entry{{"while-skips", "forgotten-skips"}, make_while_skips, true},
 };
