@@ -28,8 +28,11 @@ function licenses(): Plugin[] {
 }
 
 // Vite 6 is the last version that runs on Node.js 18, which Debian 12 has.
-export default defineConfig({
+export default defineConfig(({ command }) => ({
   plugins: licenses(),
+  esbuild: command === 'build' ? { jsxImportSource: '/src/lib/prefix' } : {},
+  // The server adds its path prefix to the links in index.html. All others are relative.
+  experimental: { renderBuiltUrl: (_, { hostType }) => ({ relative: hostType !== 'html' }) },
   build: {
     target: ['chrome111', 'edge111', 'firefox114', 'safari16.4'],
     cssCodeSplit: false,
@@ -45,4 +48,4 @@ export default defineConfig({
     proxy: { '^/(api|auth)/': { target: process.env.TUTTI_SERVER ?? 'http://127.0.0.1:8080' } },
   },
   test: { include: ['src/**/*.test.{ts,tsx}'], isolate: false, maxWorkers: 1, testTimeout: 60_000 },
-});
+}));

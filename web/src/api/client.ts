@@ -3,13 +3,14 @@ import type { Caller, MaestroError, Problem } from './types';
 import { warn } from '../lib/feedback';
 import { isRecord, parseJson, toJson } from '../lib/json';
 import { queryString, type Query } from '../lib/links';
+import { withPrefix } from '../lib/prefix/paths';
 import { userName } from '../lib/settings';
 import { createStore } from '../lib/store';
 
 const BASE = '/api/v3';
 
 export const apiUrl = (route: string, query?: Query) =>
-  (/^\/(api|auth)\//.test(route) ? '' : BASE) + route + queryString(query);
+  withPrefix((/^\/(api|auth)\//.test(route) ? '' : BASE) + route) + queryString(query);
 
 /** Responses that do not come from the API's routes can have Maestro's format, or no body. */
 type ErrorBody = Partial<Problem & Pick<MaestroError, 'message'>>;

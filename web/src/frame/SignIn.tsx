@@ -6,6 +6,7 @@ import { learnCaller, signIn } from '../api/session';
 import { queryString } from '../lib/links';
 import { useStore } from '../lib/store';
 import { ErrorNote, Loaded } from '../ui/states';
+import { withoutPrefix } from '../lib/prefix/paths';
 
 /** Shows its children once the server has said who the user is, or that it needs no login. */
 export function LoginGate({ children }: { children: ReactNode }) {
@@ -23,7 +24,7 @@ function SignIn() {
   const methods = useApi('/auth/methods', { live: false }).data?.methods;
   const issuerError = new URLSearchParams(location.search).get('login_error');
   const [error, setError] = useState<unknown>(issuerError && `Signing in failed: ${issuerError}`);
-  const next = issuerError ? '/' : location.pathname + location.search;
+  const next = issuerError ? '/' : withoutPrefix(location.pathname) + location.search;
   return (
     <form
       className="panel form"

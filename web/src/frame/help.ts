@@ -1,3 +1,5 @@
+import { withoutPrefix } from '../lib/prefix/paths';
+
 /** The page of the manual for each first segment of a URL. */
 const TOPICS: Record<string, string> = {
   '': 'guide/on-call',
@@ -9,4 +11,5 @@ const TOPICS: Record<string, string> = {
   cluster: 'operate/cluster',
 };
 
-export const helpTopic = () => TOPICS[location.pathname.split('/')[1] ?? ''] ?? 'guide/web';
+export const helpTopic = () =>
+  TOPICS[withoutPrefix(location.pathname).split('/')[1] ?? ''] ?? 'guide/web';

@@ -2,11 +2,12 @@ import { lazyRouteComponent } from '@tanstack/react-router';
 import { useEffect, type ReactNode } from 'react';
 import { Empty } from '../ui/states';
 import { Page } from './Page';
+import { withPrefix } from '../lib/prefix/paths';
 
 const RETRY_MS = 2000;
 
 const serverResponds = () =>
-  fetch('/', { cache: 'no-store' }).then(
+  fetch(withPrefix('/'), { cache: 'no-store' }).then(
     ({ ok }) => ok,
     () => false,
   );

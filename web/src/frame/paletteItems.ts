@@ -19,6 +19,7 @@ import { timeZone, toggleTheme } from '../lib/settings';
 import { navigate } from '../lib/url';
 import { ADMIN_TABS } from '../pages/admin/tabs';
 import { accountCommand } from './Account';
+import { withoutPrefix } from '../lib/prefix/paths';
 
 export interface Item extends PageCommand {
   hint?: string;
@@ -79,7 +80,7 @@ const gather = async (searches: Promise<Item[]>[]) =>
 
 /** Searches the loops of the run on the page, or else those of the newest runs. */
 async function findIterations(where: string) {
-  const [, root, ...segments] = location.pathname.split('/');
+  const [, root, ...segments] = withoutPrefix(location.pathname).split('/');
   const here = root === 'w' && parsePlace(segments.slice(0, 2));
   if (here) return iterationsIn(here, where);
   const runs = await get('/runs', {

@@ -5,9 +5,20 @@ import {
   type RouterHistory,
 } from '@tanstack/react-router';
 import { queryString, type Query } from './links';
+import { withoutPrefix, withPrefix } from './prefix/paths';
 
 let history: RouterHistory | undefined;
-export const browserHistory = () => (history ??= createBrowserHistory());
+
+function parseLocation(): RouterHistory['location'] {
+  const { search, hash } = location;
+  const pathname = withoutPrefix(location.pathname);
+  const state = (window.history.state ?? { __TSR_index: 0 }) as RouterHistory['location']['state'];
+  return { href: pathname + search + hash, pathname, search, hash, state };
+}
+
+/** Its locations are without the path prefix. */
+export const browserHistory = () =>
+  (history ??= createBrowserHistory({ parseLocation, createHref: withPrefix }));
 
 export function navigate(href: string, { replace = false } = {}) {
   if (href !== browserHistory().location.href) browserHistory()[replace ? 'replace' : 'push'](href);
@@ -45,7 +56,7 @@ export function useSegments() {
 /** Lets the router follow plain `<a href>` elements, which cost nothing in lists of thousands. */
 export function followLink(event: MouseEvent) {
   const link = (event.target as Element).closest('a');
-  const href = link?.getAttribute('href');
+  const href = withoutPrefix(link?.getAttribute('href') ?? '');
   const modified = event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
   if (
     !href ||

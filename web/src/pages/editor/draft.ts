@@ -1,3 +1,4 @@
+import { PATH_PREFIX } from '../../lib/prefix/paths';
 /** A text that is not pushed yet, and the versions that were in force and the latest when editing began. */
 export interface Draft {
   text: string;
@@ -12,8 +13,9 @@ export function loadDraft(key: string) {
   if (drafts.has(key)) return drafts.get(key);
   try {
     return (
-      (JSON.parse(sessionStorage.getItem(`tutti-draft-${key}`) ?? 'null') as Draft | null) ??
-      undefined
+      (JSON.parse(
+        sessionStorage.getItem(`tutti-draft${PATH_PREFIX}-${key}`) ?? 'null',
+      ) as Draft | null) ?? undefined
     );
   } catch {
     return undefined;
@@ -23,8 +25,8 @@ export function loadDraft(key: string) {
 export function saveDraft(key: string, draft?: Draft) {
   drafts.set(key, draft);
   try {
-    sessionStorage.removeItem(`tutti-draft-${key}`);
-    if (draft) sessionStorage.setItem(`tutti-draft-${key}`, JSON.stringify(draft));
+    sessionStorage.removeItem(`tutti-draft${PATH_PREFIX}-${key}`);
+    if (draft) sessionStorage.setItem(`tutti-draft${PATH_PREFIX}-${key}`, JSON.stringify(draft));
   } catch {
     // The map has it.
   }
