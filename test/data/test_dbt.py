@@ -43,6 +43,8 @@ def test_the_example_runs_from_a_bundle(node, project):
         ("seed", "orders", "success"), ("model", "revenue", "success"), ("test", "unique_revenue_region", "pass")]
     data = node.get(f"{step}/attempts/1")["artifacts"]["tutti_data"]
     assert [dataset["name"].rpartition(".")[2] for dataset in data["reads"] + data["writes"]] == ["orders", "revenue"]
+    assert [(check["name"], check["status"], check["datasets"]) for check in data["checks"]] == [
+        ("unique_revenue_region", "passed", data["writes"][1:])]
     assert {file["name"] for file in node.get(f"{step}/files")["files"]} == {"dbt results.md", "run_results.json"}
 
 

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from tutti._data import programs, results
+from tutti._data import datasets, programs, results
 from tutti._data.errors import DataError
 from tutti._data.report import Report
 from tutti._data.results import Column, Result, Row
@@ -66,12 +66,14 @@ class Expectation:
         number = decimal.Decimal(int(value) if isinstance(value, bool) else str(value))
         return not number.is_nan() and self._bounds.get("min", number) <= number <= self._bounds.get("max", number)
 
-    def conclude(self, report: Report) -> None:
+    def conclude(self, report: Report, checked: list[datasets.Dataset]) -> None:
         """Called after the last row. Adds the result to the report, and fails the step unless the check passed or only warns."""
         if taken := next((name for name in _OUTPUTS if name in report.outputs), None):
             raise DataError(f"the column {taken} cannot be an output, because a check has that output itself; rename it with AS")
         passed = self._failed_rows == 0 and (self.wants_no_rows or self._rows > 0)
         report.outputs |= {"check_passed": passed, "failed_rows": self._failed_rows}
+        report.data["checks"] = [{"status": "passed" if passed else "warned" if self._warns else "failed",
+                                  "message": "" if passed else self._summary(), "datasets": datasets.to_json(checked)}]
         if passed:
             return
         preview = report.data["preview"] = results.preview(self._columns, self._examples, truncated=self._failed_rows > len(self._examples))
@@ -82,7 +84,7 @@ class Expectation:
         table = "".join(map(_markdown_row, [names, ["---"] * len(names), *rows])) if rows else ""
         programs.attach("failed check.md", f"{self._summary().capitalize()}.\n\n{table}")
         if not self._warns:
-            # Nothing is committed, so the report names no dataset. A row is never cut, because a part of a secret is not masked.
+            # Nothing is committed, so the report has no reads or writes. A row is never cut, because a part of a secret is not masked.
             Report({name: report.outputs[name] for name in _OUTPUTS}, report.data).write()
             shown = [line for line in lines[:_ROWS_IN_MESSAGE] if len(line) <= _MESSAGE_ROWS_CHARACTERS_MAX // _ROWS_IN_MESSAGE]
             more = f"; and {self._failed_rows - len(shown):,} more" if shown and self._failed_rows > len(shown) else ""

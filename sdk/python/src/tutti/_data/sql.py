@@ -116,9 +116,9 @@ def _run(database: Database, statements: list[Statement], bindings: Bindings, pa
     if watch:
         watch.conclude()
     report.data["connection"] = database.connection.name
-    if check:
-        check.conclude(report)
     reads, writes = datasets.of_statements(database, statements, bindings)
+    if check:
+        check.conclude(report, writes or reads)
     report.data |= {"reads": datasets.to_json(reads), "writes": datasets.to_json(writes)}
     return report
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from tutti._data import connection, external_id, stop
 from tutti._data.dbt import arguments, progress, run_results
-from tutti._data.dbt.lineage import lineage_of
+from tutti._data.dbt.lineage import checks_of, lineage_of
 from tutti._data.dbt.profile import namespace_of
 from tutti._data.dbt.program import Dbt
 from tutti._data.dbt.progress import Json
@@ -127,7 +127,8 @@ def _publish(dbt: Dbt, settings: Mapping[str, Any], earlier: list[Json], restart
         report.data["connection"] = settings["connection"]
     manifest = dbt.manifest() if nodes else {}
     if nodes:
-        report.data |= lineage_of(manifest, succeeded, namespace_of(connection.load()) if "connection" in settings else None)
+        namespace = namespace_of(connection.load()) if "connection" in settings else None
+        report.data |= lineage_of(manifest, succeeded, namespace) | {"checks": checks_of(manifest, results, namespace)}
     report.write()
     if nodes and document:
         attach("dbt results.md", run_results.markdown_table(nodes))
