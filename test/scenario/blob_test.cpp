@@ -1,3 +1,4 @@
+#include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/blob/reasons.hpp"
 #include "runtime/engine/blob/state.hpp"
 #include "runtime/engine/rows/read_row.hpp"
@@ -52,6 +53,21 @@ void pass_days(world& w, int days) {
 
 blob_totals totals_of(world& w, const model::blob_scope& scope) {
   return read_blob_totals(w.reader().of(blob_owner(scope, w.options().shards))).value();
+}
+
+void push_with_file_param(world& w) {
+  const auto request = dsl::read_workflow(R"(tutti: 1
+workflow: {id: wf, owner: ana, run_strategy: parallel, params: {data: ''},
+  param_schema: {data: {format: file}}, jobs: [job: {id: a, type: shell, script: x}]})");
+  REQUIRE(request);
+  REQUIRE(w.ask(workflow_entity("wf"), push_definition{*request, model::user{"ana", {}, false}}));
+}
+
+result<started> start_with_file(world& w, int number) {
+  auto request = w.start_order();
+  request.request.run_params.emplace().set(
+    "data", model::make_param({"upload:wf/" + digest_of(number) + "/a.csv"}));
+  return w.start_with(request);
 }
 
 } // namespace
@@ -111,6 +127,27 @@ TEST_CASE("a bundle is kept as long as a run of its version") {
   CHECK_FALSE(has_bundle(w, 3));
   pass_days(w, 3);
   CHECK_FALSE(has_bundle(w, 2));
+}
+
+TEST_CASE("the file of a param is kept as long as its run") {
+  world w;
+  w.options().retention.max_age_ms = day_s * 1000;
+  push_with_file_param(w);
+  for (const auto number : {1, 2, 3})
+    upload_bundle(w, number);
+  REQUIRE(start_with_file(w, 1));
+  REQUIRE(start_with_file(w, 2));
+  w.done("a", 2);
+  pass_days(w, 4);
+  CHECK(has_bundle(w, 1));
+  CHECK_FALSE(has_bundle(w, 2));
+  CHECK_FALSE(has_bundle(w, 3));
+  const auto rejected = start_with_file(w, 3);
+  REQUIRE_FALSE(rejected);
+  CHECK(rejected.error().reason == error_reason::blob_not_found);
+  w.done("a");
+  pass_days(w, 4);
+  CHECK_FALSE(has_bundle(w, 1));
 }
 
 TEST_CASE("unused bundles are limited until they are pushed") {
