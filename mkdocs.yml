@@ -133,6 +133,7 @@ nav:
       - reference/api.md
       - reference/reasons.md
       - reference/workers.md
+      - reference/dynamic-calls.md
       - reference/options.md
       - reference/compatibility.md
       - develop/performance.md
