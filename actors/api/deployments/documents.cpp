@@ -51,21 +51,28 @@ result<engine::object_kind> kind_of_document(const manifest_document& document) 
   return bad_request("the file defines no workflow, job template, connection, signal or source");
 }
 
-/// The ID of the subworkflow step whose version a JSON pointer names.
+/// The ID of the subworkflow step whose version a JSON pointer names. For an entry of a driver's
+/// `tutti_subworkflows`, it is `STEP/ENTRY`.
 result<std::string> step_of_pin(const boost::json::value& body, const std::string& pointer,
                                 const std::string& child_id) {
-  constexpr std::string_view suffix = "/params/subworkflow_version/value";
+  constexpr std::string_view suffix = "/subworkflow_version/value";
+  constexpr std::string_view of_driver = "/params/tutti_subworkflows/value/";
   const auto string_at = [&](const std::string& where) {
     boost::json::error_code ignored;
     const auto* value = body.find_pointer(where, ignored);
     return value && value->is_string() ? std::string{value->get_string()} : "";
   };
-  const auto step = pointer.substr(0, pointer.rfind(suffix));
+  const auto params = pointer.substr(0, pointer.rfind(suffix));
+  const auto at = params.find(of_driver);
+  const auto entry = at == std::string::npos ? "" : params.substr(at + of_driver.size());
+  const auto key = entry.substr(0, entry.find('/'));
   if (!pointer.ends_with(suffix) || string_at(pointer).empty()
-      || string_at(step + "/params/subworkflow_id/value") != child_id)
+      || (entry.empty() ? !params.ends_with("/params") : entry != key + "/value")
+      || string_at(params + "/subworkflow_id/value") != child_id)
     return bad_request(fmt::format(
       "the pin [{:.200}] is not the version of a step that calls [{:.200}]", pointer, child_id));
-  return string_at(step + "/id");
+  return entry.empty() ? string_at(params.substr(0, params.rfind('/')) + "/id")
+                       : string_at(params.substr(0, at) + "/id") + "/" + key;
 }
 
 /// Whether the value of an environment would replace anything.

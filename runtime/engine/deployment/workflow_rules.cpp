@@ -52,11 +52,20 @@ deployment_mark mark_after(const push_definition& push, std::int64_t version) {
 
 void pin_subworkflow(std::vector<model::step>& steps, std::string_view step_id,
                      std::int64_t version) {
+  const auto map_in = [](model::param_map* params, std::string_view name) {
+    auto* found = params != nullptr ? params->find(name) : nullptr;
+    return std::get_if<model::param_map>(found && found->literal ? &found->literal->v : nullptr);
+  };
+  // `STEP/ENTRY` names a subworkflow that a driver calls.
+  const auto slash = step_id.find('/');
   for (auto& step : steps) {
+    auto* params = step.id == step_id.substr(0, slash) && step.params ? &*step.params : nullptr;
+    if (slash != std::string_view::npos)
+      params = map_in(map_in(params, "tutti_subworkflows"), step_id.substr(slash + 1));
     if (step.steps)
       pin_subworkflow(*step.steps, step_id, version);
-    else if (step.id == step_id && step.params)
-      (*step.params)["subworkflow_version"].literal = model::value{std::to_string(version)};
+    else if (params != nullptr)
+      (*params)["subworkflow_version"].literal = model::value{std::to_string(version)};
   }
 }
 
