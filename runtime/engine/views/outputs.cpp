@@ -14,6 +14,8 @@ struct reported_outputs {
   step_state attempt{};
   json::object values{};
   json::array masked{};
+  /// Of a Python workflow. Its last step may be a NoOp, which has parameters instead of outputs.
+  json::object workflow_result{};
 };
 
 status read_output_values(const shard_reader& from, const entity_id& id, std::int64_t attempt,
@@ -28,6 +30,10 @@ status read_output_values(const shard_reader& from, const entity_id& id, std::in
         if (!params::check_not_masked(one, key, id.step_id))
           out.masked.emplace_back(key);
       }
+  if (*row && id.step_id == "result" && (*row)->contains("value_type"))
+    for (const auto& [key, one] : **row)
+      if ((key == "value" || key == "tutti_exact") && one.evaluated_result)
+        out.workflow_result[key] = model::to_json(*one.evaluated_result);
   return unit{};
 }
 
@@ -71,6 +77,8 @@ json_result step_outputs(const shard_reader& from, const run_name& name,
     {"outputs", std::move(found->values)}};
   if (const auto& call = found->attempt.call; call && found->attempt.is_rescheduled())
     out["reschedule_reason"] = text(call->reason);
+  if (!found->workflow_result.empty())
+    out["workflow_result"] = std::move(found->workflow_result);
   if (!found->masked.empty())
     out["masked"] = std::move(found->masked);
   return json::value(std::move(out));
