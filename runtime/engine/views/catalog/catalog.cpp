@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/engine/signal/declarations.hpp"
+#include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/views/catalog/entries.hpp"
 
 namespace tutti::engine::views::survey {
