@@ -1,9 +1,9 @@
 #include "tools/ctl/actions/file_params.hpp"
 
 #include "actors/executors/blobs/sha256.hpp"
+#include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/blob.hpp"
 #include "runtime/model/uploads/upload_ref.hpp"
-#include "runtime/params/interpolate.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/blobs.hpp"
 
@@ -28,6 +28,15 @@ result<std::string> read_param_file(const std::string& flag) {
   if (std::ifstream in{path, std::ios::binary}; !in.read(bytes.data(), std::ssize(bytes)))
     return bad_request("--file " + flag + ": cannot read the file");
   return bytes;
+}
+
+/// A caller with only the role `run` may send nothing but plain words.
+std::string plain_file_name(const std::filesystem::path& path) {
+  auto name = path.filename().string();
+  for (std::size_t i = 0; i < name.size(); ++i)
+    if (!model::origin::is_plain_word(std::string{'a', name[i]}) || name.substr(i, 2) == "..")
+      name[i] = '_';
+  return name;
 }
 
 bool accepts_file(const json_value& schema) {
@@ -77,8 +86,8 @@ status upload_file_params(const arguments& given, const server_link& link,
     if (!blob)
       return blob.error();
     const model::upload_ref upload{text_of(*blob, "workflow_id"), sha256,
-                                   std::filesystem::path{flag.substr(name.size() + 1)}.filename()};
-    params[name] = {{"type", "STRING"}, {"value", params::escape_dollars(to_string(upload))}};
+                                   plain_file_name(flag.substr(name.size() + 1))};
+    params[name] = {{"type", "STRING"}, {"value", to_string(upload)}};
   }
   return unit{};
 }

@@ -23,7 +23,7 @@ std::string value_heading(const json_value& value) {
                + (member(source, "param").is_null() ? "step " + text_of(source, "step_id")
                                                     : "param " + text_of(source, "param"));
   const std::string verb = member(value, "inputs").is_null() ? "from " : "computed from ";
-  return one_line(sources.empty() ? line : line + "  (" + verb + sources + ")") + "\n";
+  return printable(sources.empty() ? line : line + "  (" + verb + sources + ")") + "\n";
 }
 
 std::string value_lines(const json_value& value, const look& how) {
