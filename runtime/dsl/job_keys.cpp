@@ -142,9 +142,21 @@ private:
            && item.key.text == settings_type_->map;
   }
 
+  /// Null unless the entry is a setting such as `sandbox` that has a computed entry.
+  const model::step_types::param_spec* strict_process_map(const entry& item) const {
+    namespace types = model::step_types;
+    const auto is_computed = [](const entry& child) { return child.key.text.starts_with('!'); };
+    if (!in_.strict || std::ranges::none_of(item.value.entries, is_computed))
+      return nullptr;
+    const auto* spec = types::find_spec(types::process_params(), item.key.text);
+    return spec != nullptr && !spec->entries.empty() ? spec : nullptr;
+  }
+
   void read_param(const entry& item) {
     if (is_approval_map(item))
       read_setting(without_notifications(item));
+    else if (const auto* spec = strict_process_map(item))
+      params_.add(as_setting(item, *spec), where_);
     else if (!settings_type_ || !read_setting(item))
       read_plain_param(item);
   }
