@@ -59,6 +59,8 @@ class StepOptions(TypedDict, total=False):
     sandbox: Mapping[str, Any]
     warm: bool
     reuse: bool
+    cache: Duration | None
+    cache_version: str
     working_dir: str
     trigger_rule: Literal["all_success", "all_failed", "all_done", "all_done_min_one_success", "all_skipped", "one_success", "one_failed",
                           "one_done", "none_failed", "none_failed_min_one_success", "none_skipped", "always"]

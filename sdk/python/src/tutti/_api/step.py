@@ -117,6 +117,8 @@ def step(function: Callable[..., Any] | None = None, /, **options: Unpack[StepOp
         sandbox: Resource limits, such as `{"network": False}`.
         warm: False starts a new interpreter instead of forking one that has imported the libraries. Default: True.
         reuse: True runs the step in the interpreter of an earlier such step of its run, so that globals keep their values. Default: False.
+        cache: The duration for which later calls with the same code, packages and arguments reuse the result. Default: no caching.
+        cache_version: Any string. Changing it makes a cached step run again.
         trigger_rule: The outcomes of the upstream steps with which the step runs, such as `all_done`. A plain call ignores it.
         depends_on_past: Requires that the previous instance has completed the step. Default: False.
         wait_timeout: Limits the wait for `depends_on_past`.

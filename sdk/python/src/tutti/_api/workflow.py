@@ -85,7 +85,7 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
         step_concurrency: The maximum number of concurrent steps, and of concurrent iterations in each loop. Default: 20.
         retention: How long finished runs are kept, such as `{"max_age": timedelta(days=90)}`.
         access_control: Who may see, run and change the workflow.
-        step_defaults: Options of `tutti.step` for all steps, except hooks, `trigger_rule`, `depends_on_past` and `wait_timeout`.
+        step_defaults: Options of `tutti.step` for all steps, except hooks, `cache`, `trigger_rule`, `depends_on_past` and `wait_timeout`.
         shell: The shell of all shell steps, such as "bash -eo pipefail".
         properties, extra: Further fields of `properties` and of `workflow` in the JSON definition.
 

@@ -9,6 +9,12 @@ from typing import Any
 from tutti._values.params import escape
 
 
+@dataclass(frozen=True)
+class CachedCall:
+    names: frozenset[str]  # Its function, and the classes and functions in its plan, as `module:name`.
+    takes_objects: bool  # An argument may contain instances or functions of the project.
+
+
 @dataclass
 class CodeReferences:
     """The parts of a definition that depend on its bundle, which can be built only when all of them are known."""
@@ -18,6 +24,7 @@ class CodeReferences:
     file_params: list[tuple[dict[str, Any], str]] = field(default_factory=list)  # Parameters that name a file of the project.
     names: set[str] = field(default_factory=set)  # Functions and classes, as `module:name`.
     kinds: set[str] = field(default_factory=set)  # The kinds of values that steps exchange.
+    cached: list[tuple[dict[str, Any], CachedCall]] = field(default_factory=list)  # The field `cache` of each Python step that has one.
 
     def link(self, root: str, sha256: str, preload: list[str]) -> None:
         for params in self.bundled_params:

@@ -121,7 +121,7 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
         raise DefinitionError("a workflow must be a plain function. Call async steps without `await`", location)
     defaults = workflow.settings.get("step_defaults", {})
     check_options(defaults, StepOptions)
-    if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout", "trigger_rule"}:
+    if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout", "trigger_rule", "cache", "cache_version"}:
         raise DefinitionError(f"step_defaults cannot have {min(per_step)}; set it on each step", location)
     try:
         schemas = workflow_schemas(function)

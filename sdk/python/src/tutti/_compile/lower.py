@@ -65,6 +65,8 @@ class _Lowering:
 
     def _arguments(self, node: Node) -> dict[str, Expr]:
         args = node.args
+        if node.kind == "python" and node.options.get("cache"):
+            return {name: self._for_cached_step(expr, node) for name, expr in args.items()}
         if node.kind in ("python", "evaluate"):
             return {name: self._for_runner(expr, node) for name, expr in args.items()}
         if node.kind == "foreach":
@@ -156,6 +158,13 @@ class _Lowering:
         if isinstance(expr, Output) and expr.node.parent in gathering and expr.node.kind in ("workflow", "while"):
             return self._insert("value", f"{expr.node.name}_result", expr, expr.schema, expr.node)
         return expr
+
+    def _for_cached_step(self, expr: Expr, node: Node) -> Expr:
+        """The server makes the key of the step's parameters, so the results of a loop must be among them."""
+        lowered = self._for_runner(expr, node)
+        if any(isinstance(part, Gather) and not part.loop.is_inline for part in lowered.walk()):
+            return self._insert("evaluate", "collect", expr, expr.schema, node)
+        return lowered
 
     def _from_outer_loop(self, expr: Collection, node: Node, loop: Node) -> Expr:
         """Results of a loop that are used inside a later loop are collected once, instead of in each iteration."""

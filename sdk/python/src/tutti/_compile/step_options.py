@@ -95,7 +95,20 @@ def _retry(options: Mapping[str, Any]) -> dict[str, Any]:
     return without_none(**retry)
 
 
+def _cache(options: Mapping[str, Any]) -> dict[str, Any]:
+    """The fields of the step. `cache=None` turns caching off for one call."""
+    if "cache_version" in options and "cache" not in options:
+        raise ValueError("the option cache_version has no effect without cache")
+    if (ttl := options.get("cache")) is None or ttl is False:
+        return {}
+    if ttl is True or not isinstance(ttl, (str, int, float, dt.timedelta)):
+        raise ValueError(f'the option cache must be a duration such as "7d", not {ttl!r}')
+    return {"cache": {"ttl": duration_json(ttl)} | ({"version": str(options["cache_version"])} if "cache_version" in options else {})}
+
+
 def applies(option: str, step_type: str) -> bool:
+    if option == "cache":
+        return step_type not in _WITHOUT_PROCESS
     if option in ("warm", "reuse", "packages"):
         return step_type == "Python"
     if step_type == "Approval" and option in (*_RETRY_OPTIONS, "secrets"):
@@ -154,6 +167,7 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
         if params.get("python", {}).get("type") != "MAP":
             raise ValueError("the option packages applies only to a function; add the entry packages to the parameter python instead")
         params["python"]["value"]["packages"] = setting_param(packages)
+    step |= _cache(options)
     extra = options.get("extra", {})
     if isinstance(extra.get("retry"), Mapping) and "retry" in step:
         if twice := [name for kind, name in _RETRY_FIELDS if kind in extra["retry"] and name in options]:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tutti._api.job import ProjectFile, Reference
-from tutti._compile.code import CodeReferences
+from tutti._compile.code import CachedCall, CodeReferences
 from tutti._compile.forms import State, TableOf
 from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, state_code
@@ -24,12 +24,13 @@ from tutti._trace.graph import Node
 from tutti._values.exact import UNTRUSTED
 from tutti._values.names import name_of
 from tutti._values.params import RESERVED_NAMES, escape
-from tutti._values.schema import Schema
+from tutti._values.schema import SCALAR_TYPES, SEQUENCE_KINDS, Schema
 from tutti.errors import DefinitionError, EncodingError
 
 Json = dict[str, Any]
 
 _FOREIGN_KINDS = ("job", "wait_for", "announce")
+_PLAIN_KINDS = frozenset({*SCALAR_TYPES, *SEQUENCE_KINDS, "none", "optional", "tuple", "dict", "bytes", "path", "timedelta", "decimal", "uuid"})
 _RUN_ADDRESS = " + '/' + ".join(f"params.getFromInstance('{name}')" for name in ("workflow_id", "workflow_instance_id", "workflow_run_id"))
 
 
@@ -165,7 +166,17 @@ class StepWriter:
             step["params"][CONTEXT_PARAM] = {"type": "STRING", "expression": " + '/' + ".join(CONTEXT_FIELDS)}
         self._code.python_settings.append(settings)
         self._code.bundled_params.append(step["params"])
-        return self._with_options(step, "Python", node)
+        if "cache" in self._with_options(step, "Python", node) and node.kind == "python":
+            self._complete_cache(step, node, {function, *writer.names})
+        return step
+
+    def _complete_cache(self, step: Json, node: Node, names: set[str]) -> None:
+        """The step gets only its arguments, so that nothing else of the run can change its result."""
+        del step["params"][CONTEXT_PARAM]
+        step["cache"] = {"name": node.target.function.__name__, "inputs": []} | step["cache"]
+        arguments = [schema for expr in node.args.values() for part in expr.walk() for schema in part.schema.walk()]
+        names |= {schema.cls for schema in (*arguments, *node.schema.walk()) if schema.cls}
+        self._code.cached.append((step["cache"], CachedCall(frozenset(names), any(schema.kind not in _PLAIN_KINDS for schema in arguments))))
 
     def _worker(self, node: Node) -> Json:
         if taken := node.args.keys() & (RESERVED_NAMES - {"env", "script", "command"}):

@@ -121,6 +121,21 @@ def _may_run_data_steps(compiled: Compiled) -> bool:
     return found or any("python" not in params for params in compiled.code.bundled_params)
 
 
+def _describe_cached_code(compiled: Compiled, bundle: Bundle) -> list[str]:
+    """Completes the cache keys of Python steps. Returns warnings."""
+    if not compiled.code.cached:
+        return []
+    from tutti._cache.code import UNLOCKED_LABEL, BundledCode
+
+    path = source_file(compiled.workflow)
+    code = BundledCode.of_archive(bundle.data, module_of_file(path)[1] if path else "")
+    for policy, call in compiled.code.cached:
+        policy["code"] = code.describe(call)
+    unlocked = sorted({policy["name"] for policy, _ in compiled.code.cached if UNLOCKED_LABEL in policy["code"]})
+    return [f"without a lock, the cached results of {', '.join(unlocked)} stay valid when the packages of a node change. Lock the "
+            "dependencies with `uv lock`, or run `tutti cache clear` after an upgrade"] if unlocked else []
+
+
 class Bundler:
     def __init__(self) -> None:
         self._listings: dict[str, ProjectFiles] = {}
@@ -196,6 +211,7 @@ class Bundler:
             return Exported(compiled, bundle, [*bundle.notices(), *(f"warning: {warning}" for warning in lock_warnings)])
         required = without_step_packages(imports.required, code.python_settings)
         environment, warnings = describe_environment(lock, required, roots, _images(compiled))
+        warnings += _describe_cached_code(compiled, bundle)
         return Exported(compiled, bundle, [*bundle.notices(), environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)])
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from tutti._api.context import Context
 from tutti._values.secrets import secrets_of_step
+from tutti.errors import Fatal
 
 if TYPE_CHECKING:
     from tutti._api.signal_event import SignalEvent
@@ -18,6 +19,20 @@ CONTEXT_PARAM = "tutti_context"
 CONTEXT_FIELDS = ("step_id", "step_attempt_id", "RUN_TS", "TARGET_RUN_DATE")
 # `WORKFLOW/INSTANCE/RUN` of the run or iteration that the step is in, for a step that reads the results of a loop.
 RUN_PARAM = "tutti_run"
+
+
+def _outside_cache_key(what: str) -> Fatal:
+    return Fatal(f"a cached step cannot read {what}, because its cache key would not cover it. Pass the value as an argument")
+
+
+class _CachedStepParams(dict[str, Any]):
+    """The server withholds the parameters that are not in the key. A default must not take their place."""
+
+    def __missing__(self, name: str) -> Any:
+        raise _outside_cache_key(f"the parameter {name}")
+
+    def get(self, name: str, default: Any = None) -> Any:
+        return super().get(name, default) if name.startswith("tutti_") else self[name]
 
 
 class StepContext(Context):
@@ -30,7 +45,7 @@ class StepContext(Context):
         self.step_id = params.get("step_id", "")
         self.attempt = int(params.get("step_attempt_id", 0))
         self.uuid = os.environ.get("TUTTI_STEP_UUID", "")
-        self.params = params
+        self.params = _CachedStepParams(params) if "TUTTI_CACHE_KEY" in os.environ else params
         self._external_id = os.environ.get("TUTTI_EXTERNAL_ID", "")
         self.masked_values = secrets_of_step()
         if call := os.environ.get("TUTTI_CALL"):
@@ -55,4 +70,6 @@ class StepContext(Context):
     def _read_events(self, signal: str | None) -> list[SignalEvent]:
         from tutti._runtime.server import StepServer
 
+        if isinstance(self.params, _CachedStepParams):
+            raise _outside_cache_key("the list of signal events")
         return StepServer().events(self.workflow_id, self.instance_id, signal)

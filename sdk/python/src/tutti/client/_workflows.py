@@ -105,14 +105,14 @@ def post_with_params(api: Api, path: str, body: dict[str, Any]) -> Operation[Any
 
 
 def start(api: Api, workflow: Workflow[..., Any] | str, version: int | str, params: Mapping[str, Any], request_id: str | None,
-          run_time: dt.datetime | None) -> Operation[tuple[str, int, int]]:
+          run_time: dt.datetime | None, bypass_cache: bool = False) -> Operation[tuple[str, int, int]]:
     workflow_id = workflow if isinstance(workflow, str) else workflow.id
     encoded = yield from run_params(api, workflow, workflow_id, version, params)
     if run_time is not None:
         encoded["RUN_TS"] = {"type": "LONG", "value": round(run_time.timestamp() * 1000)}
     body = {"initiator": {"type": "manual"}, "request_id": request_uuid(request_id), "run_params": encoded}
     path = api_path("workflows", workflow_id, "versions", version, "actions", "start", existing_ids=True, validate=True)
-    started = yield from post_with_params(api, path, body)
+    started = yield from post_with_params(api, path, body | ({"bypass_cache": True} if bypass_cache else {}))
     # What a step of a trial starts runs in another workflow.
     return started["workflow_id"], started["workflow_instance_id"], started["workflow_run_id"]
 

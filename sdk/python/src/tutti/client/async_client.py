@@ -164,9 +164,9 @@ class AsyncClient:
         return await self.submit(workflow, _workflows.bind_arguments(workflow, args, kwargs))
 
     async def submit(self, workflow: Workflow[..., R] | str, params: Mapping[str, Any] | None = None, *, request_id: str | None = None,
-                     version: int | str | None = None, run_time: dt.datetime | None = None) -> AsyncRun[R]:
+                     version: int | str | None = None, run_time: dt.datetime | None = None, bypass_cache: bool = False) -> AsyncRun[R]:
         version = version or ("active" if isinstance(workflow, str) else await self._push(workflow, for_start=True))
-        operation = _workflows.start(self._api, workflow, version, params or {}, request_id, run_time)
+        operation = _workflows.start(self._api, workflow, version, params or {}, request_id, run_time, bypass_cache)
         workflow_id, instance_id, run_id = await self._connection.run(operation)
         return AsyncRun(self._connection, RunOperations(self._api, workflow, instance_id, run_id, workflow_id))
 

@@ -289,7 +289,7 @@ class Client:
         return self.submit(workflow, _workflows.bind_arguments(workflow, args, kwargs))
 
     def submit(self, workflow: Workflow[..., R] | str, params: Mapping[str, Any] | None = None, *, request_id: str | None = None,
-               version: int | str | None = None, run_time: dt.datetime | None = None) -> Run[R]:
+               version: int | str | None = None, run_time: dt.datetime | None = None, bypass_cache: bool = False) -> Run[R]:
         """`start` with options.
 
         Args:
@@ -298,6 +298,7 @@ class Client:
             request_id: Any string. Starts with the same one return the same run. Default: each call starts a run.
             version: A version to start, without pushing. Default: the one that is pushed, or for an ID the active one.
             run_time: The logical time of the run, which `tutti.run_time` returns. Default: now.
+            bypass_cache: True runs cached steps again, and replaces their results. Default: False.
 
         Raises:
             DefinitionError: The workflow function cannot be traced.
@@ -306,7 +307,8 @@ class Client:
             WorkflowNotFound: No workflow has this ID, or it has no such version.
         """
         version = version or ("active" if isinstance(workflow, str) else self._push(workflow, for_start=True))
-        workflow_id, instance_id, run_id = self._connection.run(_workflows.start(self._api, workflow, version, params or {}, request_id, run_time))
+        operation = _workflows.start(self._api, workflow, version, params or {}, request_id, run_time, bypass_cache)
+        workflow_id, instance_id, run_id = self._connection.run(operation)
         return Run(self._connection, RunOperations(self._api, workflow, instance_id, run_id, workflow_id))
 
     def trial(self, workflow: Workflow[..., R], params: Mapping[str, Any] | None = None, *, only: str | None = None,

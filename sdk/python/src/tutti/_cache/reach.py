@@ -1,0 +1,159 @@
+"""Finds the statements of a project that a step may run or read. It may find too many, but must not find too few."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterable, Iterator, Mapping
+
+from tutti._cache.statements import Statement, bound_name, is_library, split_module
+
+# With these, code can get any object of the project without naming it.
+_REFLECTIVE_BUILTINS = frozenset({"eval", "exec", "globals", "__import__", "__builtins__"})
+_REFLECTIVE_ATTRIBUTES = frozenset({"import_module", "__import__", "spec_from_file_location", "SourceFileLoader", "pkgutil", "runpy", "pydoc",
+                                    "builtins", "entry_points", "getmodule", "getsource", "__globals__", "f_globals", "f_locals", "get_objects"})
+# Another process can run any file of the project.
+_PROCESS_ATTRIBUTES = frozenset({"subprocess", "system", "popen", "executable", "create_subprocess_exec", "create_subprocess_shell"})
+# A pickle can name any class or function.
+_UNPICKLERS = frozenset({"pickle", "cloudpickle", "dill", "joblib", "shelve", "read_pickle", "load_model"})
+_UNPICKLING_CALL = re.compile(r"allow_pickle|weights_only|torch\.load")
+
+
+class UnknownReach(Exception):
+    """The step may use any code of the project."""
+
+
+def _is_reflective(statement: Statement) -> bool:
+    names, attributes = statement.global_names, statement.attributes
+    if "modules" in attributes and re.search(r"\bmodules\b(?!\()", statement.text):  # sys.modules, but not the method of a neural network.
+        return True
+    return bool(names & _REFLECTIVE_BUILTINS or attributes & _REFLECTIVE_ATTRIBUTES or (not statement.name and names & {"vars", "locals"}))
+
+
+def _may_unpickle(statement: Statement) -> bool:
+    return bool(statement.attributes & _UNPICKLERS or _UNPICKLING_CALL.search(statement.text))
+
+
+class Reach:
+    """`used` has the statements by the path of their module. `libraries` are the imports from outside the project and Python itself."""
+
+    def __init__(self, sources: Mapping[str, bytes]) -> None:
+        self.used: dict[str, set[Statement]] = {}
+        self.libraries: set[str] = set()
+        self._sources = sources
+        self._statements: dict[str, list[Statement]] = {}
+        self._pending: list[tuple[str, Statement]] = []
+        self._paths: dict[str, list[str]] = {}  # Any directory may be on `sys.path`, so a module has several names.
+        for path in sorted(sources):
+            parts = path.removesuffix(".py").removesuffix("/__init__").split("/")
+            for start in range(len(parts)):
+                self._paths.setdefault(".".join(parts[start:]), []).append(path)
+
+    def statements(self, path: str) -> list[Statement]:
+        if path not in self._statements:
+            self._statements[path] = split_module(self._sources[path])
+        return self._statements[path]
+
+    def use(self, module: str, name: str) -> None:
+        """As `from module import name`, followed by a use of the name."""
+        self._import(module)
+        for path in self._paths.get(module, ()):
+            self._use_names(path, {name})
+        self._use_module(module if name == "*" else f"{module}.{name}")
+
+    def use_mentions(self, text: str) -> None:
+        """A string or a data file can name code, as `models.Net`, `models:build` or `models.py`."""
+        for module, name in sorted(set(re.findall(r"\b([^\W\d]\w*)[.:](?=(\w+))", text))):
+            if module in self._paths:
+                self.use(module, "*" if name == "py" else name)
+
+    def use_passed_objects(self, modules: Iterable[str]) -> None:
+        """A pickle has only the names of its classes and functions. So all count that code in `modules`, or below, can put into a value."""
+        paths = [path for module in modules for path in self._paths.get(module, ())]
+        for path in paths:
+            self._load(path)
+            constants = {statement.name for statement in self.statements(path) if isinstance(statement.node, (ast.Assign, ast.AnnAssign))}
+            for statement in (statement for statement in self.statements(path) if statement.name != "__main__"):
+                if _is_reflective(statement):
+                    raise UnknownReach
+                if _may_unpickle(statement):
+                    paths += [other for other in sorted(self._sources) if other not in paths and b"class " in self._sources[other]]
+                if isinstance(statement.node, ast.ClassDef):
+                    self._add(path, statement)
+                self.use_mentions(statement.strings)
+                self._use_names(path, (statement.passed_names & statement.global_names) - constants)
+                for module, name, alias in _imports(path, statement):
+                    paths += [found for part in _packages_of(f"{module}.{name}") for found in self._paths.get(part, ()) if found not in paths]
+                    if bound_name(alias) in statement.passed_names:
+                        self._use_import(module, name, alias)
+
+    def complete(self) -> None:
+        """Raises UnknownReach, or the error of a module that cannot be parsed."""
+        while self._pending:
+            path, statement = self._pending.pop()
+            if _is_reflective(statement) or _may_unpickle(statement) or statement.attributes & _PROCESS_ATTRIBUTES:
+                raise UnknownReach
+            # Annotations in quotes, and queries of pandas or DuckDB, name globals in strings.
+            words = set(re.findall(r"\w+", statement.strings)) - {other.name for other in self.statements(path) if other.is_step}
+            self._use_names(path, statement.global_names | words)
+            self.use_mentions(statement.strings)
+            for module, name, alias in _imports(path, statement):
+                self._use_import(module, name, alias)
+
+    def _add(self, path: str, statement: Statement) -> None:
+        if statement not in self.used[path]:
+            self.used[path].add(statement)
+            self._pending.append((path, statement))
+
+    def _use_names(self, path: str, names: set[str]) -> None:
+        for statement in self.statements(path):
+            if statement.name in names:
+                self._add(path, statement)
+
+    def _use_import(self, module: str, name: str, alias: ast.alias) -> None:
+        if name:
+            self.use(module, name)
+        else:
+            self._import(module)
+            self._use_module(module if alias.asname else bound_name(alias))
+
+    def _use_module(self, module: str) -> None:
+        """Code that has a module as an object can get anything in it, and in its submodules."""
+        for path in (path for name, paths in self._paths.items() if f"{name}.".startswith(f"{module}.") for path in paths):
+            self._load(path)
+            self._use_names(path, {statement.name for statement in self.statements(path)} - {"__main__"})
+
+    def _import(self, module: str) -> None:
+        paths = [path for package in _packages_of(module) for path in self._paths.get(package, ())]
+        for path in paths:
+            self._load(path)
+        if not paths and is_library(module):
+            self.libraries.add(module)
+
+    def _load(self, path: str) -> None:
+        if path in self.used:
+            return
+        self.used[path] = set()
+        self._use_names(path, {""})
+        for statement in self.statements(path):
+            if isinstance(statement.node, (ast.Import, ast.ImportFrom)):
+                for module, name, _ in _imports(path, statement):
+                    self._import(f"{module}.{name}" if name else module)
+
+
+def _packages_of(module: str) -> list[str]:
+    parts = module.split(".")
+    return [".".join(parts[:end + 1]) for end in range(len(parts))]
+
+
+def _imports(path: str, statement: Statement) -> Iterator[tuple[str, str, ast.alias]]:
+    """The module, and the name in it unless the module itself is imported."""
+    for part in statement.parts:
+        if isinstance(part, ast.Import):
+            yield from ((alias.name, "", alias) for alias in part.names)
+        elif isinstance(part, ast.ImportFrom):
+            above = path.split("/")[:-part.level] if part.level else []
+            module = ".".join(filter(None, [*above, part.module]))
+            if not module:
+                raise UnknownReach
+            yield from ((module, alias.name, alias) for alias in part.names)

@@ -1,0 +1,146 @@
+"""Splits a module into statements, and tells what each one defines and refers to."""
+
+from __future__ import annotations
+
+import ast
+import copy
+import functools
+import symtable
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+_STEP_DECORATORS = ("tutti.step", "tutti.workflow", "tutti.worker")
+_INERT_DECORATORS = ("dataclasses.dataclass", "functools.cache", "functools.lru_cache", "contextlib.contextmanager", "property", "staticmethod",
+                     "classmethod")
+_INERT_EXPRESSIONS = (ast.Constant, ast.Name, ast.Tuple, ast.List, ast.Set, ast.Dict, ast.UnaryOp, ast.unaryop, ast.expr_context)
+
+
+def _global_names(table: symtable.SymbolTable) -> Iterator[str]:
+    yield from (symbol.get_name() for symbol in table.get_symbols()
+                if symbol.is_global() or not isinstance(table, symtable.Function))
+    for child in table.get_children():
+        yield from _global_names(child)
+
+
+@dataclass(eq=False)
+class Statement:
+    """With a `name`, running the statement only defines that name. Any other statement may have effects."""
+
+    node: ast.stmt
+    name: str = ""
+    is_step: bool = False
+
+    @functools.cached_property
+    def text(self) -> str:
+        return ast.unparse(self.node)
+
+    @functools.cached_property
+    def parts(self) -> list[ast.AST]:
+        return list(ast.walk(self.node))
+
+    @functools.cached_property
+    def global_names(self) -> set[str]:
+        return set(_global_names(symtable.symtable(self.text, "<statement>", "exec")))
+
+    @functools.cached_property
+    def attributes(self) -> set[str]:
+        """Also the names in imports."""
+        names = (part.name if isinstance(part, ast.alias) else getattr(part, "attr", None) or getattr(part, "module", None) for part in self.parts)
+        return {word for name in names if name for word in name.split(".")}
+
+    @functools.cached_property
+    def strings(self) -> str:
+        """All string constants except docstrings, one in each line."""
+        docstrings = {part.value for part in self.parts if isinstance(part, ast.Expr)}
+        return "\n".join(part.value for part in self.parts
+                         if isinstance(part, ast.Constant) and isinstance(part.value, str) and part not in docstrings)
+
+    @functools.cached_property
+    def passed_names(self) -> set[str]:
+        """The names whose objects can become part of a value: those that are not only called, and all that a nested definition reads."""
+        called = set()
+        for part in self.parts:
+            target = part.func if isinstance(part, ast.Call) else None
+            while isinstance(target, ast.Attribute):
+                target = target.value
+            called.add(target)
+        for part in self.parts[1:]:
+            if isinstance(part, (*_FUNCTIONS, ast.Lambda, ast.ClassDef)):
+                called.difference_update(ast.walk(part))
+        return {part.id for part in self.parts if isinstance(part, ast.Name) and isinstance(part.ctx, ast.Load) and part not in called}
+
+
+def bound_name(alias: ast.alias) -> str:
+    return alias.asname or alias.name.partition(".")[0]
+
+
+class _Splitter:
+    def __init__(self) -> None:
+        self._imported: dict[str, str] = {}  # The full names of what has been imported so far.
+
+    def split(self, node: ast.stmt) -> Iterator[Statement]:
+        if isinstance(node, (ast.Import, ast.ImportFrom)):
+            yield from self._imports(node)
+        elif isinstance(node, ast.If) and ast.unparse(node.test) == "__name__ == '__main__'":
+            yield Statement(node, "" if node.orelse else "__main__")
+        elif isinstance(node, (*_FUNCTIONS, ast.ClassDef)) and self._is_inert(node) and not node.name.startswith("__"):
+            yield from self._definition(node)
+        else:
+            yield Statement(node, _constant_name(node))
+
+    def _imports(self, node: ast.Import | ast.ImportFrom) -> Iterator[Statement]:
+        for alias in node.names:
+            single = copy.copy(node)
+            single.names = [alias]
+            source = "." * node.level + (node.module or "") if isinstance(node, ast.ImportFrom) else ""
+            name = bound_name(alias)
+            self._imported[name] = f"{source}.{alias.name}" if source else alias.name if alias.asname else name
+            yield Statement(single, "" if alias.name == "*" or source == "__future__" else name)
+
+    def _decorator(self, node: ast.expr) -> str:
+        first, dot, rest = ast.unparse(node.func if isinstance(node, ast.Call) else node).partition(".")
+        return self._imported.get(first, first) + dot + rest
+
+    def _is_inert(self, node: ast.stmt) -> bool:
+        """Another decorator, or a base class, may register the definition somewhere."""
+        if not isinstance(node, (*_FUNCTIONS, ast.ClassDef)):
+            return isinstance(node, ast.Pass) or bool(_constant_name(node))
+        if any(self._decorator(decorator) not in (*_STEP_DECORATORS, *_INERT_DECORATORS) for decorator in node.decorator_list):
+            return False
+        if isinstance(node, ast.ClassDef):
+            return not node.bases and not node.keywords and all(map(self._is_inert, node.body))
+        return True
+
+    def _definition(self, node: ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef) -> Iterator[Statement]:
+        for function in node.body if isinstance(node, ast.ClassDef) else [node]:
+            if isinstance(function, _FUNCTIONS):  # Calls in defaults and options run when the module is imported.
+                heads = [function.args, *(part for decorator in function.decorator_list for part in ast.iter_child_nodes(decorator))]
+                yield from (Statement(ast.Expr(part)) for head in heads for part in ast.walk(head) if isinstance(part, ast.Call))
+        # The server compares those options of a step that can change its result.
+        bare = copy.copy(node)
+        bare.decorator_list = [decorator for decorator in node.decorator_list if self._decorator(decorator) not in _STEP_DECORATORS]
+        yield Statement(bare, node.name, is_step=bare.decorator_list != node.decorator_list)
+
+
+def _constant_name(node: ast.stmt) -> str:
+    """Empty unless the statement only assigns a literal, or other names, to one name."""
+    if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+        return "__doc__"
+    if not isinstance(node, (ast.Assign, ast.AnnAssign)):
+        return ""
+    target, *others = node.targets if isinstance(node, ast.Assign) else [node.target]
+    is_inert = node.value is None or all(isinstance(part, _INERT_EXPRESSIONS) for part in ast.walk(node.value))
+    return target.id if is_inert and not others and isinstance(target, ast.Name) and not target.id.startswith("__") else ""
+
+
+@functools.lru_cache(maxsize=1024)
+def split_module(source: bytes) -> list[Statement]:
+    """Raises SyntaxError or ValueError if this version of Python cannot parse it."""
+    splitter = _Splitter()
+    return [statement for node in ast.parse(source).body for statement in splitter.split(node)]
+
+
+def is_library(module: str) -> bool:
+    return module.partition(".")[0] not in (*sys.stdlib_module_names, "tutti")
