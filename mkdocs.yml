@@ -83,6 +83,7 @@ nav:
           - guide/copy.md
           - guide/pods.md
           - guide/rescheduling.md
+          - guide/caching.md
           - guide/state.md
           - guide/limits.md
           - guide/resources.md
