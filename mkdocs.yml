@@ -56,6 +56,7 @@ nav:
           - guide/jupyter.md
           - guide/workflows.md
           - guide/trials.md
+          - guide/debugging.md
           - guide/repository.md
           - guide/deployments.md
           - guide/environments.md
@@ -84,6 +85,7 @@ nav:
           - guide/pods.md
           - guide/rescheduling.md
           - guide/caching.md
+          - guide/checkpoints.md
           - guide/state.md
           - guide/limits.md
           - guide/resources.md

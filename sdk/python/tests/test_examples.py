@@ -38,6 +38,17 @@ def test_the_sweep(node, example):
     assert re.fullmatch(r"most important feature: (bmi|s5)\n", run.logs("publish"))
 
 
+def test_a_killed_training_has_the_weights_of_an_uninterrupted_one(node, example):
+    training = example("training").training
+    whole, killed = node.start(training), node.start(training, kill_at_epoch=13)
+    assert whole.result(5 * PATIENCE) == killed.result(PATIENCE) == training() > 0.9
+    assert killed.logs("train", attempt=2).startswith("epoch 11:")
+    expected, resumed = ([layer.tolist() for layer in run.step_result("train", trust=True).coefs_] for run in (whole, killed))
+    assert resumed == expected
+    assert sum("process" in node.get(f"/workflows/training/instances/{run.instance_id}/steps/load") for run in (whole, killed)) == 1
+    assert [run.step_result("load")["images"].shape for run in (whole, killed)] == [(1797, 64)] * 2
+
+
 def test_the_guide(tmp_path):
     """A block that starts with `# NAME.py` is that file or continues it."""
     guide = (ROOT / "docs/guide/python.md").read_text()

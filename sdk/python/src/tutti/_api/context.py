@@ -13,6 +13,7 @@ from tutti.errors import TuttiError
 
 if TYPE_CHECKING:
     from tutti._api.signal_event import SignalEvent
+    from tutti._values.checkpoint import Checkpoints
 
 _IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".gif", ".webp", ".svg")
 
@@ -36,6 +37,7 @@ class Context:
         self._external_id = ""
         self._call: tuple[int, Any] = (1, None)
         self._skipped_steps: list[str] = []
+        self._opened: dict[str, Checkpoints] = {}
 
     @property
     def call(self) -> int:
@@ -68,6 +70,24 @@ class Context:
     def external_id(self, value: str) -> None:
         self._store_external_id(value)
         self._external_id = value
+
+    def save_checkpoint(self, value: Any) -> None:
+        """Replaces the step's checkpoint with `value`, and returns once it is durable. In a plain call, it lasts until the call returns.
+
+        The value is pickled. A `Path`, also in a dict, list, tuple, set or dataclass, stands for the content of its file or directory.
+
+        Raises:
+            EncodingError: The value cannot be pickled, or a file is missing. The previous checkpoint stays.
+            ApiError: This attempt is no longer running, or the checkpoint is too large.
+            TuttiError: In a worker.
+        """
+        self._checkpoints().save(value)
+
+    def load_checkpoint(self, default: Any = None) -> Any:
+        """Returns the last checkpoint of this attempt or of an earlier one with the same inputs, or else `default`.
+
+        Each `Path` that was saved leads to a new, writable copy. Raises TuttiError in a worker."""
+        return self._checkpoints().load(default)
 
     def log(self, message: object) -> None:
         """Writes `message` to the step's log."""
@@ -107,6 +127,18 @@ class Context:
             image = buffer.getvalue()
         self._attach(_file_name(name.removesuffix(suffix) or "image") + suffix.lower(), image)
 
+    def _checkpoints(self) -> Checkpoints:
+        """A step function that another step calls has other inputs, so it must not share the checkpoint."""
+        if (direct := direct_checkpoints.get()) is not None:
+            return direct.setdefault("checkpoints", Context._open_checkpoints(self))
+        # Outside a step, the context outlives the calls and so keeps nothing.
+        return self._opened.setdefault("checkpoints", self._open_checkpoints()) if self.step_id else self._open_checkpoints()
+
+    def _open_checkpoints(self) -> Checkpoints:
+        from tutti._values.checkpoint import Checkpoints
+
+        return Checkpoints()
+
     def _attach(self, name: str, content: bytes) -> None:
         self.attachments[name] = content
 
@@ -126,6 +158,8 @@ job_context: ContextVar[Context | None] = ContextVar("tutti_context", default=No
 _process_context = Context()
 # The number and the state of a call that no server has made.
 direct_call: ContextVar[tuple[int, Any] | None] = ContextVar("tutti_direct_call", default=None)
+# Filled on first use. `setdefault` gives all threads the same object.
+direct_checkpoints: ContextVar[dict[str, Checkpoints] | None] = ContextVar("tutti_direct_checkpoints", default=None)
 
 
 def set_process_context(context: Context) -> None:

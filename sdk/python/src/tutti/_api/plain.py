@@ -11,7 +11,7 @@ from types import FrameType
 from typing import Any
 
 from tutti._api.active import running_traces
-from tutti._api.context import direct_call
+from tutti._api.context import direct_call, direct_checkpoints
 from tutti._api.endings import Reschedule
 from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._values.codec import Codec
@@ -116,10 +116,16 @@ def _call_until_done(function: Callable[..., Any], args: tuple[Any, ...], kwargs
 
 def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
     """The result is encoded and decoded, so that a test sees what the next step would."""
-    result = _call_until_done(function, args, kwargs)
-    schema = result_schema(function)
+    token = direct_checkpoints.set({})
     try:
-        outputs = to_outputs(result, schema, _codec, inline=False)
-    except EncodingError as error:
-        raise EncodingError(f"the result of {function.__name__}: {error}") from None
+        result = _call_until_done(function, args, kwargs)
+        schema = result_schema(function)
+        try:
+            outputs = to_outputs(result, schema, _codec, inline=False)
+        except EncodingError as error:
+            raise EncodingError(f"the result of {function.__name__}: {error}") from None
+    finally:
+        for checkpoints in (direct_checkpoints.get() or {}).values():
+            checkpoints.clear()
+        direct_checkpoints.reset(token)
     return from_outputs(outputs, schema, _codec)

@@ -13,6 +13,7 @@ from tutti.errors import Fatal
 
 if TYPE_CHECKING:
     from tutti._api.signal_event import SignalEvent
+    from tutti._values.checkpoint import Checkpoints
 
 # A job gets only the built-in parameters that its definition refers to, so each step has one parameter that joins these with slashes.
 CONTEXT_PARAM = "tutti_context"
@@ -66,6 +67,11 @@ class StepContext(Context):
             file.write(value + "\n")
         while os.path.exists(path):  # The node removes the file when the ID is committed.
             time.sleep(0.02)
+
+    def _open_checkpoints(self) -> Checkpoints:
+        from tutti._runtime.checkpoints import ServerCheckpoints
+
+        return ServerCheckpoints(self.uuid)
 
     def _read_events(self, signal: str | None) -> list[SignalEvent]:
         from tutti._runtime.server import StepServer

@@ -222,6 +222,9 @@ def main(params: dict[str, Any]) -> None:
     except ModuleNotFoundError as error:
         _explain_missing_module(error)
         raise
+    for checkpoints in context._opened.values():
+        codec.stored_paths |= checkpoints.saved_paths
+        checkpoints.clear()
     _print_warnings(codec, plan, params, entries)
     if outputs or outcome:
         _write_outputs(outputs, outcome)

@@ -118,6 +118,11 @@ class StepServer(BlobStore):
         with _blaming_the_platform():
             return self._blobs.read_range(ref, offset, size)
 
+    def call(self, method: str, path: str, body: Any = None) -> Any:
+        connection, api = self._link
+        with _blaming_the_platform():
+            return connection.run(api.call(method, path, body))
+
     def events(self, workflow_id: str, instance_id: int, signal: str | None) -> list[SignalEvent]:
         from tutti._http.events import read_events
 

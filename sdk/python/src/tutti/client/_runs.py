@@ -19,13 +19,13 @@ from tutti._values.params import from_param
 from tutti._values.schema import ANY, NONE, STR, Schema
 from tutti._values.signature import result_schema
 from tutti.client import _plans
+from tutti.client._attempts import FAILED_STEPS, RunReader
 from tutti.client._workflows import post_with_params, request_uuid, run_params
 from tutti.client.responses import RunStatus
 from tutti.errors import NotFound, RunFailed, StepNotFound, TuttiError, WaitTimeout
 
 UNFINISHED = ("CREATED", "IN_PROGRESS", "PAUSED")
 _WAIT_MS_MAX = 30_000
-_FAILED_STEPS = ("FATALLY_FAILED", "INTERNALLY_FAILED", "TIMED_OUT", "USER_FAILED", "PLATFORM_FAILED", "TIMEOUT_FAILED")
 
 
 def _without_classes(schema: Schema) -> Schema:
@@ -106,7 +106,7 @@ class RunOperations:
 
     def _failure(self, status: str) -> Operation[RunFailed]:
         steps = (yield from self.get("progress"))["steps"]
-        failures = {step["step_id"]: step.get("message", step["status"]) for step in steps if step["status"] in _FAILED_STEPS}
+        failures = {step["step_id"]: step.get("message", step["status"]) for step in steps if step["status"] in FAILED_STEPS}
         # For a loop or a subworkflow, `why` also tells what failed inside.
         reasons = {reason.get("step_id"): reason["message"] for reason in (yield from self.get("why"))["reasons"]}
         kinds = {step["step_id"]: step["type"] for step in steps}
@@ -173,6 +173,9 @@ class RunOperations:
             if progress["status"] not in UNFINISHED:
                 return cast(RunStatus, progress["status"])
             yield 0.5
+
+    def reader(self, connection: Connection) -> RunReader:
+        return RunReader(connection, self.api, self.workflow_id, self.instance_id, self.run_id)
 
     def decode(self, raw: Any, schema: Schema, connection: Connection, trust: bool) -> Any:
         """Blocks while it downloads blobs."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import datetime as dt
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
@@ -16,6 +17,7 @@ from tutti.client._bulk import BulkKind, BulkTarget
 from tutti.client._display import live_display
 from tutti.client._partitions import Bound, Dimension, KeyState
 from tutti.client._runs import RunOperations, find_run
+from tutti.client._step_values import load_arguments, load_result
 from tutti.client.plans import ActionPlan, PushPlan
 from tutti.client.responses import ProbeResult, Reason, RunStatus, StepStatus
 from tutti.client.sync_client import Client, Run
@@ -74,6 +76,14 @@ class AsyncRun(Generic[R]):
 
     async def outputs(self) -> dict[str, dict[str, Any]]:
         return dict((await self._connection.run(self._operations.get("outputs")))["outputs"])
+
+    async def step_arguments(self, step: str, *, attempt: int | str = "latest", trust: bool = False) -> dict[str, Any]:
+        with contextlib.closing(Connection(self._connection.settings)) as blocking:
+            return await asyncio.to_thread(load_arguments, self._operations.reader(blocking), step, attempt, trust)
+
+    async def step_result(self, step: str, *, trust: bool = False) -> Any:
+        with contextlib.closing(Connection(self._connection.settings)) as blocking:
+            return await asyncio.to_thread(load_result, self._operations.reader(blocking), step, trust)
 
     async def logs(self, step_id: str, stream: Literal["stdout", "stderr"] = "stdout", attempt: int | str = "latest") -> str:
         return await self._connection.run(self._operations.logs(step_id, stream, attempt))

@@ -15,6 +15,7 @@ from tutti.client._bulk import BulkKind, BulkTarget
 from tutti.client._display import live_display, progress_html
 from tutti.client._partitions import Bound, Dimension, KeyState
 from tutti.client._runs import RunOperations, find_run
+from tutti.client._step_values import load_arguments, load_result
 from tutti.client.plans import ActionPlan, PushPlan
 from tutti.client.responses import ProbeResult, Reason, RunStatus, StepStatus
 
@@ -79,6 +80,34 @@ class Run(Generic[R]):
     def outputs(self) -> dict[str, dict[str, Any]]:
         """Returns the outputs of each step, by step ID and name, as plain JSON values. A large value is a reference to a blob."""
         return dict(self._connection.run(self._operations.get("outputs"))["outputs"])
+
+    def step_arguments(self, step: str, *, attempt: int | str = "latest", trust: bool = False) -> dict[str, Any]:
+        """Returns the arguments of a Python step as Python objects, by name. For other types, returns the evaluated parameters.
+
+        Args:
+            step: "STEP", "LOOP[NAME=VALUE]/STEP", "LOOP[NUMBER]/STEP", "SUBWORKFLOW/STEP", or "NAME#NUMBER" in a dynamic workflow.
+            attempt: The number of an attempt, from 1. Default: "latest".
+            trust: Import the workflow's classes, load pickles and compute arguments such as `n + 1`. That runs code which the workflow
+                chooses. Default: False, and records are dicts.
+
+        Raises:
+            StepNotFound: The step does not exist, or has not started.
+            UntrustedValue: An argument needs `trust`.
+        """
+        return load_arguments(self._operations.reader(self._connection), step, attempt, trust)
+
+    def step_result(self, step: str, *, trust: bool = False) -> Any:
+        """Returns what a Python step has returned, without waiting. For other types, returns the outputs by name.
+
+        Args:
+            step, trust: As for `step_arguments`.
+
+        Raises:
+            StepNotFound: The step does not exist, or has not started.
+            TuttiError: The step has not succeeded.
+            UntrustedValue: The result needs `trust`.
+        """
+        return load_result(self._operations.reader(self._connection), step, trust)
 
     def logs(self, step_id: str, stream: Literal["stdout", "stderr"] = "stdout", attempt: int | str = "latest") -> str:
         """Returns what a step has written so far.

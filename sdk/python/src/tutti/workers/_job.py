@@ -7,7 +7,7 @@ import json
 import os
 import traceback
 from collections.abc import Callable, Coroutine
-from typing import Any, Protocol
+from typing import Any, NoReturn, Protocol
 
 from tutti._api.context import Context, job_context
 from tutti._api.endings import Ending, outcome_output
@@ -69,6 +69,9 @@ class JobContext(Context):
 
     def mask(self, value: str) -> None:
         raise TuttiError("a worker cannot mask further values; only the secrets of its step are masked")
+
+    def _open_checkpoints(self) -> NoReturn:
+        raise TuttiError("a worker has no checkpoints; store its state elsewhere, and put the location in external_id")
 
     def _store_external_id(self, value: str) -> None:
         self._channel.update({"external_id": value})

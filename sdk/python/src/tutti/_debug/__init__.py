@@ -1,0 +1,1 @@
+"""`tutti debug`: runs a stored attempt of a Python step on this machine."""

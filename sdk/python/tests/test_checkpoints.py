@@ -1,0 +1,71 @@
+"""Checkpoints of Python steps. The reference is the plain call, which nothing interrupts."""
+
+import random
+import threading
+
+import numpy as np
+import pytest
+import resuming
+from harness import PATIENCE, eventually
+
+import tutti
+from tutti._values.checkpoint import Checkpoints
+from tutti.errors import EncodingError
+
+
+def test_killed_iterations_resume_and_agree_with_the_plain_call(node, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run = node.start(resuming.walks, [2, 5])
+    assert run.result(PATIENCE) == resuming.walks([2, 5])
+    loop = next(iter(run.steps()))
+    for iteration in node.get(f"/workflows/walks/instances/{run.instance_id}/runs/1/steps/{loop}/iterations")["elements"]:
+        inner = node.get_run(iteration["workflow_id"], iteration["iteration"])
+        assert (inner.logs("walk", attempt=3), inner.logs("walk", "stderr")) == ("from 5\n", "")
+
+
+@pytest.mark.parametrize(("name", "expected"), [("restarted", "new"), ("restarted_loop", ["new1", "new2"]), ("restarted_child", "new")])
+def test_a_restart_resumes_only_with_the_same_arguments(node, name, expected):
+    run = node.start(getattr(resuming, name), "old")
+    for options in ({"params": {"label": "new"}}, {"from_beginning": True}, {}):
+        assert run.wait(PATIENCE) == "FAILED"
+        run = run.restart(**options)
+    assert run.result(PATIENCE) == expected
+
+
+def test_a_step_can_save_while_it_is_stopped(node):
+    run = node.start(resuming.stopped)
+    eventually(lambda: run.steps()["save_on_stop"] == "RUNNING" and run.logs("save_on_stop"))
+    run.stop()
+    assert run.wait(PATIENCE) == "STOPPED"
+    assert run.restart().result(PATIENCE) == "stopped"
+
+
+def test_a_plain_call_has_its_own_checkpoint_which_a_failed_save_keeps(tmp_path):
+    @tutti.step
+    def count() -> int:
+        context = tutti.current()
+        context.save_checkpoint(context.load_checkpoint(0) + 1)
+        for value in (threading.Lock(), tmp_path / "missing"):
+            with pytest.raises(EncodingError):
+                context.save_checkpoint(value)
+        if context.call < 3:
+            raise tutti.Reschedule(after=0)
+        return context.load_checkpoint()
+
+    assert (count(), count()) == (3, 3)
+    tutti.current().save_checkpoint(1)
+    assert tutti.current().load_checkpoint() is None
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_a_checkpoint_keeps_content_and_shared_references(tmp_path, seed):
+    dice, checkpoints = random.Random(seed), Checkpoints()
+    weights = np.asarray(np.random.default_rng(seed).random((dice.choice([0, 3, 300]), 100)), order=dice.choice("CF"))
+    file, content = tmp_path / dice.choice(["value.pickle", "0", "ü ber"]), dice.randbytes(dice.choice([0, 5, 100_000]))
+    file.write_bytes(content)
+    checkpoints.save({"model": weights, "optimizer": [weights], "paths": (file, [tmp_path, file])})
+    file.write_bytes(b"changed")
+    loaded = checkpoints.load(None)
+    copy, (directory, same_copy) = loaded["paths"]
+    assert np.array_equal(loaded["model"], weights) and loaded["model"] is loaded["optimizer"][0] and loaded["model"].flags.writeable
+    assert (copy.name, copy.read_bytes(), (directory / file.name).read_bytes(), same_copy) == (file.name, content, content, copy)
