@@ -44,7 +44,7 @@ def test_a_step_resumes_on_another_member_without_a_blob_store(tmp_path):
 
 
 def test_a_step_resumes_in_another_pod(tmp_path):
-    with running_platform(tmp_path) as platform, running_kubelet(platform) as kubelet:
+    with running_platform(tmp_path, "tutti") as platform, running_kubelet(platform) as kubelet:
         node = LoginNode(tmp_path, *kubelet.node_options(), "--shards", 2)
         try:
             run = Run(node, pod_job(SECOND_TRY, retry=RETRY)).succeeded()
