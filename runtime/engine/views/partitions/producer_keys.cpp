@@ -38,6 +38,24 @@ std::string resolved_reference(const model::workflow& definition, const std::str
   return is_date ? std::string{run_date_reference} : name;
 }
 
+/// The param of the workflow that an output refers to, also through a param of its step.
+std::string workflow_reference(const model::step& step, const model::param& output) {
+  auto name = plain_reference(&output);
+  const auto* own = step.params ? step.params->find(name) : nullptr;
+  return own ? plain_reference(own) : name;
+}
+
+bool has_default_key(const model::workflow& definition, const std::string& name,
+                     const std::string& key) {
+  const auto* declared = definition.params ? definition.params->find(name) : nullptr;
+  if (!declared || !declared->literal)
+    return false;
+  const auto* string = declared->literal->as<std::string>();
+  const auto* number = declared->literal->as<std::int64_t>();
+  return (string && model::key_text({*string}) == key)
+         || (number && std::to_string(*number) == key);
+}
+
 partition_params announced_params(const ordered_map<std::string>& output,
                                   const key_record& record) {
   partition_params params;
@@ -89,7 +107,7 @@ void producer_keys::add_outputs(producer& to, const std::vector<model::step>& st
         continue;
       auto& added = to.outputs.emplace_back();
       for (const auto& [name, param] : *output.params)
-        if (const auto reference = plain_reference(&param); !reference.empty())
+        if (const auto reference = workflow_reference(step, param); !reference.empty())
           added.append(name, resolved_reference(to.definition, reference));
     }
   }
@@ -142,6 +160,10 @@ std::vector<producer_keys::unannounced> producer_keys::find(const partition_para
       for (auto& record : candidates(from, output, params)) {
         auto announced = announced_params(output, record);
         const auto agrees = [&](const auto& required) {
+          // A key omits the params that have their default.
+          if (const auto* name = output.find(required.first);
+              name && !announced.contains(required.first))
+            return has_default_key(from.definition, *name, required.second);
           const auto* value = announced.find(required.first);
           return value && *value == required.second;
         };
