@@ -50,6 +50,7 @@ nav:
   - Guides:
       - Build pipelines:
           - guide/python.md
+          - guide/dynamic.md
           - guide/java.md
           - guide/airflow.md
           - guide/metaflow.md

@@ -55,6 +55,8 @@ BENCHMARKS = {
     "python-others": script("python.py --workloads chain,fan_out --systems tutti,airflow,prefect-served,metaflow --rounds 1", 450),
     "airflow-dags": script("python.py --workloads mixed --mixed 100 --systems tutti-dags,airflow", 400),
     "python-large": script("python.py --large 10000", 80),
+    "dynamic-replay": script("dynamic.py replay", 200),
+    "dynamic-cost": script("dynamic.py cost", 60),
     "warm": script("warm.py", 240),
     "commands": script("commands.py", 60),
     "metaflow": Benchmark("build/metaflow/bin/python tools/bench/metaflow_foreach.py --bin {bin}", 130, PROGRAMS),

@@ -55,7 +55,14 @@ def order_problem(expected, found):
 
 def disagreement(program, outcome, expected, run, journal):
     status = run.wait(PATIENCE)
-    found = [tuple(json.loads(line)) for line in journal.read_text().splitlines()] if journal.exists() else []
+    found = [tuple(json.loads(line)[:3]) for line in journal.read_text().splitlines()] if journal.exists() else []
+    is_dynamic = "dynamic=True" in program.source
+    if is_dynamic:  # Its loops are sequential.
+        expected = [(event, ()) for event, _ in expected]
+    if isinstance(outcome, Exception) and is_dynamic and status == "FAILED":
+        if f"\n{type(outcome).__name__}" not in (log := run.logs("result", "stderr")) or Counter(found) != Counter(event for event, _ in expected):
+            return f"the call raised {outcome!r} after {expected}, and the run failed after {found}:\n{log}"
+        return order_problem(expected, found)
     if isinstance(outcome, Exception):
         if status != "FAILED":
             return f"the call raised {outcome!r}, but the run is {status}"
@@ -80,7 +87,7 @@ def shared_bundle(compiled):
     codes = [entry.code for entry in compiled]
     code = CodeReferences(bundled_params=[params for code in codes for params in code.bundled_params],
                           python_settings=[settings for code in codes for settings in code.python_settings],
-                          names={name for code in codes for name in code.names})
+                          names={name for code in codes for name in code.names}, driver_module=codes[0].driver_module)
     return Bundler().link(replace(compiled[0], code=code)).bundle.data
 
 
@@ -88,8 +95,10 @@ def compare(node, seeds, directory):
     return compare_programs(node, [programs.program(seed) for seed in seeds], directory)
 
 
-def compare_programs(node, written, directory):
-    """Returns the problems, and how many programs were refused, failed like their call, or returned what it returns."""
+def compare_programs(node, written, directory, disturb=lambda runs: None):
+    """Returns the problems, and how many programs were refused, failed like their call, or returned what it returns.
+
+    `disturb` gets each group of runs, with their journals, after their start."""
     project, journals, name = directory / "project", directory / "journals", f"generated_{written[0].name}"
     project.mkdir()
     journals.mkdir()
@@ -120,6 +129,7 @@ def compare_programs(node, written, directory):
             workflow = copy.copy(getattr(module, program.name))
             workflow.id = name
             runs.append((program, node.submit(workflow, program.arguments, version=version)))
+        disturb([(run, journals / program.name) for program, run in runs])
         for program, run in runs:
             outcome, expected = plain_call(module, program)
             counts["failed" if isinstance(outcome, Exception) else "returned"] += 1

@@ -8,17 +8,20 @@ from dataclasses import dataclass, field, replace
 
 # Each step gets the name of its program and call site, and appends its call to a journal.
 STEPS = '''\
-import argparse, asyncio, collections, contextlib, functools, heapq, inspect, itertools, json, os, queue, random, types
+import argparse, asyncio, collections, contextlib, fcntl, functools, heapq, inspect, itertools, json, os, queue, random, types
 from dataclasses import dataclass
 import tutti
 
 events = []  # Of a plain call.
 iterations = []  # The iterations of tutti.each that a plain call is in.
 
+if "TUTTI_DRIVER_UUID" in os.environ:
+    fcntl.flock(os.open(f"{JOURNALS}/{os.getpid()}.driver", os.O_CREAT), fcntl.LOCK_EX)
+
 def note(kind, tag, value):
     if "TUTTI_STEP_UUID" in os.environ:
         with open(os.path.join(JOURNALS, tag.partition(".")[0]), "a") as file:
-            file.write(json.dumps([kind, tag, repr(value)]) + "\\n")
+            file.write(json.dumps([kind, tag, repr(value), os.environ["TUTTI_STEP_UUID"]]) + "\\n")
     else:
         events.append(((kind, tag, repr(value)), tuple(iterations)))
 
@@ -135,6 +138,9 @@ async def later(tag, x):
     await asyncio.sleep(0)
     return inc(tag, x)
 
+async def gathered(coroutines):
+    return await asyncio.gather(*coroutines)
+
 SETTINGS = {"level": 0}
 
 @tutti.step
@@ -213,6 +219,19 @@ CLEANUPS = [
     ("for X in (1, n):\n    with resource(T):\n        risky(T, X)", ""),
     ("try:\n    V = [risky(T, X) for X in tutti.each(L)]\nfinally:\n    say(T, K)", "list"),
 ]
+# Their results do not depend on the order in which calls finish.
+DYNAMIC = [
+    ("W = [inc.submit(T, X) for X in L]\nV = [Y.result() for Y in W]", "list"),
+    ("V = sorted([inc(T, Y.result()) for Y in tutti.as_completed([inc.submit(T, X) for X in L + [K]])])", "list"),
+    ("W = [risky.submit(T, X) for X in L]\ntutti.wait(W)\nV = [-1 if Y.exception() else Y.result() for Y in W]", "list"),
+    ("V, W = 0, {inc.submit(T, X) for X in L}\nwhile W:\n    Y, W = tutti.wait(W, return_when='FIRST_COMPLETED')\n"
+     "    V += inc(T, Y.pop().result())", "int"),
+    ("async def W(X):\n    return await inc.submit(T, await inc.submit(T, X))\nV = asyncio.run(gathered(map(W, L + [K])))", "list"),
+    ("def W(X):\n    return X if X > 2 else W(inc(T, X))\nV = W(I % 3)", "int"), ("tutti.wait([risky.submit(T, I)])", ""),
+    ("V = I\nwhile True:\n    try:\n        risky(T, V)\n        break\n    except ZeroDivisionError as W:\n        say(T, W)\n"
+     "        V += 1", "int"),
+    ("for X in range(2):\n    say(T, K)\n    tutti.sleep(0.01)", ""), ("V = sum(inc(T, len(X)) for X in {'a', 'bb', 'ccc'})", "int"),
+]
 # Each test doubles the paths through the function, of which a workflow can have 256.
 _TESTS_MAX = 5
 _TEST_WORDS = ("if ", " and C", " or C", "default(", "max(I", "max([K]", " <= ", "I in L", "assert ")
@@ -283,18 +302,20 @@ class _Writer:
         return text
 
 
-def program(seed, with_cleanup=False):
+def program(seed, with_cleanup=False, dynamic=False):
     rng = random.Random(seed)
     name, scope, supported = f"p{seed}", _Scope(), rng.random() < 0.75
     writer = _Writer(name, rng)
     kinds = [STATEMENTS] * rng.randint(1, 2) + ([] if supported else [UNSUPPORTED])
     if with_cleanup:
         kinds, supported = [CLEANUPS, rng.choice([CLEANUPS, STATEMENTS])], True
+    if dynamic:
+        kinds, supported = [STATEMENTS, [UNSUPPORTED[seed % len(UNSUPPORTED)]], rng.choice([CLEANUPS, DYNAMIC, DYNAMIC])], True
     rng.shuffle(kinds)
     lines = [writer.statement(scope, 2, templates) for templates in kinds] + [f"return {scope.ints[-1]}, {scope.lists[-1]}"]
     body = textwrap.indent("\n".join(lines), "    ")
     arguments = {"n": rng.randrange(4), "xs": [rng.randrange(4) for _ in range(rng.choice([0, 1, 2, 2, 3]))]}
-    return Program(name, f"@tutti.workflow\ndef {name}(n: int, xs: list[int]):\n{body}\n", arguments, supported)
+    return Program(name, f"@tutti.workflow{'(dynamic=True)' if dynamic else ''}\ndef {name}(n: int, xs: list[int]):\n{body}\n", arguments, supported)
 
 
 def fixed_program(name, body, arguments):

@@ -12,12 +12,14 @@ _EXPORTS = {
     "Approval": "steps.approval",
     "AsyncClient": "client.async_client",
     "AsyncRun": "client.async_client",
+    "CallFailed": "errors",
     "Client": "client.sync_client",
     "Context": "_api.context",
     "CopyResult": "steps.copy",
     "DbtResult": "steps.dbt",
     "DefinitionError": "errors",
     "Fatal": "errors",
+    "Future": "_api.futures",
     "HttpResponse": "steps.http",
     "Job": "_api.job",
     "ProbeResult": "client.responses",
@@ -42,6 +44,7 @@ _EXPORTS = {
     "Workflow": "_api.workflow",
     "announce": "_api.signals",
     "approval": "steps.approval",
+    "as_completed": "_api.futures",
     "chat": "steps.messages",
     "copy": "steps.copy",
     "current": "_api.context",
@@ -55,15 +58,21 @@ _EXPORTS = {
     "job": "steps.generic",
     "mail": "steps.messages",
     "notebook": "steps.notebook",
+    "now": "_api.recorded",
+    "random": "_api.recorded",
     "repeat": "_api.control",
     "run_date": "_api.control",
     "run_time": "_api.control",
+    "savepoint": "_api.recorded",
     "serve": "workers.serve",
     "shell": "steps.shell",
+    "sleep": "_api.recorded",
     "source": "_api.source",
     "sql": "steps.sql",
     "spark": "steps.spark",
     "step": "_api.step",
+    "uuid": "_api.recorded",
+    "wait": "_api.futures",
     "wait_for": "_api.signals",
     "webhook": "steps.messages",
     "worker": "_api.worker",
@@ -84,8 +93,16 @@ if TYPE_CHECKING:
     from tutti._api.endings import Reschedule as Reschedule
     from tutti._api.endings import Skip as Skip
     from tutti._api.events import events as events
+    from tutti._api.futures import Future as Future
+    from tutti._api.futures import as_completed as as_completed
+    from tutti._api.futures import wait as wait
     from tutti._api.job import Job as Job
     from tutti._api.options import StepOptions as StepOptions
+    from tutti._api.recorded import now as now
+    from tutti._api.recorded import random as random
+    from tutti._api.recorded import savepoint as savepoint
+    from tutti._api.recorded import sleep as sleep
+    from tutti._api.recorded import uuid as uuid
     from tutti._api.signal_event import SignalEvent as SignalEvent
     from tutti._api.signals import announce as announce
     from tutti._api.signals import wait_for as wait_for
@@ -110,6 +127,7 @@ if TYPE_CHECKING:
     from tutti.client.responses import StepStatus as StepStatus
     from tutti.client.sync_client import Client as Client
     from tutti.client.sync_client import Run as Run
+    from tutti.errors import CallFailed as CallFailed
     from tutti.errors import DefinitionError as DefinitionError
     from tutti.errors import Fatal as Fatal
     from tutti.errors import RunFailed as RunFailed

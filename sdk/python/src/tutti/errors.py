@@ -50,6 +50,16 @@ class RunFailed(TuttiError):
         self.failures = dict(failures or {})
 
 
+class CallFailed(TuttiError):
+    """A call of a dynamic workflow has failed without a Python exception. `status` is that of its step, such as TIMED_OUT or STOPPED."""
+
+    tutti_plain = False
+
+    def __init__(self, message: str, status: str = "") -> None:
+        super().__init__(message)
+        self.status = status
+
+
 class WaitTimeout(TuttiError, TimeoutError):
     """A run did not finish within the caller's timeout. It keeps running."""
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any
 
-from tutti._api.active import active_tracer
+from tutti._api.active import active_tracer, dynamic_run
 from tutti.errors import TuttiError
 
 if TYPE_CHECKING:
@@ -169,6 +169,6 @@ def set_process_context(context: Context) -> None:
 
 def current() -> Context:
     """The context of the step or worker job that is running. Raises TuttiError in a workflow function that is being pushed."""
-    if active_tracer.get():
+    if active_tracer.get() and not dynamic_run():
         raise TuttiError("tutti.current() describes a running step, so call it inside a step")
     return job_context.get() or _process_context

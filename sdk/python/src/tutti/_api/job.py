@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from tutti._api.active import active_tracer
 from tutti._api.configurable import Configurable
 from tutti._api.options import StepOptions
 from tutti.errors import TuttiError
+
+if TYPE_CHECKING:
+    from tutti._api.futures import Future
 
 R_co = TypeVar("R_co", covariant=True)
 
@@ -47,5 +50,16 @@ class Job(Configurable, Generic[R_co]):
 
         Raises DefinitionError if an argument has the name of a setting, and TuttiError in a plain call."""
         if tracer := active_tracer.get():
-            return cast(R_co, tracer.call_job(self, inputs))
+            return cast(R_co, tracer.call_job(*self._bind(inputs)))
         raise TuttiError(f"the {self.type} step {self._name} runs only on a server. In a test, use the fixture tutti_node, or mock the step")
+
+    def submit(self, /, **inputs: Any) -> Future[R_co]:
+        """In a dynamic workflow, starts the step with `inputs` as further parameters, and returns without waiting."""
+        from tutti._api.futures import submit
+
+        job, bound = self._bind(inputs)
+        return submit(job, (), bound, lambda: self(**inputs))
+
+    def _bind(self, inputs: dict[str, Any]) -> tuple[Job[R_co], dict[str, Any]]:
+        """The step and the parameters for a call with these arguments."""
+        return self, inputs

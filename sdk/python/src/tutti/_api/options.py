@@ -76,6 +76,8 @@ class StepOptions(TypedDict, total=False):
 
 class WorkflowOptions(TypedDict, total=False):
     id: str
+    dynamic: bool
+    uses: Sequence[str]
     name: str
     description: str
     owner: str

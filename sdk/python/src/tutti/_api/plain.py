@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import sys
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator, Mapping
 from contextvars import ContextVar
 from types import FrameType
 from typing import Any
 
-from tutti._api.active import running_traces
+from tutti._api.active import in_plain_dynamic_call, running_traces
 from tutti._api.context import direct_call, direct_checkpoints
 from tutti._api.endings import Reschedule
+from tutti._api.futures import checking_futures
 from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._values.codec import Codec
 from tutti._values.conversion import as_annotated
@@ -65,7 +67,22 @@ def _copied(value: Any) -> Any:
         return value
 
 
-def _call(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], is_workflow: bool) -> Any:
+def copied_arguments(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    return tuple(map(_copied, args)), {name: _copied(value) for name, value in kwargs.items()}
+
+
+@contextlib.contextmanager
+def _inside(is_workflow: bool, is_dynamic: bool) -> Iterator[None]:
+    tokens = _caller_is_workflow.set(is_workflow), in_plain_dynamic_call.set(is_dynamic)
+    try:
+        with checking_futures():
+            yield
+    finally:
+        for token in tokens:
+            token.var.reset(token)
+
+
+def _call(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], is_workflow: bool, is_dynamic: bool = False) -> Any:
     """As in a run, what a workflow function calls gets copies of its arguments."""
     if frames := _import_in_progress():
         _skip_at_import(function.__name__, is_workflow, *frames)
@@ -73,16 +90,13 @@ def _call(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str,
     for trace in list(running_traces):
         trace.check_other_thread()
     if _caller_is_workflow.get():
-        args, kwargs = tuple(map(_copied, args)), {name: _copied(value) for name, value in kwargs.items()}
-    token = _caller_is_workflow.set(is_workflow)
-    try:
+        args, kwargs = copied_arguments(args, kwargs)
+    with _inside(is_workflow, is_dynamic):
         result = function(*args, **kwargs)
-        return _run_coroutine(result) if isinstance(result, Coroutine) and not is_workflow else result
-    finally:
-        _caller_is_workflow.reset(token)
+        return run_coroutine(result) if isinstance(result, Coroutine) and not is_workflow else result
 
 
-def _run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
+def run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
     """Uses a thread, since the caller may already be inside an event loop, as in a notebook."""
     import asyncio
     import contextvars
@@ -92,8 +106,16 @@ def _run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
         return pool.submit(contextvars.copy_context().run, asyncio.run, coroutine).result()
 
 
-def call_workflow(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-    result = _call(function, args, kwargs, is_workflow=True)
+def call_workflow(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], is_dynamic: bool) -> Any:
+    async def finish() -> Any:
+        with _inside(is_workflow=True, is_dynamic=True):
+            return _as_result(function, await result)
+
+    result = _call(function, args, kwargs, is_workflow=True, is_dynamic=is_dynamic)
+    return finish() if is_dynamic and isinstance(result, Coroutine) else _as_result(function, result)
+
+
+def _as_result(function: Callable[..., Any], result: Any) -> Any:
     try:
         return as_annotated(result, result_schema(function))
     except EncodingError:  # A plain call works with an annotation that only a type checker can evaluate.
@@ -129,3 +151,10 @@ def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: d
             checkpoints.clear()
         direct_checkpoints.reset(token)
     return from_outputs(outputs, schema, _codec)
+
+
+async def call_when_awaited(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+    """Other tasks continue meanwhile, as in a run."""
+    import asyncio
+
+    return await asyncio.to_thread(call_directly, function, *copied_arguments(args, kwargs))

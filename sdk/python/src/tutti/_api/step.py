@@ -8,12 +8,14 @@ import sys
 from collections.abc import Callable, Coroutine
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, SupportsIndex, TypeVar, cast, overload
 
-from tutti._api.active import active_tracer
+from tutti._api.active import active_tracer, in_plain_dynamic_call
 from tutti._api.configurable import Configurable
 from tutti._api.options import StepOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
+
+    from tutti._api.futures import Future
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -34,9 +36,23 @@ class Step(Configurable, Generic[P, R]):
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> R:
         if tracer := active_tracer.get():
             return cast(R, tracer.call_function(self, (*self._bound, *args), kwargs))
+        from tutti._api.plain import call_directly, call_when_awaited
+
+        call = call_when_awaited if in_plain_dynamic_call.get() and self._is_awaited() else call_directly
+        return cast(R, call(self.function, (*self._bound, *args), kwargs))
+
+    def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
+        """In a dynamic workflow, starts a call with `args` and `kwargs`, and returns without waiting. A plain call runs the step immediately."""
+        from tutti._api.futures import submit
         from tutti._api.plain import call_directly
 
-        return cast(R, call_directly(self.function, (*self._bound, *args), kwargs))
+        return submit(self, (*self._bound, *args), kwargs, lambda: call_directly(self.function, (*self._bound, *args), kwargs))
+
+    def _is_awaited(self) -> bool:
+        """Whether a call in a dynamic workflow returns a coroutine."""
+        import inspect
+
+        return inspect.iscoroutinefunction(self.function) and "asyncio" in sys.modules and sys.modules["asyncio"]._get_running_loop() is not None
 
     @overload
     def __get__(self, instance: None, owner: type | None = None) -> Step[P, R]: ...

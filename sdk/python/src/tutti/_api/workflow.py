@@ -14,6 +14,8 @@ from tutti._api.options import WorkflowOptions, check_options
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
+    from tutti._api.futures import Future
+
 P = ParamSpec("P")
 R = TypeVar("R")
 
@@ -34,7 +36,19 @@ class Workflow(Configurable, Generic[P, R]):
             return cast(R, tracer.call_function(self, args, kwargs))
         from tutti._api.plain import call_workflow
 
-        return cast(R, call_workflow(self.function, args, kwargs))
+        return cast(R, call_workflow(self.function, args, kwargs, self.settings.get("dynamic", False)))
+
+    def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Future[R]:
+        """In a dynamic workflow, starts this one as a subworkflow with `args` and `kwargs`, and returns without waiting."""
+        from tutti._api.futures import submit
+        from tutti._api.plain import run_coroutine
+
+        return submit(self, args, kwargs, lambda: run_coroutine(cast(Any, self(*args, **kwargs))) if self._is_awaited() else self(*args, **kwargs))
+
+    def _is_awaited(self) -> bool:
+        import inspect
+
+        return inspect.iscoroutinefunction(self.function)
 
     def definition(self) -> dict[str, Any]:
         """Traces the function and returns its JSON definition, without a code bundle.
@@ -64,6 +78,8 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
 
     Args:
         id: Default: the function's name.
+        dynamic: True runs the function on a node with real values instead of tracing it, so it can use any control flow. Default: False.
+        uses: With `dynamic`, what its calls need and the push cannot find in the code: "secret:NAME", "connection:NAME" or "step_type:NAME".
         name: A name to display.
         description: Default: the docstring.
         owner: Default: the user who pushes the workflow first.

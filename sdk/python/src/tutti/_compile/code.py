@@ -25,12 +25,14 @@ class CodeReferences:
     names: set[str] = field(default_factory=set)  # Functions and classes, as `module:name`.
     kinds: set[str] = field(default_factory=set)  # The kinds of values that steps exchange.
     cached: list[tuple[dict[str, Any], CachedCall]] = field(default_factory=list)  # The field `cache` of each Python step that has one.
+    driver_module: str = ""  # Of a dynamic workflow: what its driver preloads in addition.
 
     def link(self, root: str, sha256: str, preload: list[str]) -> None:
         for params in self.bundled_params:
             params["bundle"] = {"type": "STRING", "value": f"blob:sha256:{sha256}"}
         for settings in self.python_settings:
-            if preload and "warm" not in settings:
-                settings["preload"] = {"type": "STRING_ARRAY", "value": preload}
+            modules = [*preload, self.driver_module] if "dynamic" in settings else preload
+            if modules and "warm" not in settings:
+                settings["preload"] = {"type": "STRING_ARRAY", "value": modules}
         for param, path in self.file_params:
             param["value"] = escape(os.path.relpath(path, root))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import inspect
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -10,6 +11,7 @@ from typing import Any
 from tutti._api.options import HOOK_OPTIONS, StepOptions, check_options
 from tutti._api.workflow import Workflow
 from tutti._compile.code import CodeReferences
+from tutti._compile.dynamic import SUBWORKFLOWS_PARAM, complete_driver, driver_node
 from tutti._compile.fingerprint import FINGERPRINT_PARAM, Fingerprints
 from tutti._compile.hooks import hook_nodes
 from tutti._compile.lower import lower
@@ -25,6 +27,8 @@ from tutti._trace.merge import merge_paths
 from tutti._trace.paths import trace_paths
 from tutti._values.signature import workflow_schemas
 from tutti.errors import DefinitionError, EncodingError
+
+_USE_DYNAMIC = "To run the function with real values instead of tracing it, use @tutti.workflow(dynamic=True)"
 
 
 @dataclass
@@ -42,6 +46,9 @@ class Compiled:
                 ((kind, step),) = entry.items()
                 if kind == "subworkflow":
                     yield f"{pointer}/{index}/{kind}/params/subworkflow_version/value", step["params"]["subworkflow_id"]["value"]
+                for key, pin in step.get("params", {}).get(SUBWORKFLOWS_PARAM, {}).get("value", {}).items():
+                    yield (f"{pointer}/{index}/{kind}/params/{SUBWORKFLOWS_PARAM}/value/{key}/value/subworkflow_version/value",
+                           pin["value"]["name"]["value"])
                 yield from search(step.get("steps", []), f"{pointer}/{index}/{kind}/steps")
 
         return search(self.definition["workflow"]["steps"], "/workflow/steps")
@@ -102,13 +109,28 @@ def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions,
     return body(None)
 
 
+@contextlib.contextmanager
+def _suggesting_dynamic(errors: type[DefinitionError] = DefinitionError) -> Iterator[None]:
+    try:
+        yield
+    except errors as error:
+        DefinitionError.__init__(error, f"{error.message}. {_USE_DYNAMIC}", error.location)
+        raise
+
+
 def _compile_steps(workflow: Workflow[..., Any], arguments: dict[str, Argument],
                    separates_branches: bool) -> tuple[list[Node], list[Json], CodeReferences]:
-    nodes = merge_paths(trace_paths(workflow.function, arguments, separates_branches))
+    with _suggesting_dynamic():
+        nodes = merge_paths(trace_paths(workflow.function, arguments, separates_branches))
     if not nodes:
         raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step",
                               function_location(workflow.function))
-    check_cleanups(nodes, workflow.settings.get("step_defaults", {}).get("failure_mode", ""))
+    with _suggesting_dynamic():
+        check_cleanups(nodes, workflow.settings.get("step_defaults", {}).get("failure_mode", ""))
+    return _write_graph(workflow, arguments, nodes)
+
+
+def _write_graph(workflow: Workflow[..., Any], arguments: dict[str, Argument], nodes: list[Node]) -> tuple[list[Node], list[Json], CodeReferences]:
     nodes = lower(nodes + hook_nodes(workflow, arguments, nodes), list(arguments))
     code = CodeReferences()
     return nodes, _write_steps(nodes, list(arguments), workflow.settings.get("step_defaults", {}), code), code
@@ -117,8 +139,14 @@ def _compile_steps(workflow: Workflow[..., Any], arguments: dict[str, Argument],
 def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
     function = workflow.function
     location = function_location(function)
-    if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function):
-        raise DefinitionError("a workflow must be a plain function. Call async steps without `await`", location)
+    if not isinstance(is_dynamic := workflow.settings.get("dynamic", False), bool):
+        raise DefinitionError(f"the option dynamic must be True or False, not {is_dynamic!r}", location)
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise DefinitionError("a workflow must be a plain function, not a generator. Return a list", location)
+    if inspect.iscoroutinefunction(function) and not is_dynamic:
+        raise DefinitionError(f"a workflow must be a plain function. Call async steps without `await`. {_USE_DYNAMIC}", location)
+    if "uses" in workflow.settings and not is_dynamic:
+        raise DefinitionError("the option uses needs dynamic=True", location)
     defaults = workflow.settings.get("step_defaults", {})
     check_options(defaults, StepOptions)
     if per_step := defaults.keys() & {*HOOK_OPTIONS, "depends_on_past", "wait_timeout", "trigger_rule", "cache", "cache_version"}:
@@ -130,9 +158,15 @@ def compile_workflow(workflow: Workflow[..., Any]) -> Compiled:
         raise DefinitionError(f"workflow {workflow.id}: {error}", location) from None
     sources = signal_sources(workflow.settings)
     arguments = {name: Argument(name, schema, sources.get(name, "")) for name, schema in schemas.items()}
-    try:
-        nodes, steps, code = _compile_steps(workflow, arguments, separates_branches=False)
-    except OrderConflict:
-        nodes, steps, code = _compile_steps(workflow, arguments, separates_branches=True)
+    if is_dynamic:
+        _, steps, code = _write_graph(workflow, arguments, [driver_node(workflow, arguments)])
+        subworkflows = complete_driver(steps[0]["step"], workflow, code)
+    else:
+        try:
+            nodes, steps, code = _compile_steps(workflow, arguments, separates_branches=False)
+        except OrderConflict:
+            with _suggesting_dynamic(OrderConflict):
+                nodes, steps, code = _compile_steps(workflow, arguments, separates_branches=True)
+        subworkflows = [node.target for node in nodes if node.kind == "workflow"]
     definition = {"properties": properties, "workflow": {"tutti": 1, "id": workflow.id, **fields, "steps": steps}}
-    return Compiled(workflow, definition, code, [node.target for node in nodes if node.kind == "workflow"])
+    return Compiled(workflow, definition, code, subworkflows)

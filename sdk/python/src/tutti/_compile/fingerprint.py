@@ -29,7 +29,7 @@ from tutti._trace.source import source_of
 from tutti._values.names import name_of
 
 FINGERPRINT_PARAM = "tutti_fingerprint"
-_INPUT_OPTIONS = ("env", "secrets", "params", "working_dir")
+INPUT_OPTIONS = ("env", "secrets", "params", "working_dir")
 
 
 def _assignments(namespace: dict[str, Any], name: str, depth: int = 0) -> Iterator[str]:
@@ -112,7 +112,7 @@ class Fingerprints:
             tables = [table.text for table in node.item_tables.values() if isinstance(table, Literal)]
             call = text_digest([node.kind, node.items, tables, body, sorted(self._upstream(node))])
         else:
-            options = [node.options.get(name) or None for name in _INPUT_OPTIONS]
+            options = [node.options.get(name) or None for name in INPUT_OPTIONS]
             call = text_digest([node.kind, self._target(node), node.schema, self._arguments(node), options, sorted(self._upstream(node))])
             # Equal calls, such as two of `next_id()`, may have different results.
             self._counts[node.parent, call] += 1

@@ -63,4 +63,8 @@ def _hooks_in(options: Mapping[str, Any], arguments: Mapping[str, Expr], locatio
 def hook_nodes(workflow: Workflow[..., Any], arguments: Mapping[str, Expr], steps: list[Node]) -> list[Node]:
     """The hooks of the workflow, and those of its steps."""
     nodes = list(_hooks_in(workflow.settings, arguments, function_location(workflow.function), None))
-    return nodes + [hook for step in steps for hook in _hooks_in(step.options, arguments, step.location, step)]
+    return nodes + [hook for step in steps for hook in step_hook_nodes(step, arguments)]
+
+
+def step_hook_nodes(step: Node, arguments: Mapping[str, Expr]) -> list[Node]:
+    return list(_hooks_in(step.options, arguments, step.location, step))

@@ -10,12 +10,12 @@ from tutti._compile.forms import NO_TABLE, State, TableOf, is_untrusted, require
 from tutti._compile.names import item_name
 from tutti._trace.capture import capture, literal
 from tutti._trace.computable import as_leaf, is_computable
-from tutti._trace.expr import Builtin, Collection, Compound, Expr, Gather, Item, Literal, Output, Pickled, Position, Select, Splice
+from tutti._trace.expr import Builtin, Collection, Compound, Expr, Gather, Item, Known, Literal, Output, Pickled, Position, Select, Splice
 from tutti._trace.graph import Kind, Node
 from tutti._values.codec import Codec, build_record, to_text
 from tutti._values.exact import EXACT, LOOP_TABLE_CHARS_MAX, table_name
 from tutti._values.items import split
-from tutti._values.params import literal_forms, tree_to_param
+from tutti._values.params import in_both_forms, literal_forms, tree_to_param
 from tutti._values.plain import has_two_forms
 from tutti._values.schema import ANY, BOOL, NONE, STR, Schema, list_of
 from tutti._values.signature import argument_schemas, workflow_schemas
@@ -184,6 +184,9 @@ class _Lowering:
 
     def _param(self, expr: Expr, node: Node, schema: Schema, keeps_trust: bool = False) -> tuple[Expr, Expr]:
         """The plain form and its table. With `keeps_trust`, readers trust both, so a step must first decode what came from outside."""
+        if isinstance(expr, Known):
+            param, table = in_both_forms(expr.codec.encode(expr.value, schema), schema, expr.codec, inline=schema.is_native)
+            return _param_literal(param["value"], expr.value, schema), table_literal(table)
         if is_constant(expr):
             raw, table = literal_forms(value := constant_value(expr), schema, for_steps=keeps_trust)
             return _param_literal(raw, value, schema), table_literal(table)

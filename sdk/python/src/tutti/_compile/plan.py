@@ -11,12 +11,13 @@ from tutti._compile.names import Names
 from tutti._compile.reads import Reads, needs_json, table_source
 from tutti._trace.capture import literal
 from tutti._trace.computable import Leaf
-from tutti._trace.expr import Argument, Builtin, Collection, Expr, Gather, Invocation, Item, Operation, Output, Pickled, Select, Splice
+from tutti._trace.expr import Argument, Builtin, Collection, Expr, Gather, Invocation, Item, Known, Operation, Output, Pickled, Select, Splice
 from tutti._trace.graph import Node
 from tutti._values.codec import Codec
 from tutti._values.exact import EXACT
-from tutti._values.params import literal_param, native_problem
-from tutti._values.schema import ANY, optional
+from tutti._values.params import escape, literal_param, native_problem, tree_to_param
+from tutti._values.schema import ANY, Schema, optional
+from tutti.errors import EncodingError
 
 
 def gathered_steps(nodes: list[Node]) -> dict[Node, set[Node]]:
@@ -51,6 +52,8 @@ class PlanWriter:
         self._columns: dict[Node, tuple[set[str], set[str]]] = {}  # For each loop that is being gathered, the steps and outputs to fetch.
 
     def write(self, expr: Expr, name: str) -> list[Any]:
+        if isinstance(expr, Known):
+            return self._known(expr, name)
         if is_constant(expr):
             return self._constant(expr, name)
         if isinstance(expr, Item) and expr.loop.is_inline:
@@ -88,6 +91,16 @@ class PlanWriter:
             schema = optional(schema)
         name = self._names.claim(name)
         self.inputs[name] = literal_param(value, schema, exact=True)
+        return ["input", name, schema.to_json(), "trusted"]
+
+    def _known(self, expr: Known, name: str) -> list[Any]:
+        try:
+            tree = expr.codec.encode(expr.value, schema := expr.schema)
+        except (EncodingError, RecursionError):  # For example, a field of a record does not match its annotation.
+            tree = expr.codec.encode(expr.value, schema := Schema("pickle"))
+        schema = optional(schema) if native_problem(tree, schema) else schema
+        name, param = self._names.claim(name), tree_to_param(tree, schema, expr.codec, inline=False)
+        self.inputs[name] = param | {"value": escape(param["value"])}
         return ["input", name, schema.to_json(), "trusted"]
 
     def _leaf(self, leaf: Leaf, name: str) -> list[Any]:

@@ -121,7 +121,7 @@ class StepWriter:
         if node.kind in ("evaluate", "split"):
             defaults = {name: value for name, value in defaults.items() if name not in ("tags", "failure_mode", *RESOURCE_OPTIONS)}
         defaults = compatible_defaults(defaults, node.options)
-        options = defaults | node.options
+        options = node.options if node.driver else defaults | node.options
         apply_step_options(step, step_type, options)
         if options.get("warm") is False:
             step["params"]["python"]["value"]["warm"] = {"type": "BOOLEAN", "value": False}
@@ -145,7 +145,9 @@ class StepWriter:
             function = name_of(node.function)
             self._code.names.add(function)
             parameters = inspect.signature(node.target.function).parameters.values()
-            if any(parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY) for parameter in parameters):
+            if node.driver:
+                plan["driver"] = node.driver
+            elif any(parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY) for parameter in parameters):
                 plan["bind"] = True
             if node.parent and node.parent.kind == "while":
                 plan["repeated"] = True

@@ -28,10 +28,10 @@ def report(error: BaseException) -> None:
     with contextlib.suppress(OSError, ValueError):  # The job may have closed the stream.
         sys.stderr.write(text)
     with contextlib.suppress(OSError, KeyError):  # The exit code and the log still report the failure.
-        _add_to_output(failure, retryable=getattr(error, "tutti_retryable", True), platform=_is_platform_failure(error))
+        _add_to_output(failure, retryable=getattr(error, "tutti_retryable", True), platform=is_platform_failure(error))
 
 
-def _is_platform_failure(error: BaseException) -> bool:
+def is_platform_failure(error: BaseException) -> bool:
     """Also if it was raised again with a description of the value that could not be read or stored."""
     for _ in range(10):
         if hasattr(error, "tutti_platform") or not type(error).__module__.startswith("tutti.") or error.__context__ is None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import importlib.util
 import os
 import sys
 from collections.abc import Collection, Sequence
@@ -40,7 +41,8 @@ def compile_all(workflows: list[Workflow[..., Any]]) -> list[Compiled]:
     def visit(workflow: Workflow[..., Any], callers: tuple[Any, ...]) -> None:
         location = function_location(workflow.function)
         if workflow.function in callers:
-            raise DefinitionError(f"the workflow {workflow.id} calls itself. Use tutti.repeat", location)
+            raise DefinitionError(f"the workflow {workflow.id} calls itself. Use tutti.repeat, or dynamic=True, with which a workflow can "
+                                  "call itself directly or through plain functions", location)
         if workflow.id not in compiled:
             result = compile_workflow(workflow)
             for child in result.subworkflows:
@@ -118,7 +120,7 @@ def _may_run_data_steps(compiled: Compiled) -> bool:
     if found and not has_data_step_code():
         raise DefinitionError("a step of a deployed project cannot push a workflow whose data steps use files. Deploy that workflow with the "
                               "project, and start it by its ID", function_location(compiled.workflow.function))
-    return found or any("python" not in params for params in compiled.code.bundled_params)
+    return found or bool(compiled.code.driver_module) or any("python" not in params for params in compiled.code.bundled_params)
 
 
 def _describe_cached_code(compiled: Compiled, bundle: Bundle) -> list[str]:
@@ -189,7 +191,9 @@ class Bundler:
         for _, file in code.file_params:
             _check_inside(file, root, workflow)
             files.update(_files_at(file, left_out))
-        library = (pickled_files(objects) if objects else {}) | metadata_files(roots, packages)
+        # A dynamic workflow pickles its local functions on the node.
+        has_pickles = objects or (code.driver_module and importlib.util.find_spec("cloudpickle"))
+        library = (pickled_files(objects) if has_pickles else {}) | metadata_files(roots, packages)
         generated = {f"{LIBRARY_DIRECTORY}/{name}": content for name, content in library.items()}
         siblings = [workspace.bundled_name(source_directory(member)) for member in workspace.siblings] if workspace else []
         generated[IMPORT_PATHS_FILE] = "\n".join([_import_paths(root, path, files), *siblings]).encode()

@@ -14,6 +14,7 @@ from typing import Any
 
 from tutti._api.context import set_process_context
 from tutti._api.endings import Ending, outcome_output
+from tutti._runtime.call import STATE_INPUT, exception_outputs, with_state
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, work_entries
 from tutti._runtime.plan import Evaluator, identity, is_input
@@ -155,6 +156,27 @@ def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], codec: C
     return _call(function, arguments, False, lambda result: encode_result(function, result, codec, exact=False))
 
 
+def _run(params: dict[str, Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec) -> dict[str, Param]:
+    name = plan.get("function", params["python"]["function"])
+    if "driver" in plan:
+        from tutti._dynamic.driver import driving
+
+        with driving(params, plan["driver"], codec.secrets) as driver:
+            return _run_planned(driver.wrap(_load(name)), plan, inputs, server, codec)
+    function = _load(name)
+    return _run_planned(function, plan, inputs, server, codec) if plan else _run_declared(function, inputs, codec)
+
+
+def _run_call(run: Callable[[], dict[str, Param]], inputs: dict[str, Any], codec: Codec) -> dict[str, Param]:
+    """For a step that a dynamic workflow has called."""
+    try:
+        return with_state(inputs[STATE_INPUT], codec, run) if STATE_INPUT in inputs else run()
+    except Exception as error:
+        if not hasattr(error, "tutti_platform"):
+            _write_outputs(exception_outputs(error, codec.secrets), {"keep_outputs": True})
+        raise
+
+
 def _explain_missing_file(error: FileNotFoundError) -> None:
     """A relative path that works in the project does not work in a step."""
     bundle, name = os.environ.get("TUTTI_BUNDLE"), error.filename
@@ -210,8 +232,8 @@ def main(params: dict[str, Any]) -> None:
                   secrets=context.masked_values)
     try:
         with unwinding_on_sigterm():
-            function = _load(plan.get("function", settings["function"]))
-            outputs = _run_planned(function, plan, inputs, server, codec) if plan else _run_declared(function, inputs, codec)
+            run = functools.partial(_run, params, plan, inputs, server, codec)
+            outputs = _run_call(run, inputs, codec) if "call" in plan else run()
         outcome = {"skip_downstream": context._skipped_steps} if context._skipped_steps else None
     except Ending as ending:
         _check_skip(ending.outcome, plan)

@@ -9,7 +9,8 @@ from typing import Any
 from tutti._trace.graph import Expr as Expr
 from tutti._trace.graph import Node
 from tutti._trace.result_types import call_schema, item_schema, method_schema
-from tutti._values.schema import ANY, BOOL, DATE, DATETIME, FLOAT, INT, TIMEDELTA, Schema, common_schema, list_of
+from tutti._values.codec import Codec
+from tutti._values.schema import ANY, BOOL, DATE, DATETIME, FLOAT, INT, NONE, STR, TIMEDELTA, Schema, common_schema, list_of
 
 COMPARISONS = frozenset({"eq", "ne", "lt", "le", "gt", "ge"})
 
@@ -42,6 +43,18 @@ class Literal(Expr):
     @property
     def schema(self) -> Schema:
         return self.type
+
+
+@dataclass(frozen=True)
+class Known(Expr):
+    """An argument of a call in a dynamic workflow. Unlike a literal, it can have any size and type, because its codec can store blobs."""
+
+    value: Any
+    codec: Codec
+
+    @property
+    def schema(self) -> Schema:
+        return {type(None): NONE, bool: BOOL, int: INT, str: STR}.get(type(self.value), ANY)
 
 
 @dataclass(frozen=True)

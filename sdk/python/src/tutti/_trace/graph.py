@@ -49,6 +49,7 @@ class Node:
     is_named_last: bool = False  # A step that must not take an ID from the steps that earlier releases made of the same function.
     inside: frozenset[Node] = frozenset()  # The first markers of the `try` statements whose bodies have the step.
     cleans_up: frozenset[Node] = frozenset()  # The same for their `finally` parts.
+    driver: dict[str, Any] | None = None  # The settings of the step that runs the function of a dynamic workflow.
 
     # Set when the paths are merged.
     args: dict[str, Expr] = field(default_factory=dict)

@@ -28,7 +28,7 @@ from tutti._values.signature import result_schema
 from tutti.errors import DefinitionError
 
 
-def _outputs_schema(job: Job[Any]) -> Schema:
+def outputs_schema(job: Job[Any]) -> Schema:
     schema = schema_of_type(job.outputs)
     if schema != NONE and (not schema.fields or any(part.kind == "pickle" for part in schema.walk())):
         raise error_here(f"outputs= takes a dataclass, NamedTuple or TypedDict whose fields are plain data, found {job.outputs!r}")
@@ -85,7 +85,7 @@ class Recorder(Tracer):
         self.shared.called_jobs.update(hook._created_at for hook in job.notify if isinstance(hook, Job))
         if taken := inputs.keys() & job.params.keys():
             raise error_here(f"the argument {min(taken)} has the name of a setting of the {job.type} step; choose another name")
-        schema = _outputs_schema(job)
+        schema = outputs_schema(job)
         args = self._arguments({**job.params, **inputs})
         if job.type == "Shell" and "script" in job.params:
             self._check_script(job, args["script"], inputs)

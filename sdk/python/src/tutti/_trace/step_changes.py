@@ -29,7 +29,7 @@ def _touches(access: Access, change: Access) -> bool:
     return any(owner == other and (key == other_key or ANY_KEY in (key, other_key)) for other, other_key in access.slots)
 
 
-def _stale_reads(accesses: list[Access], changes: Iterable[tuple[str, Access]]) -> Iterable[tuple[Access, str, bool]]:
+def stale_reads(accesses: list[Access], changes: Iterable[tuple[str, Access]]) -> Iterable[tuple[Access, str, bool]]:
     """Each read of a change, the step that made the change, and whether the code makes such changes itself.
 
     Code that sets the value itself, as a cache does, does not depend on the change."""
@@ -46,7 +46,7 @@ def _check_script_changes(tracer: Tracer, module: str, accesses: list[Access], n
     if module not in known:
         known[module] = script_changes(module)
     changes = [(change.location, change) for change in known[module]]
-    for read, location, changes_it in _stale_reads(accesses, changes) if changes else ():
+    for read, location, changes_it in stale_reads(accesses, changes) if changes else ():
         problem = f"{name} reads {read.name}, but a step imports its module again and does not see this change. Pass the value as an " \
                   "argument of the workflow, or set it at the top level of the step's module"
         differs = differs_from_import(read)
@@ -62,7 +62,7 @@ def check_step_changes(tracer: Tracer, function: Any, name: str) -> None:
     if is_importable(function):
         _check_script_changes(tracer, function.__module__, accesses, name)
         known[function] = accesses
-    for read, step, changes_it in _stale_reads(accesses, tracer.step_changes.values()) if tracer.step_changes else ():
+    for read, step, changes_it in stale_reads(accesses, tracer.step_changes.values()) if tracer.step_changes else ():
         problem = f"{name} reads {read.name}, which an earlier call of {step} changes, {_REMEDY}"
         if not (changes_it and read.is_global):  # This may well be a table that each process fills once.
             raise error_here(problem)
@@ -70,6 +70,6 @@ def check_step_changes(tracer: Tracer, function: Any, name: str) -> None:
     changes = {access.slots[-1]: (name, access) for access in accesses if access.kind != "read"}
     tracer.step_changes |= changes
     for frame in tracer.frames() if changes else ():
-        for read, _, changes_it in _stale_reads(later_accesses(frame), changes.values()):
+        for read, _, changes_it in stale_reads(later_accesses(frame), changes.values()):
             if not (changes_it and read.is_global):
                 raise error_at(f"this reads {read.name}, which the step {name} changes, {_REMEDY}", read.location)

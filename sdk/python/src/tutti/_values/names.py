@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import os
 import sys
+from collections.abc import Iterable
 from typing import Any
 
 from tutti.errors import EncodingError
@@ -76,3 +77,8 @@ def register(objects: dict[str, Any]) -> dict[str, Any]:
     """Gives unpickled objects the names that they had when they were pickled."""
     _named.update({f"{PICKLED_MODULE}:{name}": target for name, target in objects.items()})
     return objects
+
+
+def unregister(names: Iterable[str]) -> None:
+    for name in names:
+        del _named[name]

@@ -37,7 +37,7 @@ class Stored(Generic[T_co]):
         return self._value
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Stored, (self.load(),)
+        return Stored, (self._loader() if self._loader else self._value,)
 
     def __repr__(self) -> str:
         return "Stored(<not loaded>)" if self._loader else f"Stored({self._value!r})"

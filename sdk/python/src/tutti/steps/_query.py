@@ -13,7 +13,7 @@ _NULLABLE_KINDS = ("optional", "any")
 
 
 class QueryJob(Job[R_co]):
-    def __call__(self, /, **inputs: Any) -> R_co:
+    def _bind(self, inputs: dict[str, Any]) -> tuple[Job[R_co], dict[str, Any]]:
         """The arguments of a SQL step are not its parameters, so that they can have the names of columns."""
         bound = copy.copy(self)
         inputs = dict(_bound_value(name, value) for name, value in inputs.items())
@@ -21,7 +21,7 @@ class QueryJob(Job[R_co]):
             bound.params, inputs = {"sql": self.params["sql"] | {"params": inputs}}, {}
         if columns := _nullable_columns(self.outputs):
             bound.params = bound.params | {"tutti_nullable_columns": columns}
-        return Job.__call__(bound, **inputs)
+        return bound, inputs
 
 
 def _bound_value(name: str, value: Any) -> tuple[str, Any]:

@@ -21,16 +21,16 @@ class CopyResult(NamedTuple):
 
 
 class _CopyJob(Job[CopyResult]):
-    def __call__(self, /, **inputs: Any) -> CopyResult:
+    def _bind(self, inputs: dict[str, Any]) -> tuple[Job[CopyResult], dict[str, Any]]:
         settings = self.params["copy"]
         if not inputs or ("query" not in settings["from"] and "where" not in settings):
-            return super().__call__(**inputs)
+            return self, inputs
         bound = shallow.copy(self)
         if "query" in settings["from"]:
             bound.params = {"copy": settings | {"from": settings["from"] | {"params": {**settings["from"].get("params", {}), **inputs}}}}
         else:
             bound.params = {"copy": settings | {"params": inputs}}
-        return Job.__call__(bound)
+        return bound, {}
 
 
 def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal["replace", "append", "merge"] | None = None,

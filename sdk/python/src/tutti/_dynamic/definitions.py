@@ -1,0 +1,114 @@
+"""Compiles one call into the definition of a step, with the compiler of traced workflows."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import json
+import os
+import pickle
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from tutti._compile.code import CodeReferences
+from tutti._compile.dynamic import DRIVER_MODULE, SUBWORKFLOWS_PARAM
+from tutti._compile.hooks import step_hook_nodes
+from tutti._compile.lower import lower
+from tutti._compile.names import assign_names
+from tutti._compile.reads import Reads
+from tutti._compile.steps import Json, StepWriter
+from tutti._dynamic.identity import Origins
+from tutti._dynamic.values import SECRET_IN_ARGUMENT, ArgumentCodec
+from tutti._dynamic.variables import Closure
+from tutti._runtime.call import BYTES, STATE_INPUT
+from tutti._trace.capture import capture
+from tutti._trace.expr import Expr, Known
+from tutti._trace.graph import Node
+from tutti._values.names import PICKLED_MODULE, resolve, unregister
+from tutti._values.params import tree_to_param
+from tutti._values.schema import ANY
+from tutti._values.secrets import Secrets
+from tutti._values.signature import argument_schemas
+from tutti._values.store import BlobStore
+from tutti.errors import EncodingError, TuttiError
+
+
+@dataclass
+class CallerState:
+    """What a Python step cannot get by importing its module."""
+
+    local_classes: dict[str, type] = field(default_factory=dict)
+    changed_globals: dict[tuple[Any, str], Any] = field(default_factory=dict)
+    closure: Closure | None = None
+    has_local_code: bool = False
+
+
+class CallCompiler:
+    """`params` are those of the driver, and `arguments` those of the workflow, for hooks."""
+
+    def __init__(self, params: Mapping[str, Any], defaults: Mapping[str, Any], arguments: Mapping[str, Expr], store: BlobStore, origins: Origins,
+                 secrets: Secrets) -> None:
+        self._defaults = defaults
+        self._arguments = arguments
+        self._secrets = secrets
+        self._codecs = {for_steps: ArgumentCodec(store, origins, secrets, for_steps) for for_steps in (False, True)}
+        self._bundle = params["bundle"].rpartition(":")[2]
+        self._preload = [module for module in params["python"].get("preload", ()) if module != DRIVER_MODULE]
+        self._pins = {pin["name"]: pin for pin in params.get(SUBWORKFLOWS_PARAM, {}).values()}
+
+    def compile(self, node: Node, values: Mapping[str, Any], state: CallerState) -> Json:
+        if state.has_local_code:
+            _require_cloudpickle()
+        node.args = {name: self._expression(node, name, value) for name, value in values.items()}
+        hooks = step_hook_nodes(node, self._arguments)
+        if len(nodes := lower([node, *hooks], list(self._arguments))) > 1 + len(hooks):
+            raise EncodingError("only a Python step can take such an argument. Pass plain data, such as a dict or a dataclass")
+        writer = StepWriter(Reads(assign_names(nodes, self._arguments)), self._defaults, code := CodeReferences(), nodes)
+        (kind, step), *hook_steps = map(writer.write, nodes)
+        node.args = {}
+        if node.kind == "python":
+            writer.plans[node][0]["call"] = True
+            self._add_state(step["params"]["python"]["value"], state, code)
+        elif node.kind == "workflow":
+            step["params"] |= self._pin(node.target.id)
+        writer.finish_plans()
+        code.link(os.environ["TUTTI_BUNDLE"], self._bundle, self._preload)
+        call: Json = {"definition": {kind: step}, **({"hooks": [dict([hook]) for hook in hook_steps]} if hooks else {})}
+        text = json.dumps(call, ensure_ascii=False).encode(errors="replace")
+        if self._secrets.occur_in(text + text.replace(b"$$", b"$")):
+            raise EncodingError(SECRET_IN_ARGUMENT)
+        return call
+
+    def _expression(self, node: Node, name: str, value: Any) -> Expr:
+        if node.kind in ("python", "workflow") or (node.kind == "worker" and argument_schemas(node.target.function).get(name, ANY) != ANY):
+            return Known(value, self._codecs[node.kind == "python"])
+        return capture(value)
+
+    def _pin(self, workflow_id: str) -> Json:
+        if workflow_id not in self._pins:
+            raise TuttiError(f"the workflow {workflow_id} was not pushed with this one. Define or import it at the top level of the module")
+        return {name: {"type": "STRING", "value": self._pins[workflow_id][name]} for name in ("subworkflow_id", "subworkflow_version")}
+
+    def _add_state(self, settings: Json, state: CallerState, code: CodeReferences) -> None:
+        objects = {name: resolve(name) for name in sorted({*code.names, *state.local_classes}) if name.startswith(f"{PICKLED_MODULE}:")}
+        if not objects and not state.changed_globals:
+            return
+        unregister(name for name, target in objects.items() if not isinstance(target, type))
+        content = ({name.partition(":")[2]: target for name, target in objects.items()}, state.changed_globals,
+                   state.closure.functions if state.closure else [])
+        dumps = (_require_cloudpickle() if objects or state.has_local_code else pickle).dumps
+        try:
+            data = dumps(content)
+        except Exception as error:
+            raise EncodingError(f"the variables that the step uses cannot be pickled: {error}") from None
+        codec = self._codecs[True]
+        inputs = settings.setdefault("args", {"type": "MAP", "value": {}})["value"]
+        inputs[STATE_INPUT] = tree_to_param(codec.encode(data, BYTES), BYTES, codec, inline=False)
+
+
+def _require_cloudpickle() -> Any:
+    with contextlib.suppress(ImportError):
+        return importlib.import_module("cloudpickle")
+    raise TuttiError("it uses a function or a class that is defined inside a function. Move that to the top level of a file, or install "
+                     "cloudpickle and push again")

@@ -1,0 +1,194 @@
+"""Implements the functions of the package `tutti` in the function of a dynamic workflow."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import itertools
+import os
+import sys
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from typing import Any
+
+from tutti._api.futures import Future, completed
+from tutti._api.job import Job, ProjectFile
+from tutti._api.plain import copied_arguments
+from tutti._api.worker import Worker
+from tutti._api.workflow import Workflow
+from tutti._compile.dynamic import APPROVAL_IN_SUBWORKFLOW
+from tutti._compile.fingerprint import INPUT_OPTIONS, code_digest
+from tutti._dynamic.definitions import CallCompiler, CallerState
+from tutti._dynamic.exits import Uncatchable, reject
+from tutti._dynamic.futures import Call, CallFuture, in_order_of_completion
+from tutti._dynamic.history import Event
+from tutti._dynamic.identity import Identity, Origins
+from tutti._dynamic.results import ResultReader
+from tutti._dynamic.scheduler import Scheduler, Waiter
+from tutti._dynamic.sites import Site, call_site
+from tutti._dynamic.values import FILE_IN_OBJECT
+from tutti._dynamic.variables import Closure, Globals
+from tutti._trace.graph import Kind, Node
+from tutti._trace.ownership import is_importable
+from tutti._trace.recorder import outputs_schema
+from tutti._values.signature import result_schema
+from tutti.errors import DefinitionError, EncodingError
+
+_signature = functools.lru_cache(maxsize=1024)(inspect.signature)
+_code_digest = functools.lru_cache(maxsize=1024)(code_digest)
+
+
+def _without_bundle_path(value: Any) -> Any:
+    if isinstance(value, ProjectFile):
+        return os.path.relpath(value, os.environ["TUTTI_BUNDLE"])
+    if type(value) is dict:
+        return {name: _without_bundle_path(item) for name, item in value.items()}
+    return list(map(_without_bundle_path, value)) if type(value) is list else value
+
+
+class Dispatcher:
+    """Implements `tutti._api.active.DynamicRun`."""
+
+    def __init__(self, function: Callable[..., Any], built_ins: Mapping[str, Any], scheduler: Scheduler, compiler: CallCompiler,
+                 reader: ResultReader, origins: Origins) -> None:
+        self.errors: list[DefinitionError] = []
+        self.calls: list[Call] = []
+        self.coroutines: list[tuple[Any, str]] = []  # The calls of async steps, with their locations.
+        self.handled: list[tuple[BaseException, int]] = []  # The exceptions during which calls have started, with their positions.
+        self.uncalled_jobs: dict[str, bool] = {}
+        self._function = function
+        self._built_ins = built_ins
+        self._scheduler = scheduler
+        self._compiler = compiler
+        self._reader = reader
+        self._origins = origins
+        self._globals = Globals()
+        self._has_noted_each = False
+
+    def call_function(self, called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Any:
+        if called.function is self._function:
+            args, kwargs = copied_arguments(args, kwargs)
+            return self._function(*args, **kwargs)
+        if not called._is_awaited():
+            return self._start_function(called, args, kwargs, call_site()).result()
+
+        async def call(site: Site) -> Any:
+            return await self._start_function(called, args, kwargs, site)
+
+        self.coroutines.append((coroutine := call(site := call_site()), site.location))
+        return coroutine
+
+    def submit(self, called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Future[Any]:
+        if isinstance(called, Job):
+            future = self._start_job(called, kwargs)
+        elif called.function is not self._function:
+            future = self._start_function(called, args, kwargs, call_site())
+        elif inspect.iscoroutinefunction(self._function):
+            reject("an async workflow cannot submit itself. Call it in asyncio.gather or asyncio.create_task")
+        else:
+            future = completed(lambda: self.call_function(called, args, kwargs))
+        if not sys.modules["asyncio"]._get_running_loop():  # A loop sends the calls when its tasks wait.
+            self._scheduler.send_soon()
+        return future
+
+    def call_job(self, job: Job[Any], inputs: Mapping[str, Any]) -> Any:
+        return self._start_job(job, inputs).result()
+
+    def call_signal(self, is_wait: bool, signal: str, params: Mapping[str, Any], options: Mapping[str, Any]) -> None:
+        kind: Kind = "wait_for" if is_wait else "announce"
+        self._start(Node(kind, f"{kind}_{signal}", target=signal, options=dict(options)), signal, params, call_site()).result()
+
+    def _start_function(self, called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any], site: Site) -> Future[Any]:
+        function = called.function
+        values = _signature(function).bind(*args, **kwargs).arguments
+        kind: Kind = "workflow" if isinstance(called, Workflow) else "worker" if isinstance(called, Worker) else "python"
+        with Uncatchable(f"call {called._name}"):
+            node = Node(kind, called._name, schema=result_schema(function), target=called, function=function, options=dict(called._options))
+        return self._start(node, called.id if kind == "workflow" else called.step_type if kind == "worker" else None, values, site)
+
+    def _start_job(self, job: Job[Any], inputs: Mapping[str, Any]) -> Future[Any]:
+        self.uncalled_jobs[job._created_at] = False
+        if job.type == "Approval":
+            reject(APPROVAL_IN_SUBWORKFLOW)
+        if taken := inputs.keys() & job.params.keys():
+            reject(f"the argument {min(taken)} has the name of a setting of the {job.type} step; choose another name")
+        with Uncatchable(f"call {job._name}"):
+            node = Node("job", job._name, schema=outputs_schema(job), target=job, options=dict(job._options))
+        return self._start(node, (job.type, job.fields), {**job.params, **inputs}, call_site())
+
+    def _start(self, node: Node, target: Any, values: Mapping[str, Any], site: Site) -> Future[Any]:
+        self._scheduler.check_thread()
+        if unsupported := node.options.keys() & {"trigger_rule", "depends_on_past"}:
+            reject(f"the option {min(unsupported)} of {node.name} needs a graph, so it does not apply in a dynamic workflow. Use `if` or `try`")
+        for earlier in _flattened(getattr(node.target, "_after", ())):
+            if isinstance(earlier, Future):
+                earlier.result()
+        self.uncalled_jobs |= {hook._created_at: False for hook in _flattened(node.options.values()) if isinstance(hook, Job)}
+        if (handled := sys.exc_info()[1]) is not None:
+            self.handled.append((handled, self._scheduler.history.position))
+        node.location = site.location
+        with Uncatchable(f"call {node.name}"):
+            identity, state = self._identify(node, target, values)
+            code = _code_digest(node.function)[:8] if node.function and not state.closure else ""
+            event = Event("call", identity=identity, name=node.name[:80], location=site.location, is_cleanup=site.is_cleanup, code=code)
+            self.calls.append(call := Call(node, self._scheduler.start_call(event, lambda: self._compiler.compile(node, values, state))))
+        return CallFuture(call, state.closure, self._scheduler, self._reader)
+
+    def _identify(self, node: Node, target: Any, values: Mapping[str, Any]) -> tuple[str, CallerState]:
+        identity, state = Identity(self._origins), CallerState()
+        inputs = [node.kind, target, node.schema.to_json(), [node.options.get(name) or None for name in INPUT_OPTIONS]]
+        digest = identity.digest([inputs, _without_bundle_path(values) if node.kind == "job" else values])
+        if node.kind == "python":
+            self._globals.check(node.function, node.name, node.options)
+            identity.has_local_files = False
+            digest = identity.digest([digest, node.function])
+            state.changed_globals = self._globals.changed(list(identity.definitions))
+            digest = identity.digest([digest, state.changed_globals]) if state.changed_globals else digest
+            state.closure = None if is_importable(node.function) else Closure.of(node.function)
+            state.local_classes, state.has_local_code = identity.local_classes, not all(map(is_importable, identity.definitions))
+        if identity.has_local_files and node.kind not in ("workflow", "worker"):
+            raise EncodingError(FILE_IN_OBJECT)
+        return digest, state
+
+    def completions(self, futures: list[Future[Any]], timeout: float | None) -> Generator[Future[Any], None, None]:
+        return in_order_of_completion(futures, timeout, self._scheduler)
+
+    def sleep(self, seconds: float) -> None:
+        self._scheduler.next_outcome(Waiter([self._scheduler.start_timer(seconds)]))
+
+    def recorded(self, name: str, value: int) -> int:
+        return self._scheduler.read(name, value)
+
+    def savepoint(self) -> None:
+        self._scheduler.savepoint()
+
+    def each(self, lists: tuple[Iterable[Any], ...], options: Mapping[str, Any]) -> Iterator[Any]:
+        if unsupported := [name for name in ("skip_failed", "fill_failed", "max_failures") if options.get(name)]:
+            reject(f"the option {unsupported[0]} of tutti.each does not apply in a dynamic workflow. Catch the exception with `try`")
+        if not self._has_noted_each and not self._scheduler.history.is_replaying:
+            print(f"{call_site().location}: warning: in a dynamic workflow, tutti.each is a plain loop. For parallel calls, use .submit()",
+                  file=sys.stderr)
+        self._has_noted_each = True
+        return iter(lists[0]) if len(lists) == 1 else zip(*lists, strict=True) if options.get("rows") else itertools.product(*lists)
+
+    def repeat(self, body: Callable[[Any], Any], state: Any, until: Callable[[Any], object], name: str) -> Any:
+        while not until(state):
+            state = body(state)
+        return state
+
+    def is_none(self, value: object) -> bool:
+        return value is None
+
+    def built_in(self, name: str) -> Any:
+        return self._built_ins[name]
+
+    def note_created_job(self) -> str:
+        self.uncalled_jobs.setdefault(location := call_site().location, True)
+        return location
+
+    def check_other_thread(self) -> None:
+        self._scheduler.check_thread()
+        reject("a step is called outside the context of the workflow function, where it would not run as a step")
+
+
+def _flattened(values: Iterable[Any]) -> Iterator[Any]:
+    return (item for value in values for item in (value if type(value) in (list, tuple, set) else [value]))

@@ -1,0 +1,133 @@
+"""An asyncio event loop whose only sources of events are calls and recorded timers, so that a replay runs its tasks in the same order."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import functools
+import itertools
+import selectors
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from tutti._api.active import active_tracer
+from tutti._dynamic.exits import reject
+from tutti._dynamic.scheduler import Operation, Scheduler, Waiter
+
+_BUSY_TURNS_MAX = 10_000
+_BUSY_WAIT_SECONDS = 0.5
+_numbers = itertools.count()
+
+
+class _Numbered:
+    """asyncio keeps tasks in sets, whose order would otherwise depend on memory addresses."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        self._number = next(_numbers)
+        super().__init__(*args, **kwargs)
+
+    def __hash__(self) -> int:
+        return self._number
+
+
+class _Task(_Numbered, asyncio.Task[Any]):
+    pass
+
+
+class _Future(_Numbered, asyncio.Future[Any]):
+    pass
+
+
+class _Selector(selectors.SelectSelector):
+    def __init__(self, on_select: Callable[[bool], None]) -> None:
+        super().__init__()
+        self._on_select = on_select
+
+    def register(self, fileobj: Any, events: int, data: Any = None) -> selectors.SelectorKey:
+        if self.get_map():  # The first one is the loop's own.
+            reject("a replay cannot repeat the order of network and process I/O in asyncio. Move it into a step")
+        return super().register(fileobj, events, data)
+
+    def select(self, timeout: float | None = None) -> list[Any]:
+        self._on_select(timeout is None)
+        return []
+
+
+class ReplayingLoop(asyncio.SelectorEventLoop):
+    """Keeps the tasks that are running or have failed in `tasks`."""
+
+    def __init__(self, scheduler: Scheduler, tasks: set[asyncio.Task[Any]]) -> None:
+        super().__init__(_Selector(self._on_select))
+        self._scheduler = scheduler
+        self._tasks = tasks
+        self._waiter = Waiter()
+        self._callbacks: dict[Operation, list[Callable[[], object]]] = {}
+        self._timers: dict[int, Operation] = {}  # By the IDs of their handles.
+        self._busy_turns = 0
+
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
+        self._tasks.add(task := _Task(coro, loop=self, **options))
+        task.add_done_callback(lambda _: None if task._log_traceback else self._tasks.remove(task))
+        return task
+
+    def create_future(self) -> asyncio.Future[Any]:
+        return _Future(loop=self)
+
+    def when_seen(self, operation: Operation) -> asyncio.Future[None]:
+        future = self.create_future()
+        self._watch(operation, lambda: None if future.done() else future.set_result(None))
+        return future
+
+    def call_at(self, when: float, callback: Any, *args: Any, context: contextvars.Context | None = None) -> asyncio.TimerHandle:  # type: ignore[override]
+        handle = asyncio.TimerHandle(when, callback, args, self, context)
+
+        def fire() -> None:
+            del self._timers[id(handle)]
+            self.call_soon(lambda: None if handle.cancelled() else handle._run())
+
+        timer = self._timers[id(handle)] = self._scheduler.start_timer(when - self.time())
+        self._watch(timer, fire)
+        return handle
+
+    def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
+        if timer := self._timers.pop(id(handle), None):
+            self._waiter.remove(timer)
+            del self._callbacks[timer]
+
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]
+        """Runs the function in this thread, because threads finish in any order."""
+
+        async def run() -> Any:
+            return func(*args)
+
+        return self.create_task(run())
+
+    def _watch(self, operation: Operation, callback: Callable[[], object]) -> None:
+        self._callbacks.setdefault(operation, []).append(callback)
+        self._waiter.add(operation)
+
+    def _on_select(self, is_idle: bool) -> None:
+        self._busy_turns += 1
+        if is_idle and not self._callbacks:
+            reject("all tasks of the workflow function wait for each other or for a thread, and none waits for a call")
+        if not is_idle:
+            if self._busy_turns < _BUSY_TURNS_MAX or not self._callbacks:
+                return
+            self.call_later(_BUSY_WAIT_SECONDS, lambda: None)  # A task polls with sleep(0).
+        self._busy_turns = 0
+        for callback in self._callbacks.pop(self._scheduler.next_outcome(self._waiter), ()):
+            callback()
+
+
+def install(create_loop: Callable[[], ReplayingLoop]) -> None:
+    """Applies to each `asyncio.run` in the workflow function."""
+    new_event_loop, as_completed = asyncio.new_event_loop, asyncio.as_completed
+
+    @functools.wraps(as_completed)
+    def in_order(fs: Iterable[Any], **options: Any) -> Any:
+        """The original starts coroutines in the order of a set."""
+        return as_completed([asyncio.ensure_future(item) for item in dict.fromkeys(fs)], **options)
+
+    vars(asyncio)["as_completed"] = in_order
+    for module in (asyncio, asyncio.events):
+        vars(module)["new_event_loop"] = lambda: create_loop() if active_tracer.get() else new_event_loop()

@@ -1,0 +1,56 @@
+"""Ends the driver's process without unwinding its stack, so that no `except`, `finally` or `with` block of the user runs."""
+
+from __future__ import annotations
+
+import json
+import os
+from types import TracebackType
+from typing import NoReturn
+
+from tutti._api.endings import Reschedule, outcome_output
+from tutti._dynamic.sites import call_site
+from tutti._launcher.failure import is_platform_failure, report
+from tutti._launcher.shutdown import flush_streams
+from tutti.errors import DefinitionError, TuttiError
+
+
+def suspend(seconds: float, wake_at: int, reason: str) -> NoReturn:
+    """The server starts the driver again after the delay, or when the completion with the number `wake_at` exists."""
+    with open(os.environ["TUTTI_OUTPUT"], "w", encoding="utf-8") as file:
+        json.dump({"params": {}, **outcome_output(Reschedule(seconds, state={"wake_at": wake_at}, reason=reason).outcome)}, file)
+    flush_streams()
+    os._exit(0)
+
+
+def mark_as_final(error: BaseException) -> None:
+    """A retry would replay the function up to the same exception."""
+    vars(error)["tutti_retryable"] = is_platform_failure(error)
+
+
+def abort(error: BaseException) -> NoReturn:
+    mark_as_final(error)
+    report(error)
+    flush_streams()
+    os._exit(1)
+
+
+def reject(problem: str, location: str = "") -> NoReturn:
+    abort(DefinitionError(problem, location or call_site().location))
+
+
+class Uncatchable:
+    """Around Tutti's own work. A plain call would not have its errors, so the workflow function must not be able to handle them."""
+
+    def __init__(self, action: str) -> None:
+        self._action = action
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, cls: object, error: BaseException | None, traceback: TracebackType | None) -> None:
+        if isinstance(error, TuttiError):
+            located = DefinitionError(f"cannot {self._action}: {getattr(error, 'message', error)}", call_site().location)
+            located.__context__ = error  # It tells whether the platform has failed.
+            abort(located)
+        if error:
+            abort(error)

@@ -1,0 +1,93 @@
+"""The futures of a run."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Generator
+from typing import Any
+
+from tutti._api.futures import Future
+from tutti._dynamic.event_loop import ReplayingLoop
+from tutti._dynamic.exits import Uncatchable
+from tutti._dynamic.results import ResultReader, exception_of
+from tutti._dynamic.scheduler import Operation, Scheduler, Waiter
+from tutti._dynamic.variables import Closure
+from tutti._trace.graph import Node
+
+
+class Call:
+    """What the driver keeps of a call. Only its future has the result, so that the memory is freed with the future."""
+
+    def __init__(self, node: Node, operation: Operation) -> None:
+        self.node = node
+        self.operation = operation
+        self.is_checked = False  # The workflow function has asked for the outcome, or canceled the call.
+        self._error: BaseException | None = None
+
+    @property
+    def error(self) -> BaseException | None:
+        assert self.operation.outcome
+        if self._error is None and self.operation.has_failed:
+            self._error = exception_of(self.node, self.operation.outcome)
+        return self._error
+
+
+class CallFuture(Future[Any]):
+    def __init__(self, call: Call, closure: Closure | None, scheduler: Scheduler, reader: ResultReader) -> None:
+        super().__init__()
+        self._call = call
+        self._closure = closure
+        self._scheduler = scheduler
+        self._reader = reader
+        self._is_loaded = False
+
+    def _wait(self, timeout: float | None) -> bool:
+        return any(True for _ in in_order_of_completion([self], timeout, self._scheduler))
+
+    def _note_seen(self) -> None:
+        assert self._call.operation.outcome
+        self._error = self._call.error
+        if self._closure:
+            with Uncatchable(f"finish the call of {self._call.node.name}"):
+                self._reader.apply_changes(self._closure, self._call.operation.outcome)
+            self._closure = None
+
+    def _check(self) -> None:
+        self._call.is_checked = True
+
+    def _load(self) -> Any:
+        assert self._call.operation.outcome
+        if not self._is_loaded:
+            with Uncatchable(f"read the result of {self._call.node.name}"):
+                self._value, self._is_loaded = self._reader.read(self._call.node, self._call.operation.outcome), True
+        return self._value
+
+    def _stop(self) -> None:
+        self._scheduler.cancel(self._call.operation)
+
+    def __await__(self) -> Generator[Any, None, Any]:
+        if isinstance(loop := asyncio.get_running_loop(), ReplayingLoop):
+            try:
+                yield from loop.when_seen(self._call.operation)
+            except asyncio.CancelledError:
+                self._check()
+                self._stop()
+                yield from loop.when_seen(self._call.operation)  # A cleanup must not start while the step still runs.
+                raise
+        return self.result()
+
+
+def in_order_of_completion(futures: list[Future[Any]], timeout: float | None, scheduler: Scheduler) -> Generator[Future[Any], None, None]:
+    """Ends early if the timeout expires."""
+    scheduler.check_thread()
+    yield from (future for future in futures if not isinstance(future, CallFuture))
+    remaining = {future._call.operation: future for future in futures if isinstance(future, CallFuture)}
+    waiter = Waiter(remaining)
+    if timeout is not None and waiter.pending:
+        waiter.add(scheduler.start_timer(timeout))
+    try:
+        while remaining and (future := remaining.pop(scheduler.next_outcome(waiter), None)) is not None:
+            future._note_seen()
+            yield future
+    finally:
+        waiter.close()

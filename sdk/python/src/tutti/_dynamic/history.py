@@ -1,0 +1,94 @@
+"""The log of everything that a workflow function has started and seen. Each restart is a new generation with its own log."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from typing import Any, Literal, NamedTuple, NoReturn
+
+from tutti._dynamic.exits import reject
+from tutti._dynamic.sites import call_site
+
+_CHUNK_CHARS_MAX = 48_000
+_EVENTS_MAX = 500_000
+Kind = Literal["begin", "call", "timer", "read", "seen", "savepoint", "rewind", "end"]
+
+
+class Event(NamedTuple):
+    """Stored as a list, and read by later versions of this package after a restart: only append fields.
+
+    `value` is the bundle for `begin`, the key for `call`, the deadline for `timer`, and the result for `read`. It is a position for
+    `seen` (of the call or timer), `rewind` (from which the log is void) and `end` (from which the function was failing)."""
+
+    kind: Kind
+    value: Any = None
+    identity: str = ""
+    name: str = ""
+    location: str = ""
+    kept: int | None = None  # For an outcome from an earlier generation: the position at which that one saw it.
+    is_cleanup: bool = False
+    code: str = ""
+    failure: dict[str, Any] | None = None  # In `seen`, because a restart removes failed calls from the server's list.
+
+    def describe(self) -> str:
+        return {"call": f"a call of {self.name}", "read": f"a call of {self.name}", "timer": "a sleep or a timeout", "seen": "a wait for a call",
+                "end": "its end"}.get(self.kind, f"a {self.kind}")
+
+
+def diverge(found: Event, recorded: Event) -> NoReturn:
+    where = f" at {recorded.location}" if recorded.location else ""
+    earlier = f"had other arguments{where}" if found.kind == "call" and found.name == recorded.name else f"reached {recorded.describe()}{where}"
+    reject(f"the replay of the workflow function has diverged: it reaches {found.describe()}, but earlier it {earlier}. Use tutti.now() and "
+           "tutti.random(), and read everything else that can change in a step. To run it unchanged, restart from the beginning",
+           found.location or call_site().location or recorded.location)
+
+
+class History:
+    def __init__(self, generation: int, values: Mapping[str, Any]) -> None:
+        self.events: list[Event] = []
+        self.position = 0
+        self.is_rewound = False
+        self._generation = generation
+        self._chunk_count = 0
+        while chunk := values.get(self._next_key()):
+            self._chunk_count += 1
+            for event in (Event(*fields[:len(Event._fields)]) for fields in chunk):
+                self.events.append(event)
+                if event.kind == "rewind":
+                    self.is_rewound = True
+                    del self.events[event.value:]
+        self._stored_count = len(self.events)
+
+    def _next_key(self) -> str:
+        return f"log/{self._generation}/{self._chunk_count}"
+
+    @property
+    def is_replaying(self) -> bool:
+        return self.position < len(self.events)
+
+    def record(self, event: Event) -> Event:
+        """In a replay, returns the event that was recorded at this position."""
+        if self.is_replaying:
+            recorded = self.events[self.position]
+            if (recorded.kind, recorded.identity) != (event.kind, event.identity):
+                diverge(event, recorded)
+            event = recorded
+        elif self.position >= _EVENTS_MAX:
+            reject(f"the workflow function has made {_EVENTS_MAX} calls, waits and reads of the clock. Poll less often, or use subworkflows")
+        else:
+            self.events.append(event)
+        self.position += 1
+        return event
+
+    def unstored_chunks(self) -> Iterator[dict[str, Any]]:
+        """The caller must store them in this order, and before the calls that they name."""
+        while (start := self._stored_count) < len(self.events):
+            size = 0
+            while self._stored_count < len(self.events):
+                size += len(json.dumps(self.events[self._stored_count]))
+                if size > _CHUNK_CHARS_MAX and self._stored_count > start:
+                    break
+                self._stored_count += 1
+            key = self._next_key()
+            self._chunk_count += 1
+            yield {"key": key, "value": self.events[start:self._stored_count]}

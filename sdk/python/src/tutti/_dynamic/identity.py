@@ -1,0 +1,139 @@
+"""Digests of arguments, which are the same in every replay and differ for different values."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import importlib
+import os
+import pathlib
+import pickle
+import types
+import weakref
+from collections.abc import MappingView
+from typing import Any
+
+from tutti._api.configurable import Configurable
+from tutti._trace.digest import text_digest, value_digest
+from tutti._trace.heap import ATOMS, walk
+from tutti._trace.ownership import is_importable, is_own_class, is_own_function
+from tutti._trace.placeholder import Placeholder
+from tutti._values.names import name_of
+from tutti._values.store import BlobStore, file_states
+from tutti._values.stored import Stored
+from tutti.errors import EncodingError, TuttiError
+
+_PLAIN = ATOMS | {list, tuple, dict}
+
+
+def is_local_file(path: pathlib.Path) -> bool:
+    """Whether it is in the driver's working directory, which no step can read. Other paths are passed as names."""
+    return os.path.abspath(path).startswith(os.path.join(os.environ["TUTTI_WORK_DIR"], "")) and path.exists()
+
+
+def _content_digest(path: pathlib.Path) -> str:
+    digest = hashlib.sha256()
+    for entry in [path, *sorted(path.rglob("*"))]:
+        digest.update(repr((str(entry.relative_to(path.parent)), entry.is_file() and entry.stat().st_size)).encode(errors="replace"))
+        if entry.is_file():
+            with entry.open("rb") as file:
+                while piece := file.read(1 << 20):
+                    digest.update(piece)
+    return digest.hexdigest()
+
+
+class Origins:
+    """The blobs that results were loaded from. An unchanged result is passed on as that blob, since pickling it again can give other bytes."""
+
+    def __init__(self, store: BlobStore) -> None:
+        self._store = store
+        self._objects: dict[int, tuple[Any, str, Any]] = {}
+        self._paths: dict[str, Any] = {}
+
+    def add(self, value: Any, ref: Any) -> None:
+        if isinstance(value, pathlib.Path):
+            self._paths |= {str(value): ref} if str(value) in self._store.received else {}
+        elif not isinstance(value, (Stored, type, types.FunctionType)):
+            with contextlib.suppress(TypeError, EncodingError):  # It allows no weak references.
+                key = id(value)
+                self._objects[key] = (weakref.ref(value, lambda _: self._objects.pop(key, None)), Identity(None).digest(value), ref)
+
+    def find(self, value: Any) -> Any:
+        if isinstance(value, pathlib.Path):
+            return self._paths[name] if (name := str(value)) in self._paths and file_states(name) == self._store.received[name] else None
+        entry = self._objects.get(id(value))
+        return entry[2] if entry and Identity(None).digest(value) == entry[1] else None
+
+
+class _HashingPickler(pickle.Pickler):
+    def __init__(self, identity: Identity, ignores_sharing: bool) -> None:
+        self.hash = hashlib.sha256()
+        self._identity = identity
+        update = self.hash.update
+        super().__init__(types.SimpleNamespace(write=lambda data: update(data.raw() if hasattr(data, "raw") else data)), protocol=5)
+        self.fast = ignores_sharing
+
+    def persistent_id(self, value: Any) -> str | None:
+        return None if type(value) in _PLAIN else self._identity.substitute(value)
+
+
+class Identity:
+    """Also collects what the values refer to: the user's `definitions`, and the `local_classes` that no step can import, by their names."""
+
+    def __init__(self, origins: Origins | None) -> None:
+        self.definitions: dict[Any, None] = {}
+        self.local_classes: dict[str, type] = {}
+        self.has_local_files = False
+        self._origins = origins
+
+    def digest(self, value: Any) -> str:
+        try:
+            try:
+                (pickler := _HashingPickler(self, ignores_sharing=True)).dump(value)
+            except (ValueError, RecursionError):  # It contains itself.
+                (pickler := _HashingPickler(self, ignores_sharing=False)).dump(value)
+        except TuttiError:
+            raise
+        except Exception as error:
+            raise EncodingError(f"{error}. Pass plain data, such as a list, or create the value in the step") from None
+        return pickler.hash.hexdigest()[:32]
+
+    def substitute(self, value: Any) -> str | None:
+        """What stands for a value whose pickle would differ between processes."""
+        if isinstance(value, (types.FunctionType, type)):
+            return self._definition(value)
+        if isinstance(value, Placeholder):  # As in the body of tutti.webhook.
+            return repr(value._expr)
+        is_file = isinstance(value, pathlib.Path) and is_local_file(value)
+        self.has_local_files |= is_file
+        if ref := value._encoded if isinstance(value, Stored) else self._origins and self._origins.find(value):
+            self._definition(type(value))
+            return text_digest(ref)
+        if is_file:
+            return _content_digest(value)
+        if type(value) in (set, frozenset):
+            return text_digest([type(value), sorted(repr(item) if type(item) in ATOMS else self.digest(item) for item in value)])
+        if isinstance(value, (MappingView, types.MappingProxyType)):
+            return self.digest([type(value), list(value.items() if isinstance(value, types.MappingProxyType) else value)])  # type: ignore[call-overload]
+        if isinstance(value, Configurable):
+            return self.digest(vars(value))
+        return value.__name__ if isinstance(value, types.ModuleType) else None
+
+    def _definition(self, value: Any) -> str:
+        is_own = is_own_class(value) if isinstance(value, type) else is_own_function(value)
+        self.definitions |= {value: None} if is_own else {}
+        if is_importable(value) or (isinstance(value, type) and not is_own):
+            return f"{value.__module__}:{value.__qualname__}"
+        if not is_own:
+            return self.digest([value.__module__, value.__qualname__, value.__defaults__, [cell.cell_contents for cell in value.__closure__ or ()]])
+        for _, found in walk([value], into_steps=True, skip=lambda part: isinstance(part, (types.FunctionType, type)) and is_importable(part)):
+            if isinstance(found, type) and is_own_class(found):
+                self._add_class(found)
+        return value_digest(value, lambda part: self.digest(part).encode())
+
+    def _add_class(self, cls: type) -> None:
+        """cloudpickle recognizes a class by a random ID. With its name instead, a replay gets instances of the class that it has defined."""
+        self.local_classes[name := name_of(cls)] = cls
+        with contextlib.suppress(ImportError):
+            module = importlib.import_module("cloudpickle.cloudpickle")
+            module._DYNAMIC_CLASS_TRACKER_BY_ID[module._DYNAMIC_CLASS_TRACKER_BY_CLASS.setdefault(cls, name)] = cls

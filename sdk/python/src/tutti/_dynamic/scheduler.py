@@ -1,0 +1,272 @@
+"""Starts calls and timers, and shows their outcomes to the workflow function one at a time, in an order that a replay repeats."""
+
+from __future__ import annotations
+
+import heapq
+import math
+import os
+import sys
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+from typing import NoReturn
+
+from tutti._dynamic.exits import Uncatchable, reject, suspend
+from tutti._dynamic.history import Event, History, diverge
+from tutti._dynamic.restart import EarlierRun, latest_effective_log
+from tutti._dynamic.server import CallServer, Json
+from tutti._dynamic.sites import call_site
+from tutti._runtime.call import EXCEPTION_OUTPUT
+from tutti._trace.digest import text_digest
+from tutti.errors import TuttiError
+
+_POLL_SECONDS = 0.25
+_IDLE_SECONDS = 3
+_SUSPENSION_SECONDS_MAX = 86_400
+_SEND_INTERVAL_SECONDS = 0.05
+_MESSAGE_CHARS_MAX = 1000
+_OTHER_THREAD = "a thread or a process pool cannot call or wait for steps, because a replay could not repeat its order. Use .submit() or asyncio"
+
+
+@dataclass(eq=False)
+class Operation:
+    """A call or a timer. Only `seen_at` may influence the workflow function: whether it has an `outcome` yet differs in a replay."""
+
+    position: int
+    event: Event
+    outcome: Json | None = None
+    seen_at: int | None = None
+    waiters: list[Waiter] = field(default_factory=list)
+
+    @property
+    def has_failed(self) -> bool:
+        return self.outcome is not None and self.outcome["status"] != "SUCCEEDED"
+
+
+class Waiter:
+    """The operations that one wait is for, by their positions."""
+
+    def __init__(self, operations: Iterable[Operation] = ()) -> None:
+        self.pending: dict[int, Operation] = {}
+        self.seen: deque[Operation] = deque()
+        self._finished: list[tuple[float, float, int]] = []
+        for operation in operations:
+            self.add(operation)
+
+    def add(self, operation: Operation) -> None:
+        if operation.seen_at is not None:
+            self.seen.append(operation)
+        elif operation.position not in self.pending:
+            self.pending[operation.position] = operation
+            operation.waiters.append(self)
+            self.note_outcome(operation)
+
+    def remove(self, operation: Operation) -> None:
+        if self.pending.pop(operation.position, None):
+            operation.waiters.remove(self)
+
+    def close(self) -> None:
+        for operation in list(self.pending.values()):
+            self.remove(operation)
+
+    def note_outcome(self, operation: Operation) -> None:
+        """Outcomes that a restart has kept come first, in their earlier order."""
+        if operation.outcome:
+            kept = operation.event.kept
+            heapq.heappush(self._finished, (math.inf if kept is None else kept, operation.outcome.get("end_time") or 0, operation.position))
+
+    def first_finished(self) -> Operation | None:
+        while self._finished and self._finished[0][-1] not in self.pending:
+            heapq.heappop(self._finished)
+        return self.pending[self._finished[0][-1]] if self._finished else None
+
+
+def _failure_record(outcome: Json) -> Json:
+    """All that the workflow function can learn about a failure."""
+    failure, exception = outcome.get("failure") or {}, (outcome.get("outputs") or {}).get(EXCEPTION_OUTPUT)
+    texts = {name: failure.get(name, "")[:_MESSAGE_CHARS_MAX] for name in ("message", "cause")}
+    texts["traceback"] = failure.get("traceback", "")[-2 * _MESSAGE_CHARS_MAX:]
+    return {name: outcome[name] for name in ("status", "name", "withdrawn") if name in outcome} \
+        | {"failure": texts, "outputs": {EXCEPTION_OUTPUT: exception}}
+
+
+class Scheduler:
+    def __init__(self, server: CallServer, bundle: str) -> None:
+        histories = [History(generation, server.values) for generation in range(server.generation + 1)]
+        self.history = histories[-1]
+        self._server = server
+        self._bundle = bundle
+        self._pid, self._thread = os.getpid(), threading.get_ident()
+        self._failures = {history.events[event.value].value: event.failure for history in histories for event in history.events if event.failure}
+        succeeded = {key for key, outcome in server.finished.items() if outcome["status"] == "SUCCEEDED"}
+        self._earlier = EarlierRun(latest_effective_log(history.events for history in histories[:-1] if not self.history.is_rewound), succeeded)
+        self._has_new_call = False
+        self._unfinished: dict[str, Operation] = {}
+        self._timers: list[tuple[float, int, Operation]] = []
+        self._edited_steps: set[str] = set()
+        self._sent_at = 0.0
+        self._started_at = self._active_at = time.monotonic()
+        self._waited_seconds = 0.0
+        self.history.record(Event("begin", bundle))
+        self._savepoint = self.history.position
+
+    def check_thread(self) -> None:
+        if os.getpid() != self._pid:  # A pool would wait forever for a process that exits.
+            raise TuttiError(_OTHER_THREAD)
+        if threading.get_ident() != self._thread:
+            reject(_OTHER_THREAD, call_site().location or call_site(sys._current_frames()[self._thread]).location)
+
+    def start_call(self, event: Event, define: Callable[[], Json]) -> Operation:
+        """`define` is used only if the server does not have the call yet."""
+        position, earlier = self.history.position, self._earlier.match(event.identity)
+        if earlier and earlier.kept is not None:
+            self._warn_if_edited(event, earlier)
+            event = event._replace(value=earlier.value, kept=earlier.kept, code=earlier.code)
+        else:
+            if not self._has_new_call and not self.history.is_replaying:
+                self._check_restart(event, is_known=earlier is not None)
+            self._has_new_call = True
+            event = event._replace(value=f"{event.name[:40]}/{self._server.generation}/{position}/{event.identity}")
+        event = self.history.record(event)
+        operation = Operation(position, event, self._failures.get(key := event.value) or self._server.finished.get(key))
+        if not operation.outcome:
+            self._unfinished[key] = operation
+            if key not in self._server.running:
+                self._server.queued[key] = {"key": key, "location": event.location, **define()}
+                self._active_at = time.monotonic()
+        return operation
+
+    def _warn_if_edited(self, event: Event, earlier: Event) -> None:
+        if event.code != earlier.code and event.name not in self._edited_steps and not self.history.is_replaying:
+            self._edited_steps.add(event.name)
+            print(f"warning: the code of {event.name} has changed, but the restart keeps the outcomes of its finished calls", file=sys.stderr)
+
+    def _check_restart(self, event: Event, is_known: bool) -> None:
+        """Before the first call that is not kept."""
+        if not is_known:
+            self._check_same_calls(event)
+        if cleanup := self._earlier.later_cleanup():
+            print(f"note: the call of {cleanup.name} at {cleanup.location} may have undone earlier calls, so the restart repeats all calls since "
+                  f"{'the last savepoint' if self._savepoint > 1 else 'the beginning. tutti.savepoint() limits that'}", file=sys.stderr)
+            self.history.record(Event("rewind", self._savepoint))
+            self.send()
+            suspend(0, self._server.cursor + 1, "repeats the calls that a cleanup may have undone")
+
+    def _check_same_calls(self, event: Event) -> None:
+        if self._earlier.bundle == self._bundle and (expected := self._earlier.expected_call()):
+            diverge(event, expected)
+
+    def _record_at_site(self, event: Event) -> Event:
+        self.check_thread()
+        site = call_site()
+        event = event._replace(identity=text_digest([event.kind, event.name, site.text]), location=site.location)
+        if (earlier := self._earlier.match(event.identity)) and earlier.kept is not None:
+            event = event._replace(value=earlier.value, kept=earlier.kept)
+        return self.history.record(event)
+
+    def read(self, name: str, value: int) -> int:
+        return int(self._record_at_site(Event("read", str(value), name=name)).value)
+
+    def start_timer(self, seconds: float) -> Operation:
+        timer = Operation(self.history.position, self._record_at_site(Event("timer", math.ceil((time.time() + min(seconds, 1e9)) * 1000))))
+        if timer.event.kept is None:
+            heapq.heappush(self._timers, (timer.event.value / 1000, timer.position, timer))
+        else:
+            timer.outcome = {"status": "SUCCEEDED"}
+        return timer
+
+    def savepoint(self) -> None:
+        self.history.record(Event("savepoint"))
+        self._savepoint = self.history.position
+
+    def cancel(self, call: Operation) -> None:
+        if self._server.queued.pop(key := call.event.value, None):
+            self._finish(self._unfinished.pop(key), {"status": "STOPPED", "withdrawn": True})
+        elif not call.outcome:
+            self._server.cancel(key)
+
+    def next_outcome(self, waiter: Waiter) -> Operation:
+        """Blocks until one of the operations has finished, and removes it from the waiter."""
+        if not waiter.seen:
+            if self.history.is_replaying:
+                if (position := self.history.record(Event("seen")).value) not in waiter.pending:
+                    diverge(Event("seen"), self.history.events[position])
+                operation = waiter.pending[position]
+            else:
+                self._wait_until(waiter.first_finished)
+                finished = waiter.first_finished()
+                assert finished and finished.outcome
+                operation, failure = finished, _failure_record(finished.outcome) if finished.has_failed else None
+                operation.outcome = failure or operation.outcome
+                self.history.record(Event("seen", operation.position, failure=failure))
+            operation.seen_at = self.history.position - 1
+            self._earlier.note_seen(operation.event)
+            for other in list(operation.waiters):
+                other.remove(operation)
+                other.seen.append(operation)
+        return waiter.seen.popleft()
+
+    def end(self, failing_from: int, has_returned: bool, waits: bool) -> None:
+        event = Event("end", failing_from)
+        if has_returned and not self._has_new_call:
+            self._check_same_calls(event)
+        self.history.record(event)
+        for call in () if waits else list(self._unfinished.values()):
+            self.cancel(call)
+        self.send()
+        self._wait_until(lambda: not self._unfinished)
+
+    def send(self) -> None:
+        with Uncatchable("start a call"):
+            self._server.send(self.history.unstored_chunks())
+        self._sent_at = time.monotonic()
+
+    def send_soon(self) -> None:
+        """Calls that are submitted in quick succession share a request."""
+        if self._server.queued and not self.history.is_replaying and time.monotonic() - self._sent_at > _SEND_INTERVAL_SECONDS:
+            self.send()
+
+    def _finish(self, operation: Operation, outcome: Json) -> None:
+        operation.outcome = outcome
+        for waiter in operation.waiters:
+            waiter.note_outcome(operation)
+
+    def _seconds_to_timer(self) -> float:
+        while self._timers and not self._timers[0][2].waiters:
+            heapq.heappop(self._timers)
+        return max(self._timers[0][0] - time.time(), 0) if self._timers else math.inf
+
+    def _wait_until(self, is_ready: Callable[[], object]) -> None:
+        """The more a replay would cost, the longer the process waits before it gives up its slot."""
+        start = time.monotonic()
+        replay_seconds = min(start - self._started_at - self._waited_seconds, 15)
+        idle_seconds_max = _IDLE_SECONDS + 4 * replay_seconds
+        self._fire_timers()  # Those that have expired while no process ran can precede the outcomes of calls.
+        while not is_ready():
+            delay = self._seconds_to_timer()
+            if delay > _SEND_INTERVAL_SECONDS or self._server.queued or time.monotonic() - self._sent_at > 1:
+                self.send()
+            with Uncatchable("wait for a call"):
+                keys = self._server.poll(min(delay, _POLL_SECONDS) if self._unfinished or delay <= idle_seconds_max else 0)
+            for key in keys:
+                self._finish(self._unfinished.pop(key), self._server.finished[key])
+                self._active_at = time.monotonic()
+            self._fire_timers()
+            idle_seconds = time.monotonic() - self._active_at + (0 if self._unfinished else delay)
+            if not is_ready() and not keys and idle_seconds > (replay_seconds if self._server.is_blocked else idle_seconds_max):
+                self._suspend()
+        self._waited_seconds += time.monotonic() - start
+
+    def _fire_timers(self) -> None:
+        """Only those that expired before the last poll, which has shown whether a call finished in time."""
+        while self._timers and self._timers[0][0] <= self._server.polled_at:
+            timer = heapq.heappop(self._timers)[2]
+            self._finish(timer, {"status": "SUCCEEDED", "end_time": timer.event.value})
+
+    def _suspend(self) -> NoReturn:
+        self.send()
+        names = sorted({call.event.name for call in self._unfinished.values()})
+        reason = f"waits for {', '.join(names[:3])}" if names else f"sleeps at {self._timers[0][2].event.location}"
+        suspend(min(self._seconds_to_timer(), _SUSPENSION_SECONDS_MAX), self._server.cursor + 1, reason)

@@ -1,0 +1,151 @@
+"""The variables that a plain call would share between the workflow function and its steps, which have their own processes."""
+
+from __future__ import annotations
+
+import functools
+import os
+import sys
+from collections import deque
+from collections.abc import Hashable, Iterable, Mapping
+from types import FunctionType, ModuleType
+from typing import Any, NamedTuple
+
+from tutti._api.configurable import Configurable
+from tutti._api.location import calling_frames
+from tutti._dynamic.exits import reject
+from tutti._dynamic.identity import Identity
+from tutti._dynamic.sites import is_workflow_code
+from tutti._trace.accesses import Access, accesses_of, later_accesses
+from tutti._trace.heap import MISSING, Place, Variable, is_record, walk
+from tutti._trace.ownership import is_importable, is_own_function, is_own_module, nested_code
+from tutti._trace.step_changes import stale_reads
+from tutti.errors import EncodingError
+
+_OWN_COPY = "but a step changes only its own copy. Return the value from the step"
+
+
+def _is_definition(value: Any) -> bool:
+    return isinstance(value, (FunctionType, type, Configurable))
+
+
+def _owner(variable: Variable) -> str | type | None:
+    """The name of the module, or the class, if a step gets the variable by importing it."""
+    target = variable.target
+    if isinstance(target, dict):
+        name: str = target.get("__name__", "")
+        return name if getattr(sys.modules.get(name), "__dict__", None) is target else None
+    return target if isinstance(target, type) and is_importable(target) else None
+
+
+class _Reach(NamedTuple):
+    variables: list[tuple[Variable, list[Place]]]  # Each with the containers and objects in it, as they were after the import.
+    strings: frozenset[str]
+    accesses: list[Access]
+
+
+class Globals:
+    """Create it after the import of the workflow's module."""
+
+    def __init__(self) -> None:
+        modules = [vars(module) for name, module in list(sys.modules.items())
+                   if type(module) is ModuleType and name != "__main__" and "_launcher" not in name and is_own_module(module)]
+        roots = [Variable(namespace, name) for namespace in modules for name in namespace if not name.startswith("__")]
+        self._imported = {place.identity: place for _, place in walk(roots, skip=lambda value: isinstance(value, FunctionType))
+                          if isinstance(place, Place)}
+        self._environment = dict(os.environ)
+        self._step_changes: dict[Hashable, tuple[str, Access]] = {}
+        self._checked: set[Hashable] = set()
+        self._reach = functools.lru_cache(maxsize=1024)(self._find_reach)
+
+    def _find_reach(self, definition: Any) -> _Reach:
+        found = [value for _, value in walk([definition], into_steps=True)]
+        variables = [(variable, [self._as_imported(place) for _, place in walk([variable], skip=_is_definition) if isinstance(place, Place)])
+                     for variable in found if isinstance(variable, Variable) and _owner(variable)]
+        codes = [code for value in found if isinstance(value, FunctionType) and is_own_function(value) for code in nested_code(value.__code__)]
+        strings = frozenset(text for code in codes for text in code.co_consts if isinstance(text, str) and text.isidentifier())
+        return _Reach(variables, strings, [access for access in accesses_of(definition) if access.is_global])
+
+    def _as_imported(self, place: Place) -> Place:
+        if place.identity not in self._imported and isinstance(place, Variable) and isinstance(place.target, dict) \
+                and any((id(place.target), name) in self._imported for name in place.target):
+            place = place.again()
+            place.values = [MISSING]  # The import did not define it.
+        return self._imported.get(place.identity, place)
+
+    def changed(self, definitions: Iterable[Any]) -> dict[tuple[Any, str], Any]:
+        """The globals and class attributes that these functions and classes can read, and that differ from a new import."""
+        changed = {}
+        for reach in map(self._reach, definitions):
+            for variable, places in reach.variables:
+                if any(place.has_changed() for place in places) and (value := variable.again().values[0]) is not MISSING:
+                    try:
+                        Identity(None).digest(value)
+                        changed[_owner(variable), variable.name] = value
+                    except EncodingError as error:
+                        # A step that sets the variable itself, as for a connection, does not need the value.
+                        if not any(access.kind == "set" and access.name == variable.name for access in reach.accesses):
+                            raise EncodingError(f"the workflow function has changed the global {variable.name}: {error}") from None
+        return changed
+
+    def check(self, function: Any, name: str, options: Mapping[str, Any]) -> None:
+        """Rejects the changes that do not travel: those of environment variables, which may be secret, and those that steps make to globals."""
+        reach = self._reach(function)
+        for variable in reach.strings.difference(options.get("env", ()), options.get("secrets", ())):
+            if os.environ.get(variable) != self._environment.get(variable):
+                reject(f"{name} reads the environment variable {variable}, which the workflow function has changed only in its own process. "
+                       "Pass the value as an argument, or set it with .options(env=...)")
+        changes = {access.slots[-1]: (name, access) for access in reach.accesses if access.kind != "read"}
+        if not changes and not self._step_changes:
+            return
+        frames = list(filter(is_workflow_code, calling_frames()))
+        if (key := (function, len(self._step_changes), *((frame.f_code, frame.f_lasti) for frame in frames))) in self._checked:
+            return
+        self._checked.add(key)
+        for read, step, changes_it in stale_reads(reach.accesses, self._step_changes.values()):
+            if not changes_it:
+                reject(f"{name} reads {read.name}, which an earlier call of {step} changes, {_OWN_COPY}")
+        self._step_changes.update(changes.items())
+        for frame in frames if changes else ():
+            for read, _, changes_it in stale_reads(later_accesses(frame), changes.values()):
+                if not changes_it:
+                    reject(f"the workflow function reads {read.name}, which the step {name} changes, {_OWN_COPY}")
+
+
+class Closure:
+    """The variables of enclosing functions that a local step uses. The driver and the step each create one from the same `functions`."""
+
+    def __init__(self, functions: list[FunctionType]) -> None:
+        self.functions = functions
+        self._cells = [(name, Variable(cell, "cell_contents")) for function in functions
+                       for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)]
+        self._digests = [self._digest(cell) for _, cell in self._cells]
+
+    @classmethod
+    def of(cls, function: Any) -> Closure:
+        found = walk([function], into_steps=True, skip=lambda value: isinstance(value, (FunctionType, type)) and is_importable(value))
+        return cls([value for _, value in found if isinstance(value, FunctionType) and is_own_function(value)])
+
+    @staticmethod
+    def _digest(cell: Variable) -> str:
+        value = cell.again().values[0]
+        return "" if value is MISSING or _is_definition(value) else Identity(None).digest(value)
+
+    def changes(self) -> list[tuple[int, Any, bool]]:
+        """In the step: the index of each changed variable, its value, and whether it was assigned instead of changed in place."""
+        return [(index, cell.again().values[0], cell.has_changed()) for index, (_, cell) in enumerate(self._cells)
+                if self._digest(cell) != self._digests[index]]
+
+    def apply(self, changes: list[tuple[int, Any, bool]]) -> None:
+        for index, _, _ in changes:
+            if self._digest(self._cells[index][1]) != self._digests[index]:
+                raise EncodingError(f"the step has changed {self._cells[index][0]}, and so has other code while it ran. Return the value instead")
+        for index, value, is_assigned in changes:
+            name, cell = self._cells[index]
+            if is_assigned:
+                cell.write(0, value)
+            elif isinstance(value, (list, dict, set, deque)):
+                Place(cell.values[0]).reset(*Place(value).read())
+            elif is_record(value) and hasattr(value, "__dict__"):
+                Place(vars(cell.values[0])).reset(*Place(vars(value)).read())
+            else:
+                raise EncodingError(f"the step has changed {name}, {_OWN_COPY}")

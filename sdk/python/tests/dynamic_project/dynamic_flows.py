@@ -1,0 +1,376 @@
+"""Each case is the body of a dynamic workflow. It gets a directory for its journal, and for the files that make its steps wait or fail."""
+
+import asyncio
+import concurrent.futures
+import dataclasses
+import datetime as dt
+import json
+import os
+import signal
+import threading
+import time
+from pathlib import Path
+from typing import NamedTuple
+
+import tutti
+
+CASES = {}
+SETTINGS = {"rate": 1}
+SEEN = []
+
+
+def case(function):
+    CASES[function.__name__] = function
+    return function
+
+
+@tutti.workflow(dynamic=True)
+def cases(name: str, directory: Path):
+    result = CASES[name](directory)
+    return asyncio.run(result) if asyncio.iscoroutine(result) else result
+
+
+def write(directory, text):
+    with (directory / "journal").open("a") as file:
+        file.write(f"{text}\n")
+
+
+def crash(directory):
+    """Kills the process of the workflow function, the first time."""
+    if tutti.current().uuid and not (directory / "crashed").exists():
+        (directory / "crashed").touch()
+        os.kill(os.getpid(), signal.SIGKILL)
+
+
+@tutti.step
+def work(directory, name, after=None):
+    while after and not (directory / after).exists():
+        time.sleep(0.02)
+    write(directory, name)
+    (directory / str(name)).touch()
+    if (directory / f"break-{name}").exists():
+        raise OSError(f"{name} is broken")
+    return name
+
+
+@tutti.step
+def echo(value):
+    return value
+
+
+@tutti.step
+async def fetch(directory, name, after=None):
+    return work(directory, name, after)
+
+
+class QuotaError(LookupError):
+    def __init__(self, user, *, limit):
+        super().__init__(f"{user} is over {limit}")
+        self.limit, self.lock = limit, threading.Lock()
+
+
+@tutti.step
+def fail(kind):
+    if kind == "quota":
+        raise QuotaError("ana", limit=3)
+    if kind == "skip":
+        raise tutti.Skip
+    return json.loads("{") if kind == "json" else Path("/nonexistent").read_text() if kind == "file" else {}[1, 2]
+
+
+@case
+def exceptions(directory):
+    found = []
+    for kind in ("quota", "json", "file", "key"):
+        try:
+            fail(kind)
+        except (QuotaError, json.JSONDecodeError, FileNotFoundError, KeyError) as error:
+            found.append((type(error).__name__, str(error), [getattr(error, name, None) for name in ("limit", "pos", "filename")]))
+    return found, type(fail.submit("skip").exception()).__name__
+
+
+class Model:
+    def __init__(self):
+        self.weights = [1]
+
+    def __getstate__(self):
+        """Like a tensor, it has another pickle in each process."""
+        return {"weights": self.weights, "address": os.getpid()}
+
+
+@tutti.step
+def train() -> tuple[Model, Path]:
+    os.mkdir("out")
+    Path("out/a.txt").write_text("content")
+    return Model(), Path("out")
+
+
+@tutti.step
+def inspect_model(model, folder, file):
+    return model.weights, os.listdir(folder), file.read_text()
+
+
+@case
+def values(directory):
+    items = [1]
+    before = echo.submit(items)
+    items.append(2)
+    model, folder = train()
+    found = [before.result(), echo(items), inspect_model(model, folder, folder / "a.txt"), len(echo("${x}" * 9000)), echo(2**70), echo("${x}"),
+             echo([1, 1.0, True, -0.0, None, (dt.date(2020, 1, 2), b"x"), {1: {2}}])]
+    crash(directory)
+    model.weights.append(2)
+    return repr([*found, echo(model).weights])
+
+
+@tutti.step
+def rate():
+    return SETTINGS["rate"]
+
+
+@case
+def local_code(directory):
+    @dataclasses.dataclass
+    class Row:
+        value: int
+
+    class RejectedError(Exception):
+        pass
+
+    count, found = 0, []
+
+    @tutti.step
+    def scale(row, function):
+        nonlocal count
+        if factor == 3:
+            raise RejectedError
+        count += 1
+        return Row(function(row.value) * factor)
+
+    for factor in (1, 2, 3):
+        SETTINGS["rate"] = 4 - factor
+        try:
+            found.append((rate(), scale(Row(2), lambda value: value + 1) == Row(3 * factor)))
+        except RejectedError:
+            found.append(echo("rejected"))
+    crash(directory)
+    return found, count
+
+
+@tutti.workflow
+def doubled(day: dt.date, numbers: list[int]) -> tuple[dt.date, list[int]]:
+    return day, echo(numbers + numbers)
+
+
+@tutti.workflow
+def passed_on(text: str) -> str:
+    return text
+
+
+@tutti.workflow(dynamic=True)
+async def factorial(n: int) -> int:
+    return n * await factorial(echo(n - 1)) if n else 1
+
+
+@case
+async def subworkflows(directory):
+    return await asyncio.gather(doubled.submit(dt.date(2020, 1, 2), [1]), passed_on.submit("${x}"), factorial(3))
+
+
+class Count(NamedTuple):
+    letters: int
+
+
+@tutti.worker
+def shout(text: str) -> str:
+    return text.upper()
+
+
+@tutti.step
+def record_failure(directory) -> None:
+    write(directory, "hook")
+
+
+@tutti.step(retries=1, backoff=1)
+def second_attempt() -> int:
+    assert tutti.current().attempt == 2
+    return 2
+
+
+@case
+def other_steps(directory):
+    retried = second_attempt.submit()
+    count = tutti.shell('echo "{\\"letters\\": ${#word}}" > "$TUTTI_OUTPUT"', outputs=Count)(word="a$b")
+    error = tutti.shell("exit 3", on_failure=record_failure).submit().exception()
+    tutti.announce("dynamic/ready", day=tutti.run_date())
+    tutti.wait_for("dynamic/ready", day=tutti.run_date())
+    return count.letters, error.status, shout("a"), retried.result(), fail.options(failure_mode="IGNORE_FAILURE")("key")
+
+
+@case
+def recorded(directory):
+    slow, fast = work.submit(directory, "slow", after="go"), work.submit(directory, "fast")
+    seen = [next(tutti.as_completed([slow, fast])).result(), slow.done(), len(tutti.wait([slow], timeout=0.01)[0])]
+    seen += [tutti.now(), tutti.random().random(), tutti.uuid(), list(set("abcdefgh")), work(directory, "go"), slow.result(), work(directory, "go")]
+    first = echo(seen)
+    crash(directory)
+    return first == seen, seen[:3]
+
+
+@case
+async def races(directory):
+    order = []
+    for result in asyncio.as_completed([fetch(directory, "c", "saw-b"), fetch(directory, "b", "saw-a"), fetch(directory, "a")]):
+        order.append(await fetch(directory, f"saw-{await result}"))
+    try:
+        await asyncio.wait_for(fetch(directory, "late", "never"), 0.2)
+    except asyncio.TimeoutError:
+        order.append("timeout")
+    done, _ = await asyncio.wait([asyncio.create_task(asyncio.sleep(0.01, number)) for number in range(20)])
+    await asyncio.to_thread(echo, [task.result() for task in done])
+    crash(directory)
+    return order
+
+
+@case
+def long_wait(directory):
+    write(directory, os.getpid())
+    try:
+        tutti.wait_for("dynamic/resume", directory=str(directory))
+    except BaseException:
+        write(directory, "except")
+    finally:
+        write(directory, "finally")
+
+
+@case
+def long_sleep(directory):
+    write(directory, os.getpid())
+    time.sleep(3600)
+
+
+@case
+def stopped(directory):
+    try:
+        work(directory, "late", "never")
+    finally:
+        work(directory, "cleanup")
+
+
+@case
+def diverging(directory):
+    try:
+        echo(time.time())  # fails: diverging
+    except BaseException:
+        return
+    crash(directory)
+
+
+@case
+def returning_early(directory):
+    if not (directory / "crashed").exists():
+        echo(1)  # fails: returning_early
+    crash(directory)
+
+
+@case
+def threads(directory):
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        pool.submit(lambda: work(directory, "thread"))  # fails: threads
+
+
+@case
+async def not_awaited(directory):
+    fetch(directory, "a")  # fails: not_awaited
+
+
+@case
+def future_as_argument(directory):
+    echo(echo.submit(1))  # fails: future_as_argument
+
+
+@tutti.step
+def remember() -> None:
+    SEEN.append(1)
+
+
+@case
+def global_of_step(directory):
+    remember()  # fails: global_of_step
+    return len(SEEN)
+
+
+@tutti.step
+def target():
+    return os.environ.get("TARGET", "production")
+
+
+@case
+def environment(directory):
+    os.environ["TARGET"] = "scratch"
+    return target()  # fails: environment
+
+
+@case
+def secret_argument(directory):
+    tutti.current().mask("hunter2-token")
+    echo(["x" * 20_000, b"hunter2-token"])  # fails: secret_argument
+
+
+@tutti.step
+def log_in():
+    tutti.current().mask(token := "hunter2" + "-token")
+    raise PermissionError(f"{token} has expired")
+
+
+@case
+def secret_exception(directory):
+    return repr(log_in.submit().exception())
+
+
+@case
+def ignored_future(directory):
+    work.submit(directory, "load", after="publish")
+    work(directory, "publish")
+
+
+@case
+async def ignored_task(directory):
+    await asyncio.wait([asyncio.create_task(fetch(directory, "load"))])
+
+
+@case
+def chain(directory):
+    echo(tutti.uuid())
+    try:
+        work(directory, "optional")
+    except OSError:
+        work(directory, "fallback")
+    work(directory, "load")
+    work(directory, "publish")
+
+
+@case
+def fan_out(directory):
+    for future in [work.submit(directory, "a"), work.submit(directory, "load", "saw-a"), work.submit(directory, "b", "load")]:
+        work(directory, f"saw-{future.result()}")
+
+
+@case
+def staging(directory):
+    work(directory, "create")
+    try:
+        work(directory, "load")
+    finally:
+        work(directory, "drop")
+
+
+@case
+def staging_with_flag(directory):
+    work(directory, "extract")
+    tutti.savepoint()
+    work(directory, "create")
+    has_failed = work.submit(directory, "load").exception() is not None
+    work(directory, "drop")
+    if has_failed:
+        raise RuntimeError("the load has failed")

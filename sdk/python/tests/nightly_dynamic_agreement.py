@@ -1,0 +1,18 @@
+"""The comparisons of test_dynamic_agreement.py, for 1,200 more workflows."""
+
+import pytest
+from dynamic_runs import compare, compare_with_kills
+
+
+@pytest.mark.parametrize("first", range(11_000, 12_000, 100))
+def test_generated_workflows_run_like_their_plain_calls(node, first, tmp_path):
+    problems, counts = compare(node, range(first, first + 100), tmp_path)
+    assert not problems, "\n\n".join(problems)
+    assert counts["returned"] > 50, counts
+
+
+@pytest.mark.parametrize("first", range(12_000, 12_200, 20))
+def test_kills_of_the_node_change_nothing_and_repeat_no_finished_call(first, tmp_path):
+    problems, counts = compare_with_kills(range(first, first + 20), tmp_path)
+    assert not problems, "\n\n".join(problems)
+    assert counts["kills"] >= 5, counts
