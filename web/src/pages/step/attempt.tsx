@@ -10,6 +10,7 @@ import { Panel } from '../../ui/Panel';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { ParamList } from '../run/ParamList';
+import { CacheNote } from './CacheNote';
 import { Log } from './Log';
 import { TaskValues } from './TaskValues';
 import { WorkerJob } from './WorkerJob';
@@ -74,7 +75,8 @@ export function Output(props: { attempt: StepInstance; last?: StepInstance; hasL
   return (
     <section className="panel output" aria-label="Log">
       <Attempts shown={attempt} last={last} />
-      {hasLog && attempt.runtime_state.start_time ? (
+      <CacheNote cache={attempt.cache} />
+      {hasLog && attempt.runtime_state.start_time && attempt.cache?.status !== 'HIT' ? (
         <Log key={attempt.runtime_state.create_time} attempt={attempt} />
       ) : (
         <Events attempt={attempt} />
