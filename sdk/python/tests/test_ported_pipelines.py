@@ -16,7 +16,7 @@ def test_a_ported_pipeline_runs_like_its_plain_call(node, function):
     assert node.start(workflow).result(PATIENCE) == expected
 
 
-@pytest.mark.parametrize("function", ported.ONLY_DYNAMIC)
+@pytest.mark.parametrize("function", [ported.concurrent_work, ported.shared_letters, ported.eager])
 def test_a_refusal_names_the_option(function):
     with pytest.raises(tutti.DefinitionError, match=r"ported\.py:\d+: error: .*dynamic=True"):
         tutti.workflow(function).definition()
