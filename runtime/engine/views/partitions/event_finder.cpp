@@ -130,10 +130,12 @@ struct value_scan {
   std::string to;
   std::optional<model::day_window> first;
   std::optional<model::day_window> last;
-  std::size_t added = 0;
+  std::set<std::string> added{}; ///< two spellings of a value count once
   bool is_ordered = true;
 
-  bool needs_more(std::size_t count) const { return from < to && (added < count || !is_ordered); }
+  bool needs_more(std::size_t count) const {
+    return from < to && (added.size() < count || !is_ordered);
+  }
 
   void advance_past(const model::signal_value& value, const value_index& index, std::size_t count) {
     to = index.from(value);
@@ -145,10 +147,10 @@ struct value_scan {
       return;
     // Within a year, it has all compact dates after all ISO dates.
     const auto is_too_early = first && *day < first->first;
-    if ((*string)[4] != '-' && (added == count || is_too_early)) {
+    if ((*string)[4] != '-' && (added.size() == count || is_too_early)) {
       from = std::max(from, index.from({string->substr(0, 4) + '-'}));
       to = index.after_prefix(string->substr(0, 4) + '-');
-      added = 0;
+      added.clear();
     } else if (is_too_early) {
       to = from;
     } else if (last && *day > last->last) {
@@ -475,7 +477,7 @@ void event_finder::add_values(const std::string& signal, const std::string& para
       const auto listed = form(model::key_text(*value));
       if (listed && range.contains(*listed)) {
         values.insert(*listed);
-        ++scan.added;
+        scan.added.insert(*listed);
       }
       scan.advance_past(*value, index, count);
     }
