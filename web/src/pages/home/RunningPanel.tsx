@@ -15,6 +15,7 @@ const WAITS: Record<string, string> = {
   cache: 'waiting for a cached result',
   retry: 'waiting for retry',
   rescheduled: 'rescheduled',
+  calls: 'waiting for its calls',
   breakpoint: 'at a breakpoint',
   approval: 'waiting for approval',
   process: 'waiting for a slot',

@@ -1,4 +1,5 @@
 import './instance.css';
+import { lazy, Suspense } from 'react';
 import { useApi, useLastRead } from '../../api/queries';
 import { runPath, workflowPath } from '../../api/routes';
 import type { Progress, Reason, StepProgress } from '../../api/types';
@@ -33,7 +34,10 @@ import { RunGraph } from './RunGraph';
 import { RunLog } from './RunLog';
 import { Timeline } from './Timeline';
 
+const Calls = lazy(() => import('./Calls'));
+
 const TABS = {
+  calls: 'Calls',
   graph: 'Graph',
   timeline: 'Timeline',
   log: 'Run log',
@@ -42,10 +46,14 @@ const TABS = {
 };
 const REASONS_MAX = 3;
 
+const firstTab = (run: Progress) => (run.steps.some((step) => step.dynamic) ? 'calls' : 'graph');
+
 /** An address without a tab can have the filters of the log or the timeline. */
 function tabOf({ tab, log, q, node }: UrlQuery, run: Progress) {
   const filtersSteps = q && !node && run.steps.length > 1;
-  return keyIn(TABS, tab) ?? (log ? 'log' : filtersSteps ? 'timeline' : 'graph');
+  return (
+    keyIn(TABS, tab) ?? (log ? 'log' : filtersSteps ? 'timeline' : node ? 'graph' : firstTab(run))
+  );
 }
 
 export default function InstancePage(view: RunView) {
@@ -137,15 +145,17 @@ export default function InstancePage(view: RunView) {
       {compare && <Comparison run={run} other={Number(compare)} />}
       <div className="tab-bar">
         <nav className="tabs" aria-label="Parts">
-          {Object.entries(TABS).map(([name, label]) => (
-            <a
-              key={name}
-              href={placeHref(place, { tab: name === 'graph' ? null : name, compare })}
-              aria-current={name === tab ? 'page' : undefined}
-            >
-              {label}
-            </a>
-          ))}
+          {Object.entries(TABS)
+            .filter(([name]) => name !== 'calls' || name === firstTab(run))
+            .map(([name, label]) => (
+              <a
+                key={name}
+                href={placeHref(place, { tab: name === firstTab(run) ? null : name, compare })}
+                aria-current={name === tab ? 'page' : undefined}
+              >
+                {label}
+              </a>
+            ))}
         </nav>
         {summary && <Annotations run={summary} />}
       </div>
@@ -182,6 +192,11 @@ export default function InstancePage(view: RunView) {
           spans={forecast.spans}
         />
       )}
+      {tab === 'calls' && (
+        <Suspense>
+          <Calls {...view} />
+        </Suspense>
+      )}
       {tab === 'log' && <RunLog {...view} />}
       {tab === 'results' && <RunResults {...view} />}
       {tab === 'params' && (
@@ -209,6 +224,12 @@ function explanationsOf(run: Progress, reasons: Reason[]) {
   return reasons
     .filter((reason) => reason.waits_for !== 'approval')
     .flatMap<Explanation>((reason) => {
+      // The function may have handled the failure of a call.
+      if (reason.fields?.driver_step_id)
+        return run.status === 'FAILED' ||
+          (reason.waits_for !== 'nothing' && reason.reason !== 'running')
+          ? { reason, failed: run.status === 'FAILED' }
+          : [];
       const step = steps.get(reason.step_id ?? '');
       const { kind } = statusOf(step?.status ?? run.status, step ? 'step' : 'run');
       if (!step)

@@ -43,6 +43,7 @@ function mayBeLoop(place: Place, view?: string) {
   const type = queryClient
     .getQueryData(placeQuery({ ...place, path: [] }).queryKey)
     ?.run.steps.find(({ step_id }) => step_id === place.path[0])?.type;
+  if (place.path[0]?.includes('#')) return false;
   return place.path.length === 1 && view !== 'step' && (!type || isLoop(type));
 }
 
@@ -83,7 +84,9 @@ export default function RunRoute() {
     // No event announces what happens inside an iteration.
     refetchInterval: ({ state: { data } }) =>
       !isPaused &&
-      (data ? !!data.loop && !hasEnded(data.loop.run.status) : place.path.length > 1) &&
+      (data
+        ? !!(data.loop ?? data.isCall) && !hasEnded((data.loop ?? data).run.status)
+        : place.path.length > 1) &&
       2000,
   });
   const view = query.data;

@@ -12,6 +12,8 @@ export interface RunView {
   loop?: { run: Progress; step: StepProgress; iteration: Iteration };
   /** A restart has made a later run. Actions would hit that one, so none is offered. */
   superseded: boolean;
+  /** `run` holds one call of a dynamic step. */
+  isCall?: boolean;
 }
 
 export interface StepView extends RunView {
@@ -45,6 +47,12 @@ export async function resolve(named: Place, signal: AbortSignal): Promise<RunVie
   for (let i = 0; i < place.path.length; i += 2) {
     const [id, where] = place.path.slice(i);
     const step = run.steps.find(({ step_id }) => step_id === id);
+    if (id?.includes('#'))
+      return (await import('./resolveCall')).resolveCall({ place, run, superseded }, id, signal);
+    if (step?.dynamic && isInline(named)) {
+      const { resolveInlineCall } = await import('./resolveCall');
+      return resolveInlineCall({ place, run, superseded }, named.workflow, signal);
+    }
     if (!step) throw new Error(`This run has no step ${id}.`);
     if (where === undefined) return { place, run, loop, step, superseded };
     const found = await get(

@@ -25,7 +25,8 @@ export function StepActions({ params, ...view }: StepView & { params: Params }) 
         <LatestRun place={place} />
       </div>
     );
-  if (step.status === 'NOT_CREATED') return null;
+  // Only a restart of its driver repeats a call.
+  if (step.status === 'NOT_CREATED' || (view.isCall && hasEnded(step.status))) return null;
 
   const open = !hasEnded(step.status);
   const failed = blocksSuccessors(step) || statusOf(step.status).kind === 'fail';

@@ -75,6 +75,7 @@ export default function StepPage(view: StepView) {
         <Why
           key={i}
           reason={reason}
+          href={view.isCall ? placeHref(place) : undefined}
           run={run}
           place={{ ...place, path: place.path.slice(0, -1) }}
         />
