@@ -12,6 +12,7 @@ import tempfile
 import urllib.parse
 import urllib.request
 
+from driver_harness import Driver, shell_call
 from executor_harness import Executor
 from harness import PATIENCE, ROOT, Node, eventually, free_address
 from login_harness import LoginNode, bearer
@@ -449,6 +450,17 @@ def visit_login(call):
     call("revoke_token", tokenId=made["id"])
 
 
+def visit_dynamic_calls(call):
+    driver = Driver(call.node).start("dynamic")
+    step = {"workflowId": "dynamic", "stepId": "main"}
+    calls = [shell_call("load", "true"), shell_call("fit", "exit 3"), {"key": "clock", "value": 1767225600}]
+    call("submit_calls", {"driver_uuid": driver.uuid, "calls": calls}, **step)
+    driver.run(*calls)
+    call.each("list_calls list_call_completions", **step)
+    call.each("get_progress explain_run", workflowId="dynamic")
+    driver.finish()
+
+
 def visit_backups(call):
     def wait_for_task():
         eventually(lambda: call.node.get("/backups/status")["task"]["state"] != "running")
@@ -468,7 +480,7 @@ def take_tour(node):
     tour = Tour(node)
     for visit in (visit_definitions, visit_run, visit_loop, visit_login, visit_roles, visit_waiting_runs, visit_workers,
                   visit_services, visit_executors, visit_approvals, visit_blobs, visit_trials, visit_security, visit_sinks, visit_backups,
-                  visit_checkpoints, visit_environments, visit_projects, visit_deployments, visit_node):
+                  visit_checkpoints, visit_dynamic_calls, visit_environments, visit_projects, visit_deployments, visit_node):
         visit(tour)
     return tour
 

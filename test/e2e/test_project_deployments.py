@@ -8,6 +8,7 @@ import random
 import signal
 
 import pytest
+from driver_harness import call_of
 from harness import eventually
 from login_harness import LoginNode
 from manifest_harness import Project, actions, flow
@@ -209,6 +210,15 @@ def test_a_parent_is_pinned_to_the_child_of_its_deployment(project, environment)
         project.deploy({"child": flow("child", f"n: {number}"), "parent": parent}, **{"environment": environment} if environment else {})
         assert project.version("parent", environment)["workflow"]["steps"][0]["subworkflow"]["params"]["subworkflow_version"]["value"] == number
     project.run("parent", environment)
+
+
+def test_a_dynamic_parent_is_pinned_to_the_child_of_its_deployment(project):
+    children = {"w0": {"subworkflow_id": "PROJECT.child", "subworkflow_version": "default"}}
+    driver = call_of("main", "Python", {"python": {"function": "flow:main", "dynamic": True}, "tutti_subworkflows": children})["definition"]
+    pin = {"pointer": "/workflow/steps/0/step/params/tutti_subworkflows/value/w0/value/subworkflow_version/value", "workflow_id": "PROJECT.child"}
+    project.deploy({"child": flow("child"), "parent": {"format": "json", "text": json.dumps(definition("PROJECT.parent", driver)), "pins": [pin]}})
+    stored = project.version("parent")["workflow"]["steps"][0]["step"]["params"]["tutti_subworkflows"]
+    assert stored["value"]["w0"]["value"]["subworkflow_version"]["value"] == "1"
 
 
 def test_concurrent_deployments_are_applied_one_after_another(project):

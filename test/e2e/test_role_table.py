@@ -75,6 +75,8 @@ TABLE = [
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "get_test_result list_runs_by_time list_state_entries"),
     ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "list_cached_results"),
     ("run on workflow", from_role("run", *WORKFLOW) | {"owner"}, "clear_cache"),
+    ("view on workflow", from_role("view", *WORKFLOW) | {"owner"}, "list_calls list_call_completions"),
+    ("run on workflow", from_role("run", *WORKFLOW) | {"owner"}, "submit_calls"),
     ("run on connection", from_role("run", "connection"), "test_connection"),
     ("admin on workflow", from_role("admin", *WORKFLOW) | {"owner"}, "delete_workflow"),
     ("admin on scope", from_role("admin", *WORKFLOW) | {"owner"}, "grant_role revoke_role"),
@@ -99,7 +101,7 @@ TABLE = [
 ]
 # What a step of another workflow may do, although its owner is an admin of the cluster.
 OPEN_TO_STEPS = """get_capabilities get_caller start_run get_version find_run_by_request get_run_status get_progress stream_progress explain_run
-    get_run get_run_summary get_step_outputs list_iteration_outputs get_overview
+    get_run get_run_summary get_step_outputs list_iteration_outputs get_overview submit_calls
     list_runs_by_time list_state_entries get_checkpoint save_checkpoint set_state_entry delete_state_entry
     renew_step_token upload_outputs announce_signal list_signal_instances get_signal_instance download_bundle download_blob"""
 EXPECTED = {name: (right, allowed) for right, allowed, names in TABLE for name in names.split()}
