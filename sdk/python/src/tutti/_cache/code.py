@@ -6,6 +6,7 @@ import functools
 import hashlib
 import importlib.metadata
 import io
+import pathlib
 import re
 import sys
 import zipfile
@@ -58,6 +59,11 @@ class BundledCode:
     def of_archive(cls, data: bytes, workflow_module: str) -> BundledCode:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             return cls({name: archive.read(name) for name in archive.namelist()}, workflow_module)
+
+    @classmethod
+    def of_directory(cls, directory: str, workflow_module: str) -> BundledCode:
+        paths = (path for path in pathlib.Path(directory).rglob("*") if path.parent.name != "__pycache__" and path.is_file())
+        return cls({str(path.relative_to(directory)): path.read_bytes() for path in paths}, workflow_module)
 
     def describe(self, call: CachedCall) -> dict[str, str]:
         if call not in self._described:

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import importlib
 import json
 import os
 import pickle
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from tutti._compile.code import CodeReferences
+from tutti._compile.code import CachedCall, CodeReferences
 from tutti._compile.dynamic import DRIVER_MODULE, SUBWORKFLOWS_PARAM
 from tutti._compile.hooks import step_hook_nodes
 from tutti._compile.lower import lower
@@ -32,6 +33,9 @@ from tutti._values.secrets import Secrets
 from tutti._values.signature import argument_schemas
 from tutti._values.store import BlobStore
 from tutti.errors import EncodingError, TuttiError
+
+if TYPE_CHECKING:
+    from tutti._cache.code import BundledCode
 
 
 @dataclass
@@ -56,6 +60,7 @@ class CallCompiler:
         self._bundle = params["bundle"].rpartition(":")[2]
         self._preload = [module for module in params["python"].get("preload", ()) if module != DRIVER_MODULE]
         self._pins = {pin["name"]: pin for pin in params.get(SUBWORKFLOWS_PARAM, {}).values()}
+        self._module: str = json.loads(params["python"]["runner"]).get("function", params["python"]["function"]).partition(":")[0]
 
     def compile(self, node: Node, values: Mapping[str, Any], state: CallerState) -> Json:
         if state.has_local_code:
@@ -74,11 +79,21 @@ class CallCompiler:
             step["params"] |= self._pin(node.target.id)
         writer.finish_plans()
         code.link(os.environ["TUTTI_BUNDLE"], self._bundle, self._preload)
+        # Without `code`, the whole bundle counts. The state is an argument, so it is in the key.
+        for policy, cached in code.cached:
+            if not state.has_local_code and not any(name.startswith(f"{PICKLED_MODULE}:") for name in (*cached.names, *state.local_classes)):
+                policy["code"] = self._bundled_code.describe(CachedCall(cached.names, cached.takes_objects or bool(state.changed_globals)))
         call: Json = {"definition": {kind: step}, **({"hooks": [dict([hook]) for hook in hook_steps]} if hooks else {})}
         text = json.dumps(call, ensure_ascii=False).encode(errors="replace")
         if self._secrets.occur_in(text + text.replace(b"$$", b"$")):
             raise EncodingError(SECRET_IN_ARGUMENT)
         return call
+
+    @functools.cached_property
+    def _bundled_code(self) -> BundledCode:
+        from tutti._cache.code import BundledCode
+
+        return BundledCode.of_directory(os.environ["TUTTI_BUNDLE"], "" if self._module == PICKLED_MODULE else self._module)
 
     def _expression(self, node: Node, name: str, value: Any) -> Expr:
         if node.kind in ("python", "workflow") or (node.kind == "worker" and argument_schemas(node.target.function).get(name, ANY) != ANY):

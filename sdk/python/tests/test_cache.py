@@ -1,0 +1,120 @@
+"""`@tutti.step(cache=...)`."""
+
+import datetime as dt
+import uuid
+
+import pytest
+from cache_model import UNUSED, USED, Project, check_random_edits
+
+import tutti
+from tutti._cache.code import BundledCode
+from tutti._compile.code import CachedCall
+from tutti._compile.definition import compile_workflow
+from tutti.errors import DefinitionError, TuttiError
+
+
+@pytest.mark.parametrize("seed", [1, 2], ids=["traced", "dynamic"])
+def test_random_edits_never_give_a_stale_hit(node, tmp_path, seed):
+    check_random_edits(node.url, tmp_path, seed, rounds=6, is_dynamic=seed == 2)
+
+
+def test_the_key_covers_exactly_the_code_that_the_step_uses(tmp_path):
+    project = Project(tmp_path)
+    keys = [project.code_key()]
+    project.digits |= dict.fromkeys(UNUSED, 1)
+    assert project.code_key() == keys[0]
+    for name in (name for name in USED if name not in ("size", "upstream")):
+        project.digits[name] = 1
+        keys.append(project.code_key())
+        assert keys[-1] != keys[-2], name
+
+
+@pytest.mark.parametrize("source", [
+    "def load(name): return globals()[name]()\ndef a(): return EDIT",
+    "import sys\ndef load(name): return getattr(sys.modules[__name__], name)\na = EDIT",
+    "from sys import modules as m\ndef load(name): return getattr(m[__name__], name)\na = EDIT",
+    "import other\ndef load(name): return getattr(other, name)()",
+    "from other import *\ndef load(): return hidden()",
+    "import pkg.inner\ndef load(): return pkg.inner.hidden()",
+    "from pkg import inner\ndef load(): return inner.hidden()",
+    "from importlib import import_module as get\ndef load(name): return get(name)",
+    "from subprocess import run\ndef load(command): run(command)",
+    "import hydra\ndef load(): return hydra.call('other.hidden')",
+    "import joblib\ndef load(path): return joblib.load(path)",
+    "import numpy\ndef load(path): return numpy.load(path, allow_pickle=True)",
+    "LIMIT = EDIT\ndef load(frame): return frame.query('x > @LIMIT')",
+    "class Base: pass\nclass Sub(Base): x = EDIT\ndef load(): return Base.__subclasses__()",
+    "def setup():\n global X\n X = EDIT\nsetup()\ndef load(): return X",
+    "X = []\ndef unused(a=X.append(EDIT)): pass\ndef load(): return X",
+    "X = EDIT\nclass C: X = X\ndef load(): return C.X",
+    "try:\n from other import hidden\nexcept ImportError:\n pass\ndef load(): return [hidden() for _ in 'a']",
+    "'EDIT'\ndef load(): return __doc__",
+    "def load(): a newer syntax EDIT",
+])
+def test_indirect_uses_are_in_the_key(source):
+    files = {"flow.py": source, "other.py": "def hidden(): return EDIT", "src/pkg/inner.py": "from other import hidden"}
+    if "EDIT" in source:
+        del files["other.py"]
+    first, second = (BundledCode({"pylock.toml": b""} | {name: text.replace("EDIT", digit).encode() for name, text in files.items()}, "flow")
+                     .describe(CachedCall(frozenset({"flow:load"}), takes_objects=False)) for digit in "12")
+    assert first != second
+
+
+@tutti.step(cache="1h")
+def stamp(item: int) -> str:
+    return f"{item}:{uuid.uuid4()}"
+
+
+@tutti.step(cache=dt.timedelta(hours=1))
+def join(stamps: list[str], day: dt.date) -> list[str]:
+    return [*stamps, str(uuid.uuid4()) * 10_000]
+
+
+@tutti.workflow
+def stamp_all(items: list[int]) -> list[str]:
+    return join([stamp(item) for item in tutti.each(items)], tutti.run_date())
+
+
+def test_iterations_results_of_loops_and_dates_count_by_value(node):
+    version = node.push(stamp_all)
+
+    def run(items, day=1, **options):
+        return node.submit(stamp_all, {"items": items}, version=version, run_time=dt.datetime(2026, 1, day, 12), **options).result(120)
+
+    first = run([1, 2])
+    assert run([1, 2]) == first
+    assert run([2, 1])[:2] == [first[1], first[0]]
+    later = run([1, 2], day=2)
+    assert later[:2] == first[:2] and later != first
+    assert not set(run([1, 2], bypass_cache=True)) & set(first)
+
+
+@tutti.step(cache="1h")
+def read_context(what: str) -> str:
+    return str(tutti.run_date() if what == "date" else tutti.events() if what == "events" else tutti.current().params.get("other"))
+
+
+@tutti.workflow
+def cached_context(what: str, other: int = 1) -> str:
+    return read_context(what)
+
+
+@pytest.mark.parametrize("what", ["date", "events", "param"])
+def test_a_cached_step_cannot_read_what_its_key_lacks(node, what):
+    with pytest.raises(TuttiError, match="as an argument"):
+        node.start(cached_context, what).result(120)
+
+
+def test_the_variables_of_a_closure_are_in_the_key(node):
+    def run(table):
+        step = tutti.step(lambda: table + str(uuid.uuid4()), cache="1h").named("read")
+        return node.start(tutti.workflow(lambda: step(), id="cached_closure")).result(120)  # noqa: PLW0108
+
+    first = run("a")
+    assert run("b").startswith("b")
+    assert run("a") == first
+
+
+def test_cache_needs_a_duration():
+    with pytest.raises(DefinitionError, match="must be a duration"):
+        compile_workflow(tutti.workflow(lambda: stamp.options(cache=True)(1), id="wrong"))
