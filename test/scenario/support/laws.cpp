@@ -31,10 +31,20 @@ bool has_ended(char table, const std::string& row) {
   return step && model::is_terminal(step->state.status);
 }
 
+/// A driver that waits for its retry still counts the calls that finish.
+bool differs_only_in_calls(const std::string& a, const std::string& b) {
+  auto x = model::decode<step_state>(a);
+  const auto y = model::decode<step_state>(b);
+  if (!x || !y || !x->driver || !y->driver || !model::is_retryable(x->state.status))
+    return false;
+  x->driver = y->driver;
+  return *x == *y;
+}
+
 /// The timeline of a run that has ended may still be added to (unblock).
 bool same_end(char table, const std::string& a, const std::string& b) {
   if (table != 'i')
-    return a == b;
+    return a == b || (table == 's' && differs_only_in_calls(a, b));
   auto x = model::decode<run_state>(a);
   auto y = model::decode<run_state>(b);
   if (!x || !y)
