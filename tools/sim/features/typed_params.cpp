@@ -29,7 +29,8 @@ workflow: {id: typed-params, owner: sim, params: {country: de, data: ''},
       enqueue_case(std::string(64, digit));
   }
 
-  void check() override {
+private:
+  void check_files() const {
     const auto all = reader();
     for (const auto& run : runs(typed_workflow)) {
       const auto spec = engine::load_run_spec(run.id, all.of(run.id));
@@ -46,7 +47,6 @@ workflow: {id: typed-params, owner: sim, params: {country: de, data: ''},
     }
   }
 
-private:
   void enqueue_case(const std::string& sha256) {
     const auto owner = engine::workflow_entity(typed_workflow);
     const auto is_uploaded = dice(4) != 0;
@@ -70,9 +70,20 @@ private:
             });
   }
 
-  bool is_complete() const override { return is_idle(typed_workflow); }
+  bool is_complete() const override { return is_deleted_; }
 
-  void act() override {}
+  /// A workflow with blobs sweeps them daily, so the simulation comes to rest only without it.
+  void act() override {
+    if (is_deleted_ || !is_idle(typed_workflow))
+      return;
+    check_files();
+    is_deleted_ = true;
+    // A repeated request is rejected, so either response will do.
+    enqueue(engine::workflow_entity(typed_workflow),
+            engine::make_message(engine::delete_workflow{"sim"}), [](const response&) {});
+  }
+
+  bool is_deleted_ = false;
 };
 
 } // namespace
