@@ -33,7 +33,7 @@ struct cache_start {
 ///
 /// A step that succeeds has the result of a job with its own input, which was not launched before a
 /// clear that the run knew of. A hit launches no job, and a bypass has no hit. Without clears and
-/// bypasses, each key has one job at a time and one success. No claim is left.
+/// bypasses, each key has one job at a time and one success until that expires. No row is left.
 ///
 /// `lost-claims` hides the claims from the engine.
 class cache_feature final : public feature {
@@ -50,8 +50,8 @@ workflow:
   params: {x: a}
   defaults: {retry: {errors: 3, backoff: 1s}}
   jobs:
-    - job: {id: make, type: shell, script: m, output_files: [f], cache: 30d, transition: [use]}
-    - job: {id: use, type: shell, script: u, input_files: {f: make/f}, cache: {ttl: 30d, inputs: []}}
+    - job: {id: make, type: shell, script: m, output_files: [f], cache: 60s, transition: [use]}
+    - job: {id: use, type: shell, script: u, input_files: {f: make/f}, cache: {ttl: 60s, inputs: []}}
 )");
     for (auto first = 0; first < 3; ++first)
       start();
@@ -78,7 +78,7 @@ workflow:
   }
 
   void check() override {
-    std::map<std::string, int> computations;
+    std::map<std::string, time_ms> computed_times;
     for (const auto& run : runs(cache_workflow))
       for (const auto* id : {"make", "use"})
         for (const auto& attempt : attempts(step_of(run.id, id))) {
@@ -86,8 +86,10 @@ workflow:
             continue;
           const auto& started = starts_.at(run.summary.uuid);
           check_success(step_of(run.id, id), attempt, started);
-          if (jobs_.contains(attempt.step_uuid) && ++computations[id + started.input] > 1
-              && !is_disturbed_)
+          if (!jobs_.contains(attempt.step_uuid) || is_disturbed_ || !server().clocks_agree())
+            continue;
+          const auto time = attempt.state.end_time.value_or(0);
+          if (std::abs(time - std::exchange(computed_times[id + started.input], time)) < 60'000)
             violation("a key was computed twice");
         }
     check_rows();
