@@ -96,3 +96,16 @@ def test_limits_hold_in_a_container(boxed):
 
 def test_a_missing_image_is_a_failure_to_start(boxed):
     assert "cannot start the container" in Step(boxed, ":", container={"image": "localhost/missing"}).end
+
+
+def test_a_container_gets_only_its_gpus_and_counts_them_from_zero(podman, tmp_path):
+    """The node has a private /run with a device specification, in which a variable stands in for each GPU."""
+    devices = [{"name": name, "containerEdits": {"env": [f"GPU_{name}=yes"]}} for name in "45"]
+    (tmp_path / "gpus.json").write_text(json.dumps({"cdiVersion": "0.5.0", "kind": "nvidia.com/gpu", "devices": devices}))
+    script = f'mount -t tmpfs tmpfs /run; mkdir /run/cdi; cp {tmp_path}/gpus.json /run/cdi; exec "$@"'
+    node = Node(tmp_path, "--shards", 1, "--gpu-devices", "4,5", prefix=("unshare", "-m", "sh", "-ec", script, "sh"))
+    try:
+        step = Step(node, "echo $CUDA_VISIBLE_DEVICES $TUTTI_GPUS $GPU_4 ${GPU_5-no}", container=IMAGE, job_resources={"gpus": 1})
+        assert step.output() == "0 4 yes no\n"
+    finally:
+        node.stop()
