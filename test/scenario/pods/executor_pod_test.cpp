@@ -378,24 +378,26 @@ TEST_CASE("a rescheduled step has no pod while it waits, and a new one for its n
 }
 
 TEST_CASE("the resources of a step become the limits of its pod") {
+  for (const std::string work : {"type: shell, command: work", "jar: {path: /app.jar}"}) {
+    pod_world pods;
+    pods.start_job(
+      work + ", job_resources: {cpus: 2.5, memory_mb: 512, gpus: 1}, kubernetes: {image: a}");
+    const auto container = pods.manifest().at_pointer("/spec/containers/0");
+    CHECK(boost::json::serialize(container.at("resources"))
+          == R"({"limits":{"cpu":"2500m","memory":"512Mi","nvidia.com/gpu":"1"}})");
+    CHECK(boost::json::serialize(container.at("env")).find(R"("OMP_NUM_THREADS","value":"2")")
+          != std::string::npos);
+  }
+}
+
+TEST_CASE("the executor in a pod counts no resources") {
   pod_world pods;
-  const std::string request
-    = "job_resources: {cpus: 2.5, memory_mb: 512, gpus: 1}, kubernetes: {image: a}";
-  SUBCASE("with an executor, which counts nothing") {
-    pods.start_job("type: shell, command: work, " + request);
-    pods.run_job();
-    REQUIRE(pods.launches.size() == 1);
-    CHECK((pods.launches[0].needs == model::job_needs{}));
-    CHECK(*pods.launches[0].env.find("OMP_NUM_THREADS") == "2");
-  }
-  SUBCASE("without an executor") {
-    pods.start_job("jar: {path: /app.jar}, " + request);
-  }
-  const auto container = pods.manifest().at_pointer("/spec/containers/0");
-  CHECK(boost::json::serialize(container.at("resources"))
-        == R"({"limits":{"cpu":"2500m","memory":"512Mi","nvidia.com/gpu":"1"}})");
-  CHECK(boost::json::serialize(container.at("env")).find(R"("OMP_NUM_THREADS","value":"2")")
-        != std::string::npos);
+  pods.start_job(
+    "type: shell, command: work, job_resources: {cpus: 2, gpus: 1}, kubernetes: {image: a}");
+  pods.run_job();
+  REQUIRE(pods.launches.size() == 1);
+  CHECK((pods.launches[0].needs == model::job_needs{}));
+  CHECK(*pods.launches[0].env.find("OMP_NUM_THREADS") == "2");
 }
 
 TEST_CASE("a limit of a pod cannot be set twice") {
