@@ -11,6 +11,8 @@ import dynamic_flows as flows
 import pytest
 from dynamic_runs import calls
 from harness import BIN, PATIENCE, ROOT, eventually
+from isolation_harness import need_namespaces
+from login_harness import LoginNode
 
 import tutti
 from tutti.testing import Node
@@ -168,3 +170,16 @@ def test_the_guide_runs_with_one_slot(tmp_path):
     with Node("--process-slots", "1") as small:
         subprocess.run([BIN / "tutti", "push", "tuning.py"], cwd=tmp_path, env=os.environ | {"TUTTI_SERVER": small.url}, check=True)
         assert small.start("tune").result(PATIENCE) == 0.25
+
+
+def test_calls_have_caches_checkpoints_resources_and_secrets_with_authentication(tmp_path):
+    need_namespaces()
+    server = LoginNode(tmp_path, "--shards", 2, "--python", f"{sys.base_prefix}/bin/python3", "--sandbox-read", sys.base_prefix)
+    try:
+        server.ok("PUT", "/secrets?name=word", {"value": "swordfish"})
+        with tutti.Client(server.url, token=server.admin_token) as client:
+            first, hit, other = (client.start(flows.step_features, factor).result(PATIENCE) for factor in (1, 1, 2))
+            assert first == hit and len(other[0]) == 2 * len(first[0])
+            assert other[1] == [["a", "1", "sw"], ["b", "1", "sw"], "c"]
+    finally:
+        server.stop()

@@ -374,3 +374,23 @@ def staging_with_flag(directory):
     work(directory, "drop")
     if has_failed:
         raise RuntimeError("the load has failed")
+
+
+@tutti.step(cache="1h")
+def drawn(size: int) -> str:
+    return os.urandom(size * SETTINGS["rate"]).hex()
+
+
+@tutti.step(retries=1, backoff=1, cpus=1, secrets={"WORD": "word"})
+def resumed(name: str) -> list[str]:
+    if (saved := tutti.current().load_checkpoint(default=None)) is None:
+        tutti.current().save_checkpoint(name)
+        raise OSError("interrupted")
+    return [saved, os.environ["OMP_NUM_THREADS"], os.environ["WORD"][:2]]
+
+
+@tutti.workflow(dynamic=True)
+def step_features(factor: int):
+    SETTINGS["rate"] = factor
+    futures = [resumed.submit("a"), resumed.submit("b"), passed_on.submit("c")] if factor > 1 else []
+    return drawn(9000), [future.result() for future in futures]
