@@ -23,13 +23,22 @@ def test_killed_iterations_resume_and_agree_with_the_plain_call(node, tmp_path, 
         assert (inner.logs("walk", attempt=3), inner.logs("walk", "stderr")) == ("from 5\n", "")
 
 
-@pytest.mark.parametrize(("name", "expected"), [("restarted", "new"), ("restarted_loop", ["new1", "new2"]), ("restarted_child", "new")])
+@pytest.mark.parametrize(("name", "expected"), [("restarted", "new"), ("restarted_loop", ["new1", "new2"]),
+                                                ("restarted_child", "new"), ("restarted_call", "new")])
 def test_a_restart_resumes_only_with_the_same_arguments(node, name, expected):
     run = node.start(getattr(resuming, name), "old")
     for options in ({"params": {"label": "new"}}, {"from_beginning": True}, {}):
         assert run.wait(PATIENCE) == "FAILED"
         run = run.restart(**options)
     assert run.result(PATIENCE) == expected
+
+
+def test_the_success_of_a_resumed_call_replaces_its_failure(node):
+    run = node.start(resuming.two_calls)
+    for _ in range(2):
+        assert run.wait(PATIENCE) == "FAILED"
+        run = run.restart()
+    assert run.result(PATIENCE) == "ab"
 
 
 def test_a_step_can_save_while_it_is_stopped(node):

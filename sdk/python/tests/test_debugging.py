@@ -96,6 +96,17 @@ def test_debug_runs_a_named_step(succeeded, cli):
     assert "datetime.date(2026, 3, 3)" in output and repr(succeeded.step_result("total", trust=True)) in output
 
 
+def test_the_calls_of_a_dynamic_workflow(node, cli):
+    run = node.start(inspected.count_down, DAY)
+    assert run.wait(PATIENCE) == "FAILED"
+    _, first, second = (call["name"] for call in node.get("/workflows/count_down/instances/1/runs/1/steps/result/calls")["calls"])
+    assert run.step_arguments(second, trust=True) == {"batch": BATCH, "parts": 0}
+    assert run.step_result(first) == inspected.share(BATCH, 1)
+    output = cli("debug", "count_down", code=1)
+    assert f"step {second} " in output and "ZeroDivisionError" in output
+    assert "returned 12497500.0" in cli("debug", "count_down/1", first)
+
+
 def test_a_step_from_yaml_gets_its_files_and_params(node, cli, tmp_path):
     (tmp_path / "reader.py").write_text("import datetime, os\ndef read(day: datetime.date) -> str:\n"
                                         "    return f\"{open('in/a').read()} {day.year} {os.environ['region']}\"\n")

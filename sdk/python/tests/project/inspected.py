@@ -40,3 +40,10 @@ def divide(day: dt.date, counts: list[int]) -> None:
 @tutti.workflow
 def divide_below(day: dt.date, counts: list[int]) -> None:
     divide(day, counts)
+
+
+@tutti.workflow(dynamic=True)
+def count_down(day: dt.date) -> None:
+    batch, parts = extract(day), 1
+    while share(batch, parts):
+        parts -= 1

@@ -60,6 +60,18 @@ def restarted_child(label: str) -> str:
     return restarted(label)
 
 
+@tutti.workflow(dynamic=True)
+def restarted_call(label: str) -> str:
+    return second_try(label)
+
+
+@tutti.workflow(dynamic=True)
+def two_calls() -> str:
+    first = second_try("a")
+    tutti.sleep(4)  # Long enough for a replay.
+    return first + second_try("b")
+
+
 @tutti.step
 def save_on_stop() -> str:
     if not tutti.current().load_checkpoint():

@@ -92,6 +92,18 @@ def _failure_record(outcome: Json) -> Json:
         | {"failure": texts, "outputs": {EXCEPTION_OUTPUT: exception}}
 
 
+def _recorded_failures(histories: list[History]) -> dict[str, Json]:
+    """By key, without the calls that have started again since."""
+    failures: dict[str, Json] = {}
+    for history in histories:
+        for event in history.events:
+            if event.failure:
+                failures[history.events[event.value].value] = event.failure
+            elif event.kind == "call" and event.kept is None:
+                failures.pop(event.value, None)
+    return failures
+
+
 class Scheduler:
     def __init__(self, server: CallServer, bundle: str) -> None:
         histories = [History(generation, server.values) for generation in range(server.generation + 1)]
@@ -99,8 +111,8 @@ class Scheduler:
         self._server = server
         self._bundle = bundle
         self._pid, self._thread = os.getpid(), threading.get_ident()
-        self._failures = {history.events[event.value].value: event.failure for history in histories for event in history.events if event.failure}
-        succeeded = {key for key, outcome in server.finished.items() if outcome["status"] == "SUCCEEDED"}
+        self._failures = _recorded_failures(histories)
+        succeeded = {key for key, outcome in server.finished.items() if outcome["status"] == "SUCCEEDED" and outcome["generation"] < server.generation}
         self._earlier = EarlierRun(latest_effective_log(history.events for history in histories[:-1] if not self.history.is_rewound), succeeded)
         self._has_new_call = False
         self._unfinished: dict[str, Operation] = {}
@@ -128,7 +140,10 @@ class Scheduler:
             if not self._has_new_call and not self.history.is_replaying:
                 self._check_restart(event, is_known=earlier is not None)
             self._has_new_call = True
-            event = event._replace(value=f"{event.name[:40]}/{self._server.generation}/{position}/{event.identity}")
+            # Under its earlier key, a call that has failed gets its checkpoint back.
+            event = event._replace(value=earlier.value if earlier else f"{event.name[:40]}/{self._server.generation}/{position}/{event.identity}")
+            if not self.history.is_replaying:
+                self._failures.pop(event.value, None)
         event = self.history.record(event)
         operation = Operation(position, event, self._failures.get(key := event.value) or self._server.finished.get(key))
         if not operation.outcome:
