@@ -58,7 +58,7 @@ public:
 
 TEST_CASE("retries and restarts get the last checkpoint, and a success releases it") {
   checkpoint_world w;
-  w.start_training("label: '${step_attempt_id}/${workflow_run_id}'");
+  w.start_training("label: 'try ${step_attempt_id}'");
   CHECK(w.loaded().empty());
   w.save('1');
   const auto row_count = w.row_count();

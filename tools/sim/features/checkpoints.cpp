@@ -132,6 +132,12 @@ private:
       expected_.clear();
   }
 
+  void report_end(const checkpointing_job& job) {
+    for (const auto& attempt : attempts(job.step))
+      if (attempt.step_uuid == job.uuid && !is_terminal(attempt.state.status))
+        server().tell(job.step, engine::make_message(*job.result));
+  }
+
   void restart_latest() {
     --restarts_left_;
     if (dice(2) == 0)
@@ -162,7 +168,7 @@ private:
     else if (is_idle(checkpoints_workflow))
       restart_latest();
     else
-      server().tell(job.step, engine::make_message(*job.result));
+      report_end(job);
   }
 
   std::vector<checkpointing_job> jobs_;
