@@ -1,8 +1,12 @@
-"""Dynamic workflows with large libraries and many calls."""
+"""Dynamic workflows with large libraries, many calls, the debugger and approvals."""
+
+import os
+import subprocess
 
 import dynamic_flows as flows
 import dynamic_frames
-from harness import PATIENCE
+from dynamic_runs import calls
+from harness import BIN, PATIENCE, eventually
 
 import tutti
 
@@ -23,3 +27,32 @@ def test_a_pickled_workflow_submits_more_calls_than_can_be_open(node, tmp_path):
         return is_canceled, echo(len(tutti.wait(futures)[0]))
 
     assert node.start(many_calls, 1200).result(3 * PATIENCE) == (True, 1200)
+
+
+def command(node, *arguments):
+    return subprocess.run([BIN / "tutti", *map(str, arguments)], env=os.environ | {"TUTTI_SERVER": node.url}, capture_output=True, text=True,
+                          timeout=PATIENCE, check=False)
+
+
+def test_a_debugged_call_gets_the_variables_of_its_caller(node, tmp_path):
+    run = node.start(flows.cases, "local_code", tmp_path)
+    run.result(PATIENCE)
+    rate, scale = (command(node, "debug", "cases", run.instance_id, call["name"]).stderr for call in calls(node, run)[:2])
+    assert "returned 3" in rate and "Row(value=3)" in scale, rate + scale
+
+
+def test_only_a_restart_with_the_same_version_keeps_an_approval(node, tmp_path):
+    def approve(instance):
+        eventually(lambda: command(node, "approve", "guarded", instance, "approval").returncode == 0)
+
+    (tmp_path / "break-load").touch()
+    run = node.start(flows.approving, tmp_path)
+    approve(1)
+    assert run.wait(PATIENCE) == "FAILED"
+    run = run.restart()
+    assert run.wait(PATIENCE) == "FAILED"
+    (tmp_path / "break-load").unlink()
+    run = run.restart(version=node.push(tutti.workflow(flows.approving.function, dynamic=True, description="edited")))
+    approve(2)
+    run.result(PATIENCE)
+    assert (tmp_path / "journal").read_text().split() == ["ship", "load", "load", "ship", "load"]

@@ -394,3 +394,15 @@ def step_features(factor: int):
     SETTINGS["rate"] = factor
     futures = [resumed.submit("a"), resumed.submit("b"), passed_on.submit("c")] if factor > 1 else []
     return drawn(9000), [future.result() for future in futures]
+
+
+@tutti.workflow
+def guarded(directory: Path) -> None:
+    tutti.approval("Ship?")()
+    work(directory, "ship")
+
+
+@tutti.workflow(dynamic=True)
+def approving(directory: Path) -> None:
+    guarded(directory)
+    work(directory, "load")

@@ -24,6 +24,7 @@ from tutti._http.connection import Connection
 from tutti._http.protocol import Api
 from tutti._http.settings import load_settings
 from tutti._runtime import runner
+from tutti._runtime.call import STATE_INPUT, with_state
 from tutti._runtime.checkpoints import download_checkpoint
 from tutti._runtime.process import show_log_records
 from tutti._values.codec import Codec
@@ -68,7 +69,7 @@ def _break_at_start(function: Callable[..., Any]) -> None:
     sys.settrace(on_call)
 
 
-def _call_step(settings: dict[str, Any], plan: dict[str, Any], server: RunServer, traces: bool) -> None:
+def _call_step(settings: dict[str, Any], plan: dict[str, Any], server: RunServer, traces: bool) -> dict[str, Any]:
     function, inputs = runner._load(plan.get("function", settings["function"])), settings.get("args") or {}
     arguments = runner._planned_arguments(plan, inputs, server) if plan else decode_arguments(function, inputs, Codec(server), strict=True)
 
@@ -83,10 +84,10 @@ def _call_step(settings: dict[str, Any], plan: dict[str, Any], server: RunServer
 
     if traces:
         _break_at_start(function)
-    runner._call(function, arguments, plan.get("bind", False), show)
+    return runner._call(function, arguments, plan.get("bind", False), show)
 
 
-def _prepare(options: argparse.Namespace, directory: Path) -> Callable[[], None]:
+def _prepare(options: argparse.Namespace, directory: Path) -> Callable[[], object]:
     step = _select(options)
     job, server = step.get("attempts", step.number, "inputs"), RunServer(step.run)
     settings = json.loads(job["params_json"])["python"]
@@ -100,10 +101,13 @@ def _prepare(options: argparse.Namespace, directory: Path) -> Callable[[], None]
             raise TuttiError(f"--checkpoint: attempt {step.number} has no checkpoint; only the last one of an unfinished or failed step is kept")
         context._checkpoints().store(saved)
     show_log_records()
-    return functools.partial(_call_step, settings, plan, server, options.trace)
+    call = functools.partial(_call_step, settings, plan, server, options.trace)
+    if state := (settings.get("args") or {}).get(STATE_INPUT):
+        return functools.partial(with_state, state, Codec(server), call, reports_changes=False)
+    return call
 
 
-def _run(call: Callable[[], None], post_mortem: bool) -> int:
+def _run(call: Callable[[], object], post_mortem: bool) -> int:
     try:
         call()
     except Ending as ending:

@@ -28,7 +28,7 @@ def _dumps(value: Any) -> bytes:
     return data
 
 
-def with_state(raw: str, codec: Codec, run: Callable[[], dict[str, Param]]) -> dict[str, Param]:
+def with_state(raw: str, codec: Codec, run: Callable[[], dict[str, Param]], reports_changes: bool = True) -> dict[str, Param]:
     """`raw` has the functions and classes that cannot be imported, and the globals that the workflow function has changed."""
     import pickle
 
@@ -37,7 +37,7 @@ def with_state(raw: str, codec: Codec, run: Callable[[], dict[str, Param]]) -> d
 
     objects, changed, functions = pickle.loads(from_param(raw, BYTES, codec))
     register(objects)
-    closure = Closure(functions)
+    closure = Closure(functions if reports_changes else [])
     with contextlib.ExitStack() as restore:  # The interpreter may be reused.
         for (owner, name), value in changed.items():
             variable = Variable(vars(importlib.import_module(owner)) if isinstance(owner, str) else owner, name)
