@@ -44,7 +44,7 @@ def run(settings: Settings, params: dict[str, Any]) -> None:
             rows = cell_source.with_stored_timestamps(rows)
         if not settings.allow_empty and not any(map(len, rows.batches())):
             raise DataError(f"{rows.name} has no rows, so the target is unchanged. Set copy.allow_empty if that is expected")
-        module.write(conversion.select(rows, settings), target, settings, Tally(sources, rows))
+        module.write(conversion.select(rows, settings), target, settings, Tally(sources, rows, settings.text_rows))
 
 
 def _read(settings: Settings, limit: int | None, floor: Floor | None = None) -> tuple[Rows, list[Dataset]]:
@@ -59,7 +59,7 @@ def _copy_new_rows(settings: Settings, cursor: Cursor, target: Location) -> None
     increment = Increment(settings, cursor, target)
     source, sources = _read(settings, None, increment.floor())
     rows, move = increment.select(source)
-    tally = Tally(sources, source)
+    tally = Tally(sources, source, settings.text_rows)
     tally.outputs["cursor"] = increment.value
     # Without rows, there is nothing to infer the types of new columns from.
     database_target.write(conversion.select(rows if move.after else dataclasses.replace(rows, columns=[]), settings), target, settings, tally, move)
@@ -68,7 +68,7 @@ def _copy_new_rows(settings: Settings, cursor: Cursor, target: Location) -> None
 
 def _preview(settings: Settings) -> None:
     source, sources = _read(settings, _PREVIEW_SAMPLE_ROWS)
-    tally = Tally(sources, source)
+    tally = Tally(sources, source, settings.text_rows)
     if settings.cursor and settings.target:
         tally.outputs["cursor"] = value = Increment(settings, settings.cursor, settings.target).value
         print(f"the cursor is at {value}" if value else "the cursor has no value yet")

@@ -9,6 +9,7 @@ import re
 import zoneinfo
 from typing import Any
 
+from tutti._data.copy import text_table
 from tutti._data.errors import DataError
 
 TYPES = ("text", "integer", "float", "decimal", "boolean", "date", "timestamp", "timestamptz", "time", "json", "binary")
@@ -93,6 +94,7 @@ class Settings:
     cursor: Cursor | None
     new_columns: str  # Empty for the default of the target.
     column_names: str
+    text_rows: int
 
 
 def parse(entries: dict[str, Any]) -> Settings:
@@ -104,7 +106,9 @@ def parse(entries: dict[str, Any]) -> Settings:
         columns={name: _type(name, text) for name, text in _map(entries, "columns").items()}, rename=_map(entries, "rename"),
         allow_empty=entries.get("allow_empty", False), preview=entries.get("preview", False), where=entries.get("where", ""),
         params=entries.get("params", {}), cursor=Cursor(**entries["cursor"]) if "cursor" in entries else None,
-        new_columns=entries.get("new_columns", ""), column_names=entries.get("column_names", "keep"))
+        new_columns=entries.get("new_columns", ""), column_names=entries.get("column_names", "keep"), text_rows=entries.get("text_rows", 0))
+    if not 1 <= entries.get("text_rows", 1) <= text_table.ROWS_MAX:
+        raise DataError(f"copy.text_rows must be between 1 and {text_table.ROWS_MAX}")
     if settings.preview and not settings.cursor:
         return settings
     if "to" not in entries:

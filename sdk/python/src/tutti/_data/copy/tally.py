@@ -8,15 +8,18 @@ from typing import Any
 
 from tutti._data import datasets, results
 from tutti._data.copy.rows import Batch, Rows, limited, records_of
+from tutti._data.copy.text_table import TextTable
 from tutti._data.datasets import Dataset
 from tutti._data.report import Report
 
 
 class Tally:
-    def __init__(self, sources: list[Dataset], rows: Rows) -> None:
+    def __init__(self, sources: list[Dataset], rows: Rows, text_rows: int) -> None:
         self.outputs: dict[str, Any] = {} if rows.skipped_rows is None else {"skipped_rows": rows.skipped_rows}
         self.row_count = 0
         self._sources = sources
+        self._text_rows = text_rows
+        self._table = TextTable([], 0)
         self._columns: list[results.Column] = []
         self._first_rows: list[Any] = []
 
@@ -27,12 +30,15 @@ class Tally:
         def batches() -> Iterator[Batch]:
             count = 0
             first_rows: list[Any] = []
+            table = TextTable([column.name for column in rows.columns], self._text_rows)
             for batch in rows.batches():
+                if table.free_rows:
+                    table.add(cells for _, cells in records_of(limited([batch], table.free_rows)))
                 if count < results.PREVIEW_ROWS:
                     first_rows += [cells for _, cells in records_of(limited([batch], results.PREVIEW_ROWS - count))]
                 count += len(batch)
                 yield batch
-            self.row_count, self._first_rows = count, first_rows
+            self.row_count, self._first_rows, self._table = count, first_rows, table
 
         return dataclasses.replace(rows, batches=batches)
 
@@ -42,6 +48,8 @@ class Tally:
         data = {"row_count": self.row_count, "reads": datasets.to_json(self._sources),
                 "writes": [target._asdict()] if target else [],
                 "preview": results.preview(columns, self._first_rows, truncated=self.row_count > len(self._first_rows))}
+        if self._text_rows:
+            self.outputs["text"] = self._table.to_text(self.row_count)
         if target:
             print(f"copied {self.row_count:,} {'row' if self.row_count == 1 else 'rows'} to {location}")
         return Report({"row_count": self.row_count, "location": location, **self.outputs}, data)
