@@ -110,10 +110,13 @@ status check_probe(const api_deps& deps, const request& asked,
 
 /// A trial of one job, which gets the sandbox, drivers and permissions of any step of the caller.
 result<engine::start_trial> make_probe(const api_deps& deps, const request& asked,
-                                       const std::string& workflow_id, boost::json::object job) {
+                                       const std::string& workflow_id, boost::json::object job,
+                                       const boost::json::value* workflow_params = nullptr) {
   using boost::json::object;
   job["retry"] = object{{"errors", 0}, {"platform", 0}};
   object workflow{{"id", workflow_id}, {"timeout", "10min"}};
+  if (workflow_params)
+    workflow["params"] = *workflow_params;
   workflow["jobs"].emplace_array().emplace_back(object{{"job", std::move(job)}});
   auto definition
     = dsl::read_workflow(model::to_text(object{{"tutti", 1}, {"workflow", std::move(workflow)}}));
@@ -148,12 +151,23 @@ result<engine::start_trial> make_preview(const api_deps& deps, const request& as
     return body.error();
   const auto* fields = body->if_object();
   const auto* source = fields ? fields->if_contains("from") : nullptr;
-  if (!source || !source->is_object() || fields->size() != 1)
-    return bad_request("the body must have only the field 'from', with the source of a Copy step");
+  if (!source || !source->is_object()
+      || fields->size() != 1 + fields->count("bundle") + fields->count("params"))
+    return bad_request("the body must have the field 'from', with the source of a Copy step, and "
+                       "no others except 'bundle' and 'params'");
   boost::json::object job{{"id", "preview"}};
   job["copy"] = boost::json::object{{"from", *source}, {"preview", true}};
-  return make_probe(deps, asked, param_reader{asked}.required_text("workflowId") + "-preview",
-                    std::move(job));
+  const auto* bundle = fields->if_contains("bundle");
+  if (bundle && !(bundle->is_string() && bundle->get_string().starts_with("blob:sha256:")))
+    return bad_request("'bundle' must name a blob of the workflow, as blob:sha256:DIGEST");
+  if (bundle)
+    job["bundle"] = *bundle;
+  const auto id = param_reader{asked}.required_text("workflowId");
+  auto trial = make_probe(deps, asked, id + "-preview", std::move(job),
+                          fields->if_contains("params"));
+  if (trial && bundle)
+    trial->bundle_workflow_id = id;
+  return trial;
 }
 
 void start_trial_of(const api_deps& deps, result<engine::start_trial> trial, const responder& to) {
