@@ -10,9 +10,7 @@ import { queryString } from './lib/links';
 import { browserHistory, segmentsOf } from './lib/url';
 import { Page } from './frame/Page';
 import HomePage from './pages/home/HomePage';
-import ListPage from './pages/list/ListPage';
 import RunRoute, { readRunAhead } from './pages/run/RunRoute';
-import RunsPage from './pages/runs/RunsPage';
 import WorkflowPage from './pages/workflow/WorkflowPage';
 import { Empty, ErrorNote } from './ui/states';
 
@@ -38,7 +36,10 @@ export const router = createRouter({
   history: browserHistory(),
   routeTree: root.addChildren([
     page('/', HomePage),
-    page('/w', ListPage),
+    page(
+      '/w',
+      lazyPage(() => import('./pages/list/ListPage')),
+    ),
     page('/w/$workflow', WorkflowPage),
     page('/w/$workflow/$instance/$', RunRoute, readRunAhead),
     page(
@@ -66,7 +67,10 @@ export const router = createRouter({
       '/secrets',
       lazyPage(() => import('./pages/secrets/SecretsPage')),
     ),
-    page('/runs', RunsPage),
+    page(
+      '/runs',
+      lazyPage(() => import('./pages/runs/RunsPage')),
+    ),
     page(
       '/cluster',
       lazyPage(() => import('./pages/cluster/ClusterPage')),

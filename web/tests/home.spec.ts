@@ -29,7 +29,7 @@ test('home says what needs a person, and its buttons end that', async ({ page, n
     'waiting for signal',
   );
   await expect(page.getByRole('region', { name: 'Upcoming runs' })).toContainText('home_waits');
-  await expect(page.getByText('at p99')).toBeVisible();
+  await expect(region(page, 'Timeline')).toContainText('1 failed');
   await expectAccessible(page, { always: true });
 
   await attention.hover();

@@ -1,4 +1,4 @@
-// The time budgets of the Runs page and the calendar with a long history:
+// The time budgets of the Runs page, its search, the timeline and the calendar with a long history:
 //   TUTTI_RUNS=1000000 TUTTI_BIN=../build/release/bin npm run benchmark -- runs
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
@@ -31,7 +31,11 @@ async function fillHistory(node: Node) {
     while (next < DATED_RUNS) {
       const index = next++;
       const date = addDays(today(), -(Math.floor(index / WORKFLOWS) % DAYS));
-      const params = { RUN_TS: { type: 'LONG', value: Date.parse(date) } };
+      const params = {
+        RUN_TS: { type: 'LONG', value: Date.parse(date) },
+        customer: { type: 'LONG', value: index },
+        region: { type: 'STRING', value: 'eu' },
+      };
       const id = workflowId(index);
       // Playwright records each call of expect, so this loop makes none.
       const route = `/workflows/${id}/instances/${await node.start(id, params)}/runs/latest/status?wait_ms=60000`;
@@ -45,16 +49,24 @@ async function fillHistory(node: Node) {
   await promisify(execFile)(join(BIN, 'tutti-bench'), load.split(' '));
 }
 
-test(`the Runs page and the calendar keep their budgets with ${RUNS} finished runs`, async ({
+test(`lists, search, timeline and calendar keep their budgets with ${RUNS} finished runs`, async ({
   page,
 }) => {
   test.setTimeout(300_000 + 10 * RUNS);
   const node = await Node.launch();
   try {
     await fillHistory(node);
-    for (const [name, href, content] of [
-      ['Runs page', '/runs', '.p-runs [data-row]'],
-      ['calendar', `/w/${workflowId(0)}?tab=calendar`, 'button.day-done'],
+    for (const [name, href, content, budgetMs] of [
+      ['Runs page', '/runs', '.p-runs [data-row]', 300],
+      [
+        'search for one of the oldest runs',
+        '/runs?param=region=eu%20customer=7&trigger=manual',
+        '.p-runs [data-row]',
+        500,
+      ],
+      ['search by run date', `/runs?date=${addDays(today(), -1)}`, '.p-runs [data-row]', 500],
+      [`timeline of ${Math.min(RUNS, 10_000)} runs`, '/', '.run-timeline path.ok', 500],
+      ['calendar', `/w/${workflowId(0)}?tab=calendar`, 'button.day-done', 300],
     ] as const) {
       const times = [];
       for (let round = 0; round < 5; round++) {
@@ -64,7 +76,7 @@ test(`the Runs page and the calendar keep their budgets with ${RUNS} finished ru
         await sleep(REACTION_MS);
         times.push(await clickToContent(page, href, [content]));
       }
-      report(`${name} after the click, ms`, times, 300);
+      report(`${name} after the click, ms`, times, budgetMs);
     }
   } finally {
     await node.stop();

@@ -1,25 +1,38 @@
+import type { Page } from '@playwright/test';
 import { writeFile } from 'node:fs/promises';
 import { button, expect, Node, setTheme, test } from './support';
+import { pushCompany } from './support/company';
 import { freeAddress, installed } from './support/node';
 import { tellStory } from './support/story';
 import { pushWarehouse } from './support/warehouse';
 
 const PAGES = {
-  home: '/',
-  list: '/w',
   workflow: '/w/demand_forecast',
   instance: '/w/demand_forecast/20',
   graph: '/w/warehouse_daily/1?direction=right',
   panel: '/w/warehouse_daily/1?node=models.churn',
   loop: '/w/demand_forecast/20/fit',
   step: '/w/demand_forecast/20/fit/store=318,sku=1030/model?q=rows',
-  runs: '/runs',
   signals: '/s/forecast/ready?hops=4',
   editor: '/edit/mart_revenue',
   new: '/new',
   cluster: '/cluster',
   plan: '/w/demand_forecast/11',
 };
+
+async function capture(page: Page, name: string) {
+  const session = await page.context().newCDPSession(page);
+  for (const theme of ['dark', 'light'] as const) {
+    await setTheme(page, theme);
+    await page.waitForTimeout(1500);
+    await expect(page.locator('[aria-busy=true]')).toHaveCount(0);
+    const { data } = await session.send('Page.captureScreenshot', {
+      format: 'webp',
+      quality: 75,
+    });
+    await writeFile(`../docs/guide/screenshots/${name}-${theme}.webp`, data, 'base64');
+  }
+}
 
 test('the pictures of the guide', async ({ page }) => {
   const address = await freeAddress();
@@ -40,7 +53,6 @@ test('the pictures of the guide', async ({ page }) => {
       localStorage.setItem('tutti-pins', 'demand_forecast mart_revenue orders_hourly'),
     );
     await tellStory(node);
-    const session = await page.context().newCDPSession(page);
     for (const [name, url] of Object.entries(PAGES)) {
       await page.goto(node.url + url);
       await expect(page.locator('.panel, .node').first()).toBeVisible();
@@ -54,18 +66,28 @@ test('the pictures of the guide', async ({ page }) => {
         await button(page, 'Restart with params…').click();
         await page.getByRole('dialog').locator('[name=horizon_days]').fill('14');
       }
-      for (const theme of ['dark', 'light'] as const) {
-        await setTheme(page, theme);
-        await page.waitForTimeout(1500);
-        await expect(page.locator('[aria-busy=true]')).toHaveCount(0);
-        const { data } = await session.send('Page.captureScreenshot', {
-          format: 'webp',
-          quality: 75,
-        });
-        await writeFile(`../docs/guide/screenshots/${name}-${theme}.webp`, data, 'base64');
-      }
+      await capture(page, name);
     }
   } finally {
     await Promise.all(nodes.map((each) => each.stop()));
+  }
+});
+
+test('the first screen and the lists', async ({ page, node }) => {
+  // The timeline shows real scheduled runs, so it takes an hour to fill completely.
+  const fillMs = Number(process.env.TUTTI_TIMELINE_MINUTES ?? 15) * 60_000;
+  test.setTimeout(fillMs + 300_000);
+  await page.goto('/');
+  await capture(page, 'welcome');
+  await page.goto('about:blank');
+  await pushCompany(node);
+  await page.waitForTimeout(fillMs);
+  for (const [name, url] of Object.entries({
+    home: '/?span=1h',
+    list: '/w',
+    runs: '/runs?param=region=eu&trigger=schedule',
+  })) {
+    await page.goto(url);
+    await capture(page, name);
   }
 });

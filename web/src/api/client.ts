@@ -59,7 +59,7 @@ function noteAge(seconds: number) {
 
 /** The routes that accept `partial`. */
 const PARTIAL_LISTS =
-  /^\/(workflows|runs|instances|late|attention|failures|breakpoints|starts|lineage|signal-names)$/;
+  /^\/(workflows|workflow-groups|runs|runs\/timeline|instances|late|attention|failures|breakpoints|starts|lineage|signal-names)$/;
 
 interface Options {
   query?: Query;
@@ -104,6 +104,8 @@ export async function send(
     warn(['The cluster is being upgraded, so it cannot check for changes by other users.']);
   }
   const headers = new Headers({ Accept: 'application/json, application/problem+json, */*' });
+  if (query?.env) headers.set('Tutti-Environment', encodeURI(String(query.env)));
+  query = { ...query, env: undefined };
   if (token) headers.set('Authorization', `Bearer ${token}`);
   else if (method !== 'GET' && !account.get()) {
     // Headers hold bytes, so the name goes as its UTF-8.

@@ -8,6 +8,7 @@ import { plural } from '../lib/format';
 import type { Crumb } from '../lib/links';
 import { toggleTheme } from '../lib/settings';
 import { useStore } from '../lib/store';
+import { EnvironmentSwitch } from './EnvironmentSwitch';
 import { helpTopic } from './help';
 import { Icon } from './Icon';
 import { Notices } from './Notices';
@@ -21,11 +22,21 @@ interface Props {
   help?: string;
   className?: string;
   live?: boolean;
+  /** The page lists the environment that `env` in its URL selects. */
+  hasEnvironments?: boolean;
   children: ReactNode;
 }
 
 /** The bar on top and the content below it. Each page renders one, with one `h1` in it. */
-export function Page({ crumbs, cli, help, className = '', live = true, children }: Props) {
+export function Page({
+  crumbs,
+  cli,
+  help,
+  className = '',
+  live = true,
+  hasEnvironments,
+  children,
+}: Props) {
   const content = useRef<HTMLDivElement>(null);
   const title = crumbs.map(({ label }) => label).join('/');
   useEffect(() => {
@@ -37,6 +48,7 @@ export function Page({ crumbs, cli, help, className = '', live = true, children 
   return (
     <>
       <header className="top">
+        {hasEnvironments && <EnvironmentSwitch />}
         <nav aria-label="Where">
           {crumbs.map(({ label, href }, i) =>
             i === crumbs.length - 1 ? (

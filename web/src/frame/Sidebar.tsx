@@ -2,7 +2,7 @@ import { useLocation } from '@tanstack/react-router';
 import { useApi } from '../api/queries';
 import { useMayView } from '../api/session';
 import { count } from '../lib/format';
-import { workflowHref } from '../lib/links';
+import { pageHref, workflowHref } from '../lib/links';
 import { pins, userName } from '../lib/settings';
 import { useStore } from '../lib/store';
 import { Glyph } from '../ui/status';
@@ -15,12 +15,21 @@ const SLOWLY = { live: false, everyMs: 15_000 };
 /** The entries of the pages that have none of their own. */
 const PARENTS: Record<string, string> = { new: 'w', move: 'w', edit: 'w', secrets: 'connections' };
 
+/** The entries that have the environment switch. */
+const LISTS = ['', 'w', 'runs'];
+
+/** The selected environment, or that of the workflow on the page. */
+const environmentOf = ({ pathname, searchStr }: { pathname: string; searchStr: string }) =>
+  new URLSearchParams(searchStr).get('env') ??
+  /\/env--([^./]+)\./.exec(pathname)?.[1]?.replace('--', '@');
+
 export function Sidebar() {
   const section = useLocation({ select: ({ pathname }) => pathname.split('/')[1] });
+  const env = useLocation({ select: environmentOf });
   const seesCluster = useMayView('cluster');
   const pinned = useStore(pins).split(' ').filter(Boolean);
   const attention = useApi('/attention', {
-    query: { first: 1 },
+    query: { env, first: 1 },
     ...SLOWLY,
   }).data?.counts.attention;
   const workflows = useApi('/workflows', {
@@ -30,7 +39,7 @@ export function Sidebar() {
   }).data?.total_count;
   const item = (root: string) => ({
     className: 'i',
-    href: `/${root}`,
+    href: pageHref(`/${root}`, LISTS.includes(root) ? { env } : {}),
     'aria-current': root === (PARENTS[section ?? ''] ?? section) ? ('page' as const) : undefined,
   });
   return (
@@ -51,7 +60,7 @@ export function Sidebar() {
       </a>
       <a {...item('w')}>
         <Icon name="flow" />
-        Workflows{!!workflows && <span className="n">{count(workflows)}</span>}
+        Workflows{!!workflows && !env && <span className="n">{count(workflows)}</span>}
       </a>
       <a {...item('runs')}>
         <Icon name="list" />

@@ -11,6 +11,7 @@ import {
   placeName,
   runAt,
   runHref,
+  runsHref,
   signalHref,
   workflowHref,
   type Place,
@@ -110,19 +111,20 @@ function useFound(q: string): Item[] {
       live: false,
     }).data?.elements ?? [];
   const signals = useApi(byName && '/signal-names', options).data?.elements ?? [];
-  const iterations =
-    useQuery({
-      queryKey: ['palette', location.pathname, q],
-      queryFn: () => findIterations(q),
-      enabled: byParam,
-    }).data ?? [];
+  const iterations = useQuery({
+    queryKey: ['palette', location.pathname, q],
+    queryFn: () => findIterations(q),
+    enabled: byParam,
+  }).data;
   return [
     ...workflows.map(({ workflow_id: id }) => link(id, workflowHref(id), 'workflow')),
     ...signals.map(({ name }) => link(name, signalHref(name), 'signal')),
     ...runs.map((run) =>
       link(`${run.workflow_id}/${run.workflow_instance_id}`, runHref(run), 'run', run.status),
     ),
-    ...iterations,
+    ...(iterations
+      ? [...iterations, link(`Runs with ${q}`, runsHref({ param: q }), 'search')]
+      : []),
   ];
 }
 

@@ -1,6 +1,6 @@
 import type { RunRef } from '../api/types';
 
-export type Query = Record<string, string | number | boolean | null | undefined>;
+export type Query = Record<string, string | string[] | number | boolean | null | undefined>;
 
 /** Encodes a part of a URL, and leaves `store=318,sku=1042` readable. */
 const encode = (part: string | number | boolean) =>
@@ -8,8 +8,12 @@ const encode = (part: string | number | boolean) =>
 
 /** `?a=1&b=2`, without the members that are empty. */
 export function queryString(query: Query = {}) {
-  const pairs = Object.entries(query).flatMap(([name, value]) =>
-    value == null || value === '' ? [] : `${encodeURIComponent(name)}=${encode(value)}`,
+  const pairs = Object.entries(query).flatMap(([name, values]) =>
+    [values]
+      .flat()
+      .flatMap((value) =>
+        value == null || value === '' ? [] : `${encodeURIComponent(name)}=${encode(value)}`,
+      ),
   );
   return pairs.length ? `?${pairs.join('&')}` : '';
 }
@@ -36,6 +40,8 @@ export interface Crumb {
   href?: string;
 }
 
+export const pageHref = (path: string, query?: Query) => path + queryString(query);
+export const runsHref = (query?: Query) => pageHref('/runs', query);
 export const workflowHref = (id: string, query?: Query) => `/w/${encode(id)}${queryString(query)}`;
 export const editorHref = (id: string, query?: Query) => `/edit/${encode(id)}${queryString(query)}`;
 

@@ -9,6 +9,7 @@ import { AddExecutors, Executors } from './Executors';
 import { Limits } from './Limits';
 import { clusterOfOne, headline } from './model';
 import { Nodes } from './Nodes';
+import { DelayPanel } from './DelayPanel';
 import { Disk, Shards } from './Storage';
 import { Trends } from './Trends';
 import { Workers } from './Workers';
@@ -59,6 +60,7 @@ export default function ClusterPage() {
           <div className="cols">
             <div>
               {!alone && <Shards shards={cluster.shards} selected={selected} />}
+              <DelayPanel />
               {node.data && <Disk of={node.data} />}
             </div>
             <Limits />

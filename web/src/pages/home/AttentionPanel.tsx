@@ -3,7 +3,7 @@ import { Fragment, type ReactNode } from 'react';
 import { useApi } from '../../api/queries';
 import type { Attention, AttentionEntry } from '../../api/types';
 import { plural } from '../../lib/format';
-import { queryString } from '../../lib/links';
+import { runsHref } from '../../lib/links';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
@@ -26,7 +26,7 @@ const concernKey = (entry: AttentionEntry) =>
   `${entry.kind} ${entry.subject ?? entry.source ?? entry.sink ?? entry.workflow_id} ${entry.workflow_instance_id}`;
 
 export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) {
-  const { all, owner } = useUrlQuery();
+  const { all, owner, env } = useUrlQuery();
   const { elements = [], counts } = query.data ?? {};
   const first = all ? 200 : ROWS_SHOWN;
   const failures = elements.filter(({ kind }) => kind === 'failed');
@@ -37,10 +37,10 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
       counts?.attention,
       ...failures.map((run) => `${concernKey(run)} ${run.end_time} ${run.count}`),
     ].join(),
-    { owner, first },
+    { owner, env, first },
   );
   const approvals = useApi('/approvals', {
-    query: { owner, first },
+    query: { owner, env, first },
     everyMs: 30_000,
   }).data;
   const others = elements.filter(
@@ -96,7 +96,7 @@ export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) 
                   className="more"
                   href={
                     all
-                      ? `/runs${queryString({ owner, status: 'failed,timed_out' })}`
+                      ? runsHref({ owner, env, status: 'failed,timed_out' })
                       : hrefWith({ all: 1 })
                   }
                 >

@@ -1,8 +1,9 @@
 import { useApi } from '../../api/queries';
-import { useMayView } from '../../api/session';
 import type { Attention, PlannedStarts } from '../../api/types';
+import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
+import { filterFlags } from '../../lib/filters';
 import { clock, count, day, plural } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
 import { userName } from '../../lib/settings';
@@ -11,10 +12,11 @@ import { setQuery, useUrlQuery } from '../../lib/url';
 import { NoAccess } from '../../ui/NoAccess';
 import { UnfinishedBulkActions } from '../bulk/BulkActions';
 import { AttentionPanel } from './AttentionPanel';
-import { DelayPanel } from './DelayPanel';
 import './home.css';
 import { RunningPanel } from './RunningPanel';
 import { StartsPanel } from './StartsPanel';
+import { TimelinePanel } from './TimelinePanel';
+import { Welcome } from './Welcome';
 
 function headline({ counts, elements }: Attention, soon?: PlannedStarts) {
   // All failed runs of a workflow count as one entry.
@@ -33,34 +35,49 @@ function headline({ counts, elements }: Attention, soon?: PlannedStarts) {
 }
 
 export default function HomePage() {
-  const { owner, all } = useUrlQuery();
+  const { owner, all, env } = useUrlQuery();
   const me = useStore(userName);
-  const seesMetrics = useMayView('metrics');
+  const filter = { owner, ...useEnvironmentFilter() };
   const now = useNow(10_000);
   const attention = useApi('/attention', {
     // Failures come first, and many of them can share one row.
-    query: { owner, first: all ? 200 : 50 },
+    query: { owner, env, first: all ? 200 : 50 },
     everyMs: 30_000,
     keep: true,
   });
   const slowly = { live: false, everyMs: 15_000 };
   const soon = useApi('/starts', {
-    query: { owner, until: '1h', first: 1 },
+    query: { ...filter, until: '1h', first: 1 },
     ...slowly,
   }).data;
   const starts = useApi('/starts', {
-    query: { owner, until: '7d', first: 12, next_only: true },
+    query: { ...filter, until: '7d', first: 12, next_only: true },
     ...slowly,
   });
   const seen = [...(attention.data?.elements ?? []), ...(starts.data?.elements ?? [])];
   const owners = [...new Set([me, owner, ...seen.map((each) => each.owner)])]
     .filter(Boolean)
     .sort();
+  const workflows = useApi(!env && '/workflows', { query: { first: 1 }, live: false }).data;
+  const isEmpty =
+    workflows?.elements.length === 0 &&
+    !workflows.page_info.has_next_page &&
+    !workflows.missing_shards;
+  // Only an empty server is polled, for the first push.
+  useApi(isEmpty && '/workflows', { query: { first: 1 }, live: false, everyMs: 2000 });
+  if (isEmpty)
+    return (
+      <Page className="p-home" crumbs={[{ label: 'Home' }]} cli="tutti init" hasEnvironments>
+        {!!attention.data?.counts.attention && <AttentionPanel query={attention} />}
+        <Welcome />
+      </Page>
+    );
   return (
     <Page
+      hasEnvironments
       className="p-home"
       crumbs={[{ label: 'Home' }]}
-      cli={cli('attention', owner && '--owner', owner)}
+      cli={cli('attention', ...filterFlags({ owner, env }))}
     >
       <div className="title">
         <h1>{attention.data ? headline(attention.data, soon) : 'Home'}</h1>
@@ -81,20 +98,22 @@ export default function HomePage() {
               </option>
             ))}
           </select>
-          <a className="btn primary" href="/new">
-            New workflow
-          </a>
+          {!env && (
+            <a className="btn primary" href="/new">
+              New workflow
+            </a>
+          )}
         </div>
       </div>
       <NoAccess />
       <UnfinishedBulkActions />
+      <TimelinePanel />
       <div className="cols">
-        <div key={owner}>
+        <div key={`${owner} ${env}`}>
           <AttentionPanel key={all} query={attention} />
-          <RunningPanel owner={owner} counts={attention.data?.counts} />
+          <RunningPanel filter={filter} counts={attention.data?.counts} />
         </div>
         <div>
-          {seesMetrics && <DelayPanel />}
           <StartsPanel
             query={starts}
             aside={soon && `${count(soon.count)}${soon.incomplete ? '+' : ''} within the hour`}

@@ -1,8 +1,9 @@
 import { useApi } from '../../api/queries';
+import type { QueryOf } from '../../api/routes';
 import type { Attention, RunSummary } from '../../api/types';
 import { count, duration, percent, plural } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
-import { queryString, runHref } from '../../lib/links';
+import { pageHref, runsHref, runHref } from '../../lib/links';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { ProgressBar } from '../../ui/status';
@@ -67,9 +68,15 @@ function RunRow({ run, gone, now }: { run: RunSummary; gone: boolean; now: numbe
   );
 }
 
-export function RunningPanel({ owner, counts }: { owner?: string; counts?: Attention['counts'] }) {
+export function RunningPanel({
+  filter,
+  counts,
+}: {
+  filter: QueryOf<'/runs'>;
+  counts?: Attention['counts'];
+}) {
   const query = useApi('/runs', {
-    query: { owner, status: 'running', first: 9 },
+    query: { ...filter, status: 'running', first: 9 },
   });
   const { shown, area, notice } = useSteadyRows(query.data?.elements ?? [], nameOf);
   const now = useNow();
@@ -103,13 +110,17 @@ export function RunningPanel({ owner, counts }: { owner?: string; counts?: Atten
               </table>
             ) : (
               <Empty title="Nothing is running">
-                Start one of the <a href="/w">workflows</a>, or give it a schedule.
+                Start one of the <a href={pageHref('/w', { env: filter.env })}>workflows</a>, or
+                give it a schedule.
               </Empty>
             )
           }
         </Loaded>
         {query.data?.page_info.has_next_page && others > 0 && (
-          <a className="more" href={`/runs${queryString({ owner, status: 'running' })}`}>
+          <a
+            className="more"
+            href={runsHref({ owner: filter.owner, env: filter.env, status: 'running' })}
+          >
             {plural(others, 'more run')}
           </a>
         )}

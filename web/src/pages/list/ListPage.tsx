@@ -1,17 +1,22 @@
 import { useState } from 'react';
 import { account } from '../../api/client';
 import { useApi } from '../../api/queries';
+import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
+import { filterFlags } from '../../lib/filters';
 import { plural } from '../../lib/format';
+import { pageHref } from '../../lib/links';
 import { setQuery, useUrlQuery } from '../../lib/url';
 import { NoAccess } from '../../ui/NoAccess';
 import { Pager, useSearchPage } from '../../ui/Pager';
 import { SearchField } from '../../ui/SearchField';
+import { SelectFilter } from '../../ui/SelectFilter';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
 import { Empty, Loaded } from '../../ui/states';
 import { BulkPause } from './BulkPause';
 import './list.css';
+import { ProjectTree } from './ProjectTree';
 import { ownerOf, SORT_ORDERS, useSortedWorkflows } from './sorting';
 import { WorkflowTable } from './WorkflowTable';
 
@@ -55,11 +60,17 @@ function OwnerAndTagFields() {
 }
 
 export default function ListPage() {
-  const { q, owner, tag, status = '', sort = '', after } = useUrlQuery();
-  const filter = { q: q?.trim(), owner: owner?.trim(), tag: tag?.trim(), status };
-  const flags = Object.entries(filter).flatMap(([name, value]) =>
-    value ? [name === 'q' ? '--match' : `--${name}`, value] : [],
-  );
+  const { q, owner, tag, prefix, status = '', sort = '', after, env } = useUrlQuery();
+  const chosen = {
+    q: q?.trim(),
+    owner: owner?.trim(),
+    tag: tag?.trim(),
+    id_prefix: prefix,
+    status,
+  };
+  const isFiltered = Object.values(chosen).some(Boolean);
+  const filter = { ...chosen, ...useEnvironmentFilter() };
+  const flags = filterFlags(filter);
   const sortKey = SORT_ORDERS.get(sort)?.[1];
   const sorted = useSortedWorkflows(filter, sortKey);
   const byId = useSearchPage('/workflows', { ...filter, cursor: after }, !sortKey);
@@ -71,44 +82,36 @@ export default function ListPage() {
   return (
     <Page
       className="p-list"
+      hasEnvironments
       crumbs={[{ label: 'Workflows' }]}
       cli={cli('ps', '--all', ...flags, after && '--after', after)}
     >
       <div className="title">
         <h1>{total ? plural(total, 'workflow') : 'Workflows'}</h1>
         <div className="acts">
-          {flags.length > 0 && !!query.data?.elements.length && (
+          {isFiltered && !!query.data?.elements.length && (
             <>
               <BulkPause verb="Pause" listed={listed} filter={filter} flags={flags} />
               <BulkPause verb="Resume" listed={listed} filter={filter} flags={flags} />
             </>
           )}
-          <a className="btn" href="/move">
-            Move data
-          </a>
-          <a className="btn primary" href="/new">
-            New workflow
-          </a>
+          {!env && (
+            <>
+              <a className="btn" href="/move">
+                Move data
+              </a>
+              <a className="btn primary" href="/new">
+                New workflow
+              </a>
+            </>
+          )}
         </div>
       </div>
       <NoAccess />
       <div className="filters">
         <SearchField name="q" label="Search by id or name" />
         <OwnerAndTagFields />
-        <select
-          className="field"
-          aria-label="Status"
-          value={status}
-          onChange={(event) => setQuery({ status: event.target.value, after: '' })}
-        >
-          {Object.entries({ ...STATUSES, [status]: STATUSES[status] ?? status }).map(
-            ([value, label]) => (
-              <option key={value} value={value}>
-                {label}
-              </option>
-            ),
-          )}
-        </select>
+        <SelectFilter name="status" label="Status" options={STATUSES} />
         <select
           className="field"
           aria-label="Sort order"
@@ -123,42 +126,49 @@ export default function ListPage() {
           ))}
         </select>
       </div>
-      <section className="panel" aria-label="Workflows">
-        <Loaded query={query}>
-          {(page) => (
-            <>
-              {page.elements.length ? (
-                <WorkflowTable
-                  key={[...flags, sort, limit.value, after, query.isPlaceholderData].join()}
-                  workflows={page.elements.slice(0, limit.value)}
-                />
-              ) : flags.length || after ? (
-                <Empty title="No workflow matches">
-                  Owner and tag must match exactly. <a href="/w">Show all</a>
-                </Empty>
-              ) : (
-                <Empty
-                  title={
-                    account.get()?.admin === false
-                      ? 'No workflows that you can view'
-                      : 'No workflows yet'
-                  }
-                >
-                  <a href="/new">Create one</a>, or push a file with <code>tutti push FILE</code>.
-                </Empty>
-              )}
-              <ShowMore limit={limit} total={page.elements.length} />
-              {!sortKey && <Pager page={page} />}
-              {sortKey && page.page_info.has_next_page && (
-                <p className="pad note">
-                  Only the first {plural(page.elements.length, 'workflow')} by ID are sorted. Use a
-                  filter to reach the others.
-                </p>
-              )}
-            </>
-          )}
-        </Loaded>
-      </section>
+      <div className="with-tree">
+        <ProjectTree />
+        <section className="panel" aria-label="Workflows">
+          <Loaded query={query}>
+            {(page) => (
+              <>
+                {page.elements.length ? (
+                  <WorkflowTable
+                    key={[...flags, sort, limit.value, after, query.isPlaceholderData].join()}
+                    workflows={page.elements.slice(0, limit.value)}
+                  />
+                ) : isFiltered || after ? (
+                  <Empty title="No workflow matches">
+                    Owner and tag must match exactly. <a href={pageHref('/w', { env })}>Show all</a>
+                  </Empty>
+                ) : env ? (
+                  <Empty title="No workflows in this environment">
+                    Deploy the project with <code>{cli('push', '.', '--env', env)}</code>.
+                  </Empty>
+                ) : (
+                  <Empty
+                    title={
+                      account.get()?.admin === false
+                        ? 'No workflows that you can view'
+                        : 'No workflows yet'
+                    }
+                  >
+                    <a href="/new">Create one</a>, or push a file with <code>tutti push FILE</code>.
+                  </Empty>
+                )}
+                <ShowMore limit={limit} total={page.elements.length} />
+                {!sortKey && <Pager page={page} />}
+                {sortKey && page.page_info.has_next_page && (
+                  <p className="pad note">
+                    Only the first {plural(page.elements.length, 'workflow')} by ID are sorted. Use
+                    a filter to reach the others.
+                  </p>
+                )}
+              </>
+            )}
+          </Loaded>
+        </section>
+      </div>
     </Page>
   );
 }

@@ -1,8 +1,9 @@
 import type { RecentRun, WorkflowListEntry } from '../../api/types';
+import { plainId } from '../../lib/filters';
 import { duration, moment } from '../../lib/format';
 import { runHref, workflowHref } from '../../lib/links';
 import { shownStatus, statusOf } from '../../lib/status';
-import { hrefWith } from '../../lib/url';
+import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Status } from '../../ui/status';
 import { useSteadyRows } from '../../ui/steadyRows';
 import { Time } from '../../ui/Time';
@@ -41,19 +42,22 @@ function NextStart({ workflow }: { workflow: WorkflowListEntry }) {
 function WorkflowRow({ workflow }: { workflow: WorkflowListEntry }) {
   const { workflow_id, name, tags = [], runs = [] } = workflow;
   const owner = ownerOf(workflow);
+  const { env } = useUrlQuery();
   const [last] = runs;
   return (
     <tr>
       <td className="cut" title={[workflow_id, name, ...tags].filter(Boolean).join(', ')}>
         <a className="strong" data-row href={workflowHref(workflow_id)}>
-          {workflow_id}
+          {plainId(workflow_id, env)}
         </a>
         {tags.slice(0, TAGS_SHOWN).map((tag) => (
           <a key={tag} className="tag" href={hrefWith({ tag, after: '' })}>
             {tag}
           </a>
         ))}
-        {name !== workflow_id && <span className="dim">{name}</span>}
+        {name !== workflow_id && name !== plainId(workflow_id, env) && (
+          <span className="dim">{name}</span>
+        )}
       </td>
       <td className="cut soft">{owner && <a href={hrefWith({ owner, after: '' })}>{owner}</a>}</td>
       <td>
@@ -88,13 +92,13 @@ export function WorkflowTable({ workflows }: { workflows: WorkflowListEntry[] })
       <thead>
         <tr>
           <th>Workflow {notice}</th>
-          <th style={{ width: 110 }}>Owner</th>
+          <th style={{ width: 132 }}>Owner</th>
           <th style={{ width: 180 }}>Last 20 runs</th>
-          <th style={{ width: 220 }}>Last run</th>
+          <th style={{ width: 190 }}>Last run</th>
           <th className="num" style={{ width: 90 }}>
             Duration
           </th>
-          <th className="num" style={{ width: 150 }}>
+          <th className="num" style={{ width: 140 }}>
             Next start
           </th>
         </tr>

@@ -4,6 +4,7 @@ import type { QueryOf } from '../../api/routes';
 import type { RunSummary } from '../../api/types';
 import { failure, toast } from '../../lib/feedback';
 import { count, plural } from '../../lib/format';
+import { runsHref } from '../../lib/links';
 import { ActionButton } from '../../ui/actions';
 import { Empty } from '../../ui/states';
 import { bulkTitle, verbOf } from '../bulk/BulkProgress';
@@ -98,8 +99,9 @@ export function RunSelection({ runs, filter, hasOtherPages }: Props) {
       {runs.length ? (
         <RunTable runs={runs} selected={selection} onSelect={select} />
       ) : (
-        <Empty title="No run matches">
-          <a href="/runs">Show all runs</a>
+        <Empty title={hasOtherPages ? 'No run matches on this page' : 'No run matches'}>
+          {(filter.param || filter.error) && 'Values and words match only as a whole. '}
+          <a href={runsHref({ env: filter.env })}>Show all runs</a>
         </Empty>
       )}
     </>

@@ -1,7 +1,9 @@
 import type { RunSummary } from '../../api/types';
+import { plainId } from '../../lib/filters';
 import { duration } from '../../lib/format';
 import { placeHref } from '../../lib/links';
 import { shownStatus } from '../../lib/status';
+import { useUrlQuery } from '../../lib/url';
 import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { isSelectable, runName } from './selection';
@@ -16,6 +18,7 @@ interface Props {
 }
 
 export function RunTable({ runs, selected, onSelect }: Props) {
+  const { env } = useUrlQuery();
   return (
     <table className="records">
       <thead>
@@ -23,6 +26,7 @@ export function RunTable({ runs, selected, onSelect }: Props) {
           <th>Run</th>
           <th>Run date</th>
           <th>Status</th>
+          <th>Trigger</th>
           <th>Started</th>
           <th>Duration</th>
           <th>Details</th>
@@ -52,7 +56,7 @@ export function RunTable({ runs, selected, onSelect }: Props) {
                   onChange={(event) => onSelect([run], event.target.checked)}
                 />
                 <a className="strong" href={href} data-row>
-                  {run.restarted || run.workflow_run_id > 1 ? key : runName(run)}
+                  {plainId(run.restarted || run.workflow_run_id > 1 ? key : runName(run), env)}
                 </a>
               </td>
               <td className="short">{run.run_date}</td>
@@ -65,6 +69,7 @@ export function RunTable({ runs, selected, onSelect }: Props) {
                   </span>
                 )}
               </td>
+              <td className="short soft trigger">{run.trigger}</td>
               <td className="short soft">{start && <Time at={start} />}</td>
               <td className="short soft">{start && end && duration(end - start)}</td>
               <td className="soft">

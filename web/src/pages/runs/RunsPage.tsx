@@ -1,59 +1,25 @@
 import './runs.css';
 import { Page } from '../../frame/Page';
-import { cli } from '../../lib/cli';
-import { queryString } from '../../lib/links';
-import { setQuery, useUrlQuery } from '../../lib/url';
+import { cli, operand } from '../../lib/cli';
+import { filterFlags } from '../../lib/filters';
+import { queryString, runsHref } from '../../lib/links';
+import { useUrlQuery } from '../../lib/url';
 import { Pager, useSearchPage } from '../../ui/Pager';
-import { SearchField } from '../../ui/SearchField';
-import { Loaded } from '../../ui/states';
+import { Empty, Loaded } from '../../ui/states';
 import { BulkActions } from '../bulk/BulkActions';
 import { bulkHref } from '../bulk/BulkProgress';
+import { RunFilters, useRunFilter } from './RunFilters';
 import { RunSelection } from './RunSelection';
 
-const STATUSES = {
-  '': 'Any status',
-  'failed,timed_out': 'Failed',
-  running: 'Running',
-  queued: 'Queued',
-  succeeded: 'Succeeded',
-  stopped: 'Stopped',
-};
-
-const PERIODS = {
-  '': 'Any time',
-  '1h': 'Last hour',
-  '12h': 'Last 12 hours',
-  '24h': 'Last 24 hours',
-  '7d': 'Last 7 days',
-};
-
-function Filter(props: { name: string; label: string; options: Record<string, string> }) {
-  const { name, label, options } = props;
-  const value = useUrlQuery()[name] ?? '';
-  return (
-    <select
-      className="field"
-      aria-label={label}
-      value={value}
-      onChange={(event) => setQuery({ [name]: event.target.value, after: '' })}
-    >
-      {Object.entries({ ...options, [value]: options[value] ?? value }).map(([option, text]) => (
-        <option key={option} value={option}>
-          {text}
-        </option>
-      ))}
-    </select>
-  );
-}
-
 function Heading({ isBulk }: { isBulk?: boolean }) {
+  const { env } = useUrlQuery();
   return (
     <>
       <div className="title">
         <h1>Runs</h1>
       </div>
       <nav className="tabs" aria-label="Parts">
-        <a href="/runs" aria-current={isBulk ? undefined : 'page'}>
+        <a href={runsHref({ env })} aria-current={isBulk ? undefined : 'page'}>
           All runs
         </a>
         <a href={bulkHref()} aria-current={isBulk ? 'page' : undefined}>
@@ -80,36 +46,46 @@ export default function RunsPage() {
 }
 
 function RunList() {
-  const { q, owner, tag, status, since, until, after } = useUrlQuery();
-  const filter = { q: q?.trim(), owner: owner?.trim(), tag: tag?.trim(), status, since, until };
-  const flags = Object.entries({ ...filter, after }).flatMap(([name, value]) =>
-    value ? [name === 'q' ? '--match' : `--${name}`, value] : [],
-  );
-  const query = useSearchPage('/runs', { ...filter, cursor: after });
+  const { after } = useUrlQuery();
+  const filter = useRunFilter();
+  const { workflow, ...options } = filter;
+  const hasValidParams = filter.param?.every((pair) => /^[^=]+=/.test(pair)) ?? true;
+  const query = useSearchPage('/runs', { ...filter, cursor: after }, hasValidParams);
   return (
-    <Page className="p-runs" crumbs={[{ label: 'Runs' }]} cli={cli('runs', ...flags)}>
+    <Page
+      className="p-runs"
+      crumbs={[{ label: 'Runs' }]}
+      cli={cli('runs', ...filterFlags({ ...options, after }), ...operand(workflow ?? ''))}
+      help="guide/search"
+      hasEnvironments
+    >
       <Heading />
-      <div className="filters">
-        <SearchField name="q" label="Search by workflow" />
-        <SearchField name="owner" label="Owner" />
-        <SearchField name="tag" label="Tag" />
-        <Filter name="status" label="Status" options={STATUSES} />
-        <Filter name="since" label="Finished" options={PERIODS} />
-      </div>
+      <RunFilters />
+      {query.data?.not_covered?.map(({ kind, message }) => (
+        <p key={kind} className="why" role="status">
+          {message}
+        </p>
+      ))}
       <section className="panel" aria-label="Runs">
-        <Loaded query={query}>
-          {(page) => (
-            <>
-              <RunSelection
-                key={queryString(filter)}
-                runs={page.elements}
-                filter={filter}
-                hasOtherPages={!!after || page.page_info.has_next_page}
-              />
-              <Pager page={page} />
-            </>
-          )}
-        </Loaded>
+        {hasValidParams ? (
+          <Loaded query={query}>
+            {(page) => (
+              <>
+                <RunSelection
+                  key={queryString(filter)}
+                  runs={page.elements}
+                  filter={filter}
+                  hasOtherPages={!!after || page.page_info.has_next_page}
+                />
+                <Pager page={page} />
+              </>
+            )}
+          </Loaded>
+        ) : (
+          <Empty title="Write each parameter as NAME=VALUE">
+            For example: <code>region=eu customer="Acme Inc"</code>
+          </Empty>
+        )}
       </section>
     </Page>
   );

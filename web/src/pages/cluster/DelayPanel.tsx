@@ -1,3 +1,4 @@
+import './delay.css';
 import { useApi } from '../../api/queries';
 import type { MetricHistory } from '../../api/types';
 import { clock, count, duration, plural } from '../../lib/format';
@@ -60,7 +61,7 @@ export function DelayPanel() {
     everyMs: 15_000,
   });
   return (
-    <Panel title="Scheduling delay" aside="24 hours">
+    <Panel title="Delay of starts over 24 hours" className="delay-panel">
       <Loaded query={query}>
         {(history) => {
           const { total, points } = history;
