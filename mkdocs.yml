@@ -99,6 +99,7 @@ nav:
           - guide/restarts.md
           - guide/plans.md
           - guide/on-call.md
+          - guide/search.md
       - Extend:
           - guide/workers.md
           - guide/services.md
