@@ -112,7 +112,8 @@ class Scheduler:
         self._bundle = bundle
         self._pid, self._thread = os.getpid(), threading.get_ident()
         self._failures = _recorded_failures(histories)
-        succeeded = {key for key, outcome in server.finished.items() if outcome["status"] == "SUCCEEDED" and outcome["generation"] < server.generation}
+        succeeded = {key for key, outcome in server.finished.items()
+                     if outcome["status"] == "SUCCEEDED" and outcome["generation"] < server.generation}
         self._earlier = EarlierRun(latest_effective_log(history.events for history in histories[:-1] if not self.history.is_rewound), succeeded)
         self._has_new_call = False
         self._unfinished: dict[str, Operation] = {}
