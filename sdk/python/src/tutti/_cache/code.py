@@ -33,7 +33,7 @@ def _bounded(digests: dict[str, str], label: str) -> dict[str, str]:
 
 def _statement_digests(reach: Reach) -> dict[str, str]:
     texts: dict[str, list[str]] = {}
-    modules = {}
+    modules: dict[str, str] = {}
     for path, used in reach.used.items():
         statements = [statement for statement in reach.statements(path) if statement in used]
         for statement in statements:
