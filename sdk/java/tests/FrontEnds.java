@@ -17,7 +17,7 @@ public class FrontEnds {
         case "cron" -> client.push(own.schedule(row[1], ZoneId.of(row[2])));
         case "every" -> client.push(own.field("schedule", Map.of("every", row[1])));
         case "timeout" -> steps.shell(row[0], "true").field("timeout", row[1]);
-        case "seconds" -> steps.shell(row[0], "true").timeout(seconds(row[1]));
+        case "seconds" -> steps.shell(row[0], "true").timeout(seconds(row[1])).cache(seconds("3600"));
         case "priority" -> steps.shell(row[0], "true").field("priority", Integer.parseInt(row[1]));
         default -> steps.shell(row[0], "true").retry(retry(row));
       }

@@ -43,4 +43,5 @@ def test_intervals(pushed, row):
 def test_durations_retries_and_priorities(pushed):
     check_steps(pushed, "steps")
     steps = stored_steps(pushed, "steps")
+    assert steps["seconds_0"]["cache"] == {"ttl": 3600}
     assert [steps[f"seconds_{index}"]["timeout"] for index in range(len(TABLE["durations"]))] == [row["stored"] for row in TABLE["durations"]]

@@ -45,6 +45,14 @@ public abstract sealed class Step<S extends Step<S>> permits Task, Loop, Subwork
     return self();
   }
 
+  /** Lets later runs reuse the result of a shell, Python, JAR or SQL step for this long, if its inputs are the same. */
+  public S cache(Duration ttl) {
+    var cache = new JsonObject();
+    cache.addProperty("ttl", ttl.toSeconds());
+    fields.add("cache", cache);
+    return self();
+  }
+
   /** Sets the tags, to which concurrency limits apply. */
   public S tags(String... tags) {
     fields.add("tags", Json.GSON.toJsonTree(Stream.of(tags).map(tag -> Map.of("name", tag)).toList()));
