@@ -93,6 +93,7 @@ class WorkflowOptions(TypedDict, total=False):
     on_exit: Hooks
     timeout: Duration
     result_from: Literal["all_steps", "leaves"]
+    validate_parameters: bool
     due: str
     on_late: Hooks
     priority: int

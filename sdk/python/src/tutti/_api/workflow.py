@@ -93,6 +93,7 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
         on_failure, on_success, on_stop, on_exit: Steps or messages that run after the other steps.
         timeout: The duration after which a run is stopped.
         result_from: With `leaves`, only the steps without downstream steps decide whether a run succeeds.
+        validate_parameters: Whether the server rejects arguments that do not match their annotations. Default: True.
         due: The time by which a run should have finished.
         on_late: Like `on_failure`, as soon as a run is expected to miss `due`.
         priority: The default priority of the steps, from -100 to 100. Default: 0.

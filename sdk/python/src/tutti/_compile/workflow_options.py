@@ -11,6 +11,7 @@ from typing import Any
 
 from tutti._api.options import Trigger, WorkflowOptions, check_options
 from tutti._compile.fingerprint import FINGERPRINT_PARAM
+from tutti._compile.param_schema import param_schema
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
 from tutti._compile.start_on import key_arguments, start_on_triggers
@@ -174,4 +175,8 @@ def workflow_json(function: Callable[..., Any], options: WorkflowOptions, schema
         workflow["signal_triggers"] = [_signal_trigger(signals)]
     if "start_on" in options:
         _add_start_on(workflow, options["start_on"], schemas)
+    # A run that `on_signal` starts has placeholders in these parameters, and `extra` may replace all of them.
+    typed = {name: schema for name, schema in schemas.items() if name not in sources and "params" not in options.get("extra", {})}
+    if options.get("validate_parameters", True) and (rules := param_schema(function, typed, workflow["params"])):
+        workflow["param_schema"] = rules
     return properties | dict(options.get("properties", {})), workflow | dict(options.get("extra", {}))

@@ -17,12 +17,12 @@ _RESTARTS_MAX = 5
 _UPLOAD_TIMEOUT = 900
 
 
-def _blob_path(ref: BlobRef, **query: object) -> str:
+def _blob_path(ref: BlobRef, route: str = "blobs", **query: object) -> str:
     instance = ("instances", ref["instance_id"]) if ref.get("instance_id") else ()
-    return api_path("workflows", ref["workflow_id"], *instance, "blobs", ref["sha256"], **query)
+    return api_path("workflows", ref["workflow_id"], *instance, route, ref["sha256"], **query)
 
 
-def upload(api: Api, scope: BlobRef, file: BinaryIO) -> Operation[BlobRef]:
+def upload(api: Api, scope: BlobRef, file: BinaryIO, route: str = "blobs") -> Operation[BlobRef]:
     """`scope` has `workflow_id` and, for a value, `instance_id`."""
     digest = hashlib.sha256()
     while piece := file.read(_PIECE_BYTES):
@@ -32,11 +32,12 @@ def upload(api: Api, scope: BlobRef, file: BinaryIO) -> Operation[BlobRef]:
     upload_id, offset, restarts = os.urandom(16).hex(), 0, 0
     while restarts <= _RESTARTS_MAX:
         file.seek(offset)
-        target = _blob_path(ref) if size <= _PIECE_BYTES else _blob_path(ref, size=size, offset=offset, upload=upload_id)
+        target = _blob_path(ref, route) if size <= _PIECE_BYTES else _blob_path(ref, route, size=size, offset=offset, upload=upload_id)
         request = Request("PUT", target, file.read(_PIECE_BYTES), {"Content-Type": "application/octet-stream"}, _UPLOAD_TIMEOUT)
         progress = (yield from api.send(request)).json()
         if progress["complete"]:
-            return ref
+            # In an environment, the server adds a prefix to the ID.
+            return ref | {"workflow_id": progress["workflow_id"]} if route == "uploads" else ref
         restarts += progress["offset"] <= offset
         offset = progress["offset"]
     raise ConnectionFailed(f"the server lost an upload {restarts} times; try again")

@@ -20,6 +20,7 @@ from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, wor
 from tutti._runtime.plan import Evaluator, identity, is_input
 from tutti._runtime.process import show_log_records, unwinding_on_sigterm
 from tutti._runtime.server import StepServer
+from tutti._runtime.summaries import Summaries
 from tutti._values.codec import Codec
 from tutti._values.exact import EXACT
 from tutti._values.names import resolve
@@ -35,7 +36,8 @@ _OUTPUT_ENCODER = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"))
 
 def warm_up() -> None:
     """Loads, once in a warm parent, what each step and its module would otherwise load."""
-    for module in ("_api.step", "_api.workflow", "_api.control", "_api.signals", "_api.job", "_values.signature", "_http.blobs", "_values.items"):
+    for module in ("_api.step", "_api.workflow", "_api.control", "_api.signals", "_api.job", "_values.signature", "_http.blobs", "_values.items",
+                   "_values.summary"):
         importlib.import_module(f"tutti.{module}")
     for module in ("atexit", "base64", "encodings.idna", "hashlib", "logging", "pickle", "shutil", "tempfile"):
         importlib.import_module(module)
@@ -51,7 +53,7 @@ def rehearse() -> None:
     plan = json.loads('{"args": {"value": ["input", "value", "int", "trusted"]}, "returns": "int"}')
     with unwinding_on_sigterm():
         function = package.step(_load("tutti._runtime.plan:identity")).function
-        _OUTPUT_ENCODER.encode(_run_planned(function, plan, {"value": 1}, server, codec))
+        _OUTPUT_ENCODER.encode(_run_planned(function, plan, {"value": 1}, server, codec, Summaries(plan, {}, codec.secrets)))
     _print_warnings(codec, plan, {}, work_entries())
 
 
@@ -75,9 +77,12 @@ def _load(name: str) -> Callable[..., Any]:
     return function
 
 
-def _call(function: Callable[..., Any], arguments: dict[str, Any], bind: bool, encode: Callable[[Any], dict[str, Param]]) -> dict[str, Param]:
+def _call(function: Callable[..., Any], arguments: dict[str, Any], bind: bool, encode: Callable[[Any], dict[str, Param]],
+          summaries: Summaries | None = None) -> dict[str, Param]:
     """Returns the outputs. `sys.exit(0)` counts as `return None`, so that a missing result fails this step and not a later one."""
     pid, has_exited = os.getpid(), False
+    if summaries and function is not identity:
+        summaries.note_arguments(arguments)
     try:
         result = _invoke(function, arguments, bind)
     except SystemExit as request:
@@ -85,11 +90,14 @@ def _call(function: Callable[..., Any], arguments: dict[str, Any], bind: bool, e
             raise
         result, has_exited = None, True
     try:
-        return encode(result)
+        outputs = encode(result)
     except EncodingError as error:
         if not has_exited:
             raise
         raise EncodingError(f"{error}. The function called sys.exit instead of returning a value") from None
+    if summaries:
+        summaries.note_result(result, outputs)
+    return outputs
 
 
 def _invoke(function: Callable[..., Any], arguments: dict[str, Any], bind: bool) -> Any:
@@ -136,7 +144,8 @@ def _outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param
     return to_outputs(result, schema, codec, plan.get("inline", False), exact=not plan.get("as_text"))
 
 
-def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec) -> dict[str, Param]:
+def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec,
+                 summaries: Summaries) -> dict[str, Param]:
     def encode(result: Any) -> dict[str, Param]:
         try:
             return _outputs(result, plan, codec)
@@ -145,26 +154,27 @@ def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dic
                 raise
             raise EncodingError(f"the result of {function.__name__}: {error}") from None
 
-    return _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False), encode)
+    return _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False), encode, summaries)
 
 
-def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], codec: Codec) -> dict[str, Param]:
+def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], codec: Codec, summaries: Summaries) -> dict[str, Param]:
     """A step from a YAML or JSON definition has no plan, so the function's annotations decide."""
     from tutti._values.handler import decode_arguments, encode_result
 
     arguments = decode_arguments(function, inputs, codec, strict=True)
-    return _call(function, arguments, False, lambda result: encode_result(function, result, codec, exact=False))
+    return _call(function, arguments, False, lambda result: encode_result(function, result, codec, exact=False), summaries)
 
 
-def _run(params: dict[str, Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec) -> dict[str, Param]:
+def _run(params: dict[str, Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec,
+         summaries: Summaries) -> dict[str, Param]:
     name = plan.get("function", params["python"]["function"])
     if "driver" in plan:
         from tutti._dynamic.driver import driving
 
         with driving(params, plan["driver"], codec.secrets) as driver:
-            return _run_planned(driver.wrap(_load(name)), plan, inputs, server, codec)
+            return _run_planned(driver.wrap(_load(name)), plan, inputs, server, codec, summaries)
     function = _load(name)
-    return _run_planned(function, plan, inputs, server, codec) if plan else _run_declared(function, inputs, codec)
+    return _run_planned(function, plan, inputs, server, codec, summaries) if plan else _run_declared(function, inputs, codec, summaries)
 
 
 def _run_call(run: Callable[[], dict[str, Param]], inputs: dict[str, Any], codec: Codec) -> dict[str, Param]:
@@ -230,9 +240,10 @@ def main(params: dict[str, Any]) -> None:
     # Without a plan, the readers of the result can be steps of any type.
     codec = Codec(server, trust=bool(plan), for_steps=bool(plan) and not plan.get("as_text"), joins=not plan.get("whole_blobs"),
                   secrets=context.masked_values)
+    summaries = Summaries(plan, inputs, codec.secrets)
     try:
-        with unwinding_on_sigterm():
-            run = functools.partial(_run, params, plan, inputs, server, codec)
+        with summaries, unwinding_on_sigterm():
+            run = functools.partial(_run, params, plan, inputs, server, codec, summaries)
             outputs = _run_call(run, inputs, codec) if "call" in plan else run()
         outcome = {"skip_downstream": context._skipped_steps} if context._skipped_steps else None
     except Ending as ending:
@@ -250,5 +261,6 @@ def main(params: dict[str, Any]) -> None:
     _print_warnings(codec, plan, params, entries)
     if outputs or outcome:
         _write_outputs(outputs, outcome)
+    summaries.report(has_failed=False)
     if is_reused:
         server.close()

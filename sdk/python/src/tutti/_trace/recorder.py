@@ -9,12 +9,12 @@ import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
-from tutti._api.job import Job
+from tutti._api.job import Job, Reference
 from tutti._api.step import Step
 from tutti._api.worker import Worker
 from tutti._api.workflow import Workflow
 from tutti._trace.effects import changed_variables, check_step_state
-from tutti._trace.expr import BUILTINS, Collection, Expr, Gather, Literal, Output
+from tutti._trace.expr import BUILTINS, Argument, Collection, Expr, Gather, Literal, Output
 from tutti._trace.frames import error_here, format_location, is_user_file, user_location
 from tutti._trace.frozen import FrozenFunction, freeze
 from tutti._trace.graph import Kind, Node
@@ -23,9 +23,16 @@ from tutti._trace.placeholder import Placeholder
 from tutti._trace.step_changes import check_step_changes
 from tutti._trace.tracer import OTHER_THREAD, Tracer
 from tutti._values.annotations import schema_of_type
+from tutti._values.params import takes_file
 from tutti._values.schema import NONE, Schema
 from tutti._values.signature import result_schema
 from tutti.errors import DefinitionError
+
+
+def _file_source(source: Any) -> Any:
+    """In `input_files`, a `Path` argument of the workflow stands for its upload."""
+    expr = source._expr if isinstance(source, Placeholder) else None
+    return Reference(f"${{{expr.name}}}") if isinstance(expr, Argument) and takes_file(expr.schema) else source
 
 
 def outputs_schema(job: Job[Any]) -> Schema:
@@ -86,6 +93,8 @@ class Recorder(Tracer):
         if taken := inputs.keys() & job.params.keys():
             raise error_here(f"the argument {min(taken)} has the name of a setting of the {job.type} step; choose another name")
         schema = outputs_schema(job)
+        if type(files := inputs.get("input_files")) is dict:
+            inputs = {**inputs, "input_files": {name: _file_source(source) for name, source in files.items()}}
         args = self._arguments({**job.params, **inputs})
         if job.type == "Shell" and "script" in job.params:
             self._check_script(job, args["script"], inputs)

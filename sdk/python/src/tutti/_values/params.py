@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import warnings
 from typing import Any
 
@@ -36,6 +37,17 @@ RESERVED_NAMES = frozenset({
 
 def is_free_name(name: str) -> bool:
     return name.isascii() and name.isidentifier() and name[0] != "_" and "__" not in name and name.lower() not in RESERVED_NAMES and name != EXACT
+
+
+def takes_file(schema: Schema) -> bool:
+    return (schema.args[0] if schema.kind == "optional" else schema).kind == "path"
+
+
+def _uploaded_file(raw: Any, schema: Schema) -> dict[str, str] | None:
+    """The reference to the blob of a file parameter: see runtime/model/uploads/upload_ref.hpp."""
+    pattern = r"upload:(?P<workflow_id>[^/]+)/(?P<sha256>[0-9a-f]{64})/(?P<name>[^/]+)"
+    match = re.fullmatch(pattern, raw) if isinstance(raw, str) and takes_file(schema) else None
+    return match.groupdict() | {"format": "file"} if match else None
 
 
 def escape(value: Any) -> Any:
@@ -97,12 +109,16 @@ def _escaped(param: Param) -> Param:
 
 def literal_param(value: Any, schema: Schema, exact: bool = False) -> Param:
     """A parameter for a definition or a start request. Only the plan of a Python step can read one that is `exact`."""
+    if _uploaded_file(value, schema):
+        return _escaped({"type": "STRING", "value": value})
     codec = Codec(for_steps=exact)
     return _escaped(tree_to_param(codec.encode(value, schema) if exact else codec.encode_plain(value, schema), schema, codec, inline=True))
 
 
 def literal_forms(value: Any, schema: Schema, for_steps: bool) -> tuple[Any, str]:
     """The value of the parameter for a constant, and its table."""
+    if _uploaded_file(value, schema):
+        return value, ""
     codec = Codec(for_steps=for_steps)
     param, table = in_both_forms(codec.encode(value, schema), schema, codec, inline=True)
     for loss in sorted(codec.losses):
@@ -148,6 +164,8 @@ def param_to_tree(raw: Any, schema: Schema, codec: Codec) -> Any:
         return json.loads(formats.read_bytes(json.loads(raw.removeprefix(SPILLED)), codec.store))
     if schema.is_scalar:
         return raw
+    if file := _uploaded_file(raw, schema):
+        return file
     # People write `-p name=text`, without the quotes of JSON.
     kind = schema.args[0].kind if schema.kind == "optional" else schema.kind
     try:

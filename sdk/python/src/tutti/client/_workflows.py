@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import datetime as dt
 import inspect
+import os
+import re
 import sys
 import uuid
 from collections.abc import Mapping
@@ -12,6 +14,7 @@ from typing import Any
 from tutti._api.workflow import Workflow
 from tutti._compile.fingerprint import FINGERPRINT_PARAM
 from tutti._compile.step_options import setting_param
+from tutti._http import blobs
 from tutti._http.protocol import Api, Operation, api_path
 from tutti._values.annotations import schema_of_value
 from tutti._values.codec import Codec
@@ -115,6 +118,14 @@ def start(api: Api, workflow: Workflow[..., Any] | str, version: int | str, para
     started = yield from post_with_params(api, path, body | ({"bypass_cache": True} if bypass_cache else {}))
     # What a step of a trial starts runs in another workflow.
     return started["workflow_id"], started["workflow_instance_id"], started["workflow_run_id"]
+
+
+def upload_file(api: Api, workflow_id: str, path: str | os.PathLike[str]) -> Operation[str]:
+    with open(path, "rb") as file:
+        ref = yield from blobs.upload(api, {"workflow_id": workflow_id}, file, "uploads")
+    # A caller with only the role `run` may send nothing but plain words.
+    name = re.sub(r"[^\w.,:@+\x80-\U0010ffff-]|\.(?=\.)", "_", os.path.basename(path))
+    return f"upload:{ref['workflow_id']}/{ref['sha256']}/{name}"
 
 
 def send_signal(api: Api, name: str, params: Mapping[str, Any]) -> Operation[bool]:

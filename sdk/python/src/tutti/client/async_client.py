@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import datetime as dt
+import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
@@ -196,6 +197,9 @@ class AsyncClient:
 
     async def get_run(self, workflow: Workflow[..., R] | str, instance_id: int | str = "latest", run_id: int | str = "latest") -> AsyncRun[R]:
         return AsyncRun(self._connection, await self._connection.run(find_run(self._api, workflow, instance_id, run_id)))
+
+    async def upload_file(self, workflow_id: str, path: str | os.PathLike[str]) -> str:
+        return await self._connection.run(_workflows.upload_file(self._api, workflow_id, path))
 
     async def signal(self, name: str, /, **params: int | str | dt.date) -> bool:
         return await self._connection.run(_workflows.send_signal(self._api, name, params))

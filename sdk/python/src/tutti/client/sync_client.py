@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
+import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, TypeVar, cast, overload
 
@@ -396,6 +397,18 @@ class Client:
             NotFound: The workflow, the instance or the run does not exist.
         """
         return Run(self._connection, self._connection.run(find_run(self._api, workflow, instance_id, run_id)))
+
+    def upload_file(self, workflow_id: str, path: str | os.PathLike[str]) -> str:
+        """Uploads a file, and returns the value for a file parameter or a `Path` argument. Start a run with it within a day.
+
+        Args:
+            workflow_id: A workflow that has been pushed.
+            path: A file of up to 16 MiB.
+
+        Raises:
+            WorkflowNotFound: No workflow has this ID.
+        """
+        return self._connection.run(_workflows.upload_file(self._api, workflow_id, path))
 
     def signal(self, name: str, /, **params: int | str | dt.date) -> bool:
         """Sends a signal event. Returns False if the same event exists already.

@@ -1,0 +1,119 @@
+"""Reports summaries of the arguments and the result of a step, where its parameters and outputs do not show the values."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+from typing import Any
+
+from tutti._runtime.plan import is_input
+from tutti._values.params import Param
+from tutti._values.secrets import Secrets
+
+# The server keeps this output apart from the others: see runtime/engine/job/value_summaries.hpp.
+_OUTPUT = "tutti_summary"
+_BYTES_MAX = 12 * 1024
+# The server shows this much of a parameter.
+_SHOWN_CHARS_MAX = 2000
+# Larger outputs get no summary, which could push them over a limit.
+_OUTPUT_BYTES_MAX = 100_000
+_SECRET_CHARS_MAX = 128 * 1024
+# The rows or items, and the characters of a string, in the order in which they are tried.
+_SIZES = ((20, 80), (10, 60), (5, 40), (2, 30), (0, 20))
+_IMMUTABLE = (int, float, bool, str, type(None))
+
+
+def _is_readable(raw: Any) -> bool:
+    if isinstance(raw, str):
+        return len(raw) <= _SHOWN_CHARS_MAX and '"sha256":' not in raw and '"__tutti__":' not in raw
+    return not isinstance(raw, list) or len(raw) <= 200
+
+
+def _summarize(value: Any) -> dict[str, Any]:
+    from tutti._values.summary import summarize
+
+    return summarize(value)
+
+
+class Summaries:
+    """As a context manager, it reports when the function raises an exception."""
+
+    def __init__(self, plan: dict[str, Any], inputs: dict[str, Any], secrets: Secrets) -> None:
+        self._plans = plan.get("args", {})
+        self._inputs = inputs
+        self._secrets = secrets
+        self._scalars: dict[str, Any] = {}  # Computed arguments that are described only if a report is needed.
+        self._arguments: dict[str, Any] = {}
+        self._result: dict[str, Any] | None = None
+        self._is_needed = False
+        self._pid = os.getpid()
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is not None:
+            self.report(has_failed=True)
+
+    def note_arguments(self, arguments: dict[str, Any]) -> None:
+        """Call this before the function can change them."""
+        for name, value in arguments.items():
+            plan = self._plans.get(name, ["input", name])
+            if is_input(plan) and _is_readable(self._inputs.get((plan[1] if plan[0] == "exact" else plan)[1])):
+                continue
+            if type(value) in _IMMUTABLE and _is_readable(value):
+                self._scalars[name] = value
+            else:
+                summary = self._arguments[name] = _summarize(value)
+                self._is_needed |= _is_large(summary)
+
+    def note_result(self, result: Any, outputs: dict[str, Param]) -> None:
+        if "value" in outputs and not _is_readable(outputs["value"]["value"]):
+            self._result = _summarize(result)
+            self._is_needed |= _is_large(self._result)
+
+    def report(self, has_failed: bool) -> None:
+        """Adds the summaries to the output file, unless the step has written that in a form of its own."""
+        if not (self._is_needed or (has_failed and (self._scalars or self._arguments))) or os.getpid() != self._pid:
+            return
+        with contextlib.suppress(Exception):
+            path, output = os.environ["TUTTI_OUTPUT"], b""
+            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+                output = file.read(_OUTPUT_BYTES_MAX)
+            report = json.loads(output or '{"params": {}}')
+            if not all("type" in param and "value" in param for param in report["params"].values()) or not (text := self._text()):
+                return
+            report["params"][_OUTPUT] = {"type": "STRING", "value": text}
+            # A full disk must not cost the step its result.
+            with open(f"{path}.new", "w", encoding="utf-8") as copy:
+                json.dump(report, copy, ensure_ascii=False)
+            os.replace(copy.name, path)
+
+    def _text(self) -> str:
+        arguments = self._arguments | {name: _summarize(value) for name, value in self._scalars.items()}
+        for count, chars in _SIZES:
+            report = {"arguments": {name: self._shortened(summary, count, chars) for name, summary in arguments.items()},
+                      "result": self._shortened(self._result, count, chars)}
+            data = json.dumps(report, ensure_ascii=False, separators=(",", ":")).encode(errors="replace")
+            if len(data) <= _BYTES_MAX:
+                return data.decode()
+        return ""
+
+    def _shortened(self, part: Any, count: int, chars: int) -> Any:
+        """A secret is searched before the string is cut, because the server would not recognize a part of it."""
+        if isinstance(part, str):
+            if self._secrets.occur_in(part[:_SECRET_CHARS_MAX].encode(errors="replace")):
+                return "***"
+            return part if len(part) <= chars else part[:chars] + "…"
+        if isinstance(part, list):
+            return [self._shortened(item, count, chars) for item in part]
+        if not isinstance(part, dict):
+            return part
+        return {key: self._shortened(item[:count] if key in ("rows", "items") else item, count, chars * (count or 1) if key == "text" else chars)
+                for key, item in part.items() if count or key != "columns"}
+
+
+def _is_large(summary: dict[str, Any]) -> bool:
+    """Whether it describes more than a small plain value, or a record of such values."""
+    return "shape" in summary or (any(map(_is_large, summary["items"])) if "items" in summary else "text" not in summary)
