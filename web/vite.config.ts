@@ -18,9 +18,16 @@ function licenses(): Plugin[] {
     {
       name: 'licenses-file',
       generateBundle() {
-        // The plugin sees only scripts.
+        // The plugin sees only scripts that are imported as code.
         const font = readFileSync('node_modules/@fontsource-variable/inter/LICENSE', 'utf8').trim();
-        const source = ['# Licenses', ...notices, '## Inter (OFL-1.1)', font].join('\n\n') + '\n';
+        const plotly = readFileSync(
+          'node_modules/plotly.js-cartesian-dist-min/LICENSE',
+          'utf8',
+        ).trim();
+        const source =
+          ['# Licenses', ...notices, '## plotly.js (MIT)', plotly, '## Inter (OFL-1.1)', font].join(
+            '\n\n',
+          ) + '\n';
         this.emitFile({ type: 'asset', fileName: 'licenses.txt', source });
       },
     },
@@ -37,7 +44,7 @@ export default defineConfig(({ command }) => ({
     target: ['chrome111', 'edge111', 'firefox114', 'safari16.4'],
     cssCodeSplit: false,
     reportCompressedSize: false,
-    chunkSizeWarningLimit: 700,
+    chunkSizeWarningLimit: 1600,
     rollupOptions: {
       // The libraries' "use client" is for rendering on a server, which does not happen here.
       onwarn: (warning, warn) => warning.code === 'MODULE_LEVEL_DIRECTIVE' || warn(warning),

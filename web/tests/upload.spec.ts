@@ -42,7 +42,7 @@ test('a Metaflow card runs its scripts in an opaque origin', async ({ page, node
     try { parent.document.title } catch { access = "denied" }
     document.body.append("origin " + window.origin + ", parent " + access)
   </script></body>`;
-  const script = `echo '${card}' | tee "$$TUTTI_ATTACHMENTS/other.html" > "$$TUTTI_ATTACHMENTS/card-1-default.html"`;
+  const script = `echo '${card}' | tee "$$TUTTI_ATTACHMENTS/other.txt" > "$$TUTTI_ATTACHMENTS/card-1-default.html"`;
   const jobs = [{ job: { id: 'train', type: 'shell', script } }];
   await node.push(JSON.stringify({ workflow: { id: 'carded', owner: 'ana', jobs } }));
   expect(await node.run('carded')).toBe('SUCCEEDED');

@@ -4,8 +4,20 @@ import { parseJson, parseNumber, toJson, valueText } from './json';
 /** What was typed into a form, by name of param. A field that nobody touched is absent. */
 export type Texts = Record<string, string>;
 
+/** The text of a file param during its upload, and after a failed one. */
+export const NOT_UPLOADED = '\0';
+
+/** The Python SDK writes this expression for an argument without a default. */
+const isRequiredArgument = ({ expression = '' }: Param) =>
+  /throw 'the argument \w+ is required'/.test(expression);
+
+/** Params that the Python SDK adds to a workflow. */
+export const isSdkParam = (name: string) => /^(tutti_exact|started_by_signal$)/.test(name);
+
 export const isRequired = (param: Param) =>
-  param.internal_mode === 'REQUIRED' || /^@Not(Empty|Blank)/.test(param.validator ?? '');
+  isRequiredArgument(param) ||
+  param.internal_mode === 'REQUIRED' ||
+  /^@Not(Empty|Blank)/.test(param.validator ?? '');
 
 export const isFixed = (param: Param) => /^(CONSTANT|IMMUTABLE)$/i.test(param.mode ?? '');
 
@@ -67,6 +79,7 @@ export function parseValue(type: string, text: string): unknown {
   }
   switch (type) {
     case 'STRING':
+      if (text === NOT_UPLOADED) throw new Error('The file is not uploaded yet.');
       return text;
     case 'LONG':
       if (!/^[+-]?\d+$/.test(word)) throw new Error(`"${word}" is not an integer.`);
@@ -107,7 +120,7 @@ export function readParams(params: Params, texts: Texts, prefix = '') {
     }
     const text = texts[field] ?? defaultText(param);
     try {
-      if (!text.trim() && !param.expression && isRequired(param))
+      if (!text.trim() && (param.expression ? isRequiredArgument(param) : isRequired(param)))
         errors[field] = 'A value is required.';
       else if (text !== defaultText(param))
         values[name] = { type: param.type, value: parseValue(param.type, text) };

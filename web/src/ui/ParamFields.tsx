@@ -1,15 +1,18 @@
 import { useId, type ReactNode } from 'react';
 import type { Param, Params } from '../api/types';
 import { isDagInternal } from '../lib/airflow';
+import { formOf } from '../lib/paramForms';
 import {
   choicesOf,
   defaultText,
   entriesOf,
   isFixed,
   isRequired,
+  isSdkParam,
   typeWords,
   type Texts,
 } from '../lib/params';
+import { ParamControl } from './ParamControl';
 
 interface Props {
   params: Params;
@@ -24,7 +27,7 @@ interface Props {
 /** A field for each param. `readParams` turns the texts into values and errors. */
 export function ParamFields({ params, prefix = '', ...form }: Props) {
   return Object.entries(params).map(([key, param]) => {
-    if (isDagInternal([key, param])) return null;
+    if (isDagInternal([key, param]) || isSdkParam(key)) return null;
     const name = prefix + key;
     const entries = entriesOf(param);
     if (entries) return <ParamFields key={name} {...form} params={entries} prefix={`${name}.`} />;
@@ -53,45 +56,21 @@ interface FieldProps {
 
 function ParamField({ name, param, text, error, note, onChange }: FieldProps) {
   const id = useId();
-  const choices = choicesOf(param);
-  const long = /(^|[._])(query|script|sql|body)$/.test(name) || defaultText(param).includes('\n');
-  const rule = !choices && !param.validator?.startsWith('@') && param.validator;
-  const placeholder =
-    param.expression ?? (param.type.endsWith('_ARRAY') ? 'separated by commas' : undefined);
-  const control = {
-    id,
-    name,
-    className: 'field mono',
-    value: text,
-    disabled: isFixed(param),
-    spellCheck: false,
-    'aria-invalid': !!error,
-    'aria-required': isRequired(param),
-    'aria-describedby': `${id}-notes`,
-    onChange: (event: { target: { value: string } }) => onChange(event.target.value),
-  };
+  const form = formOf(param);
+  const rule = !choicesOf(param) && !param.validator?.startsWith('@') && param.validator;
   return (
     <div>
       <label className="l cut" htmlFor={id}>
-        {name}{' '}
+        {form.title ?? name}{' '}
         <span className="dim" title={param.type}>
-          {typeWords(param.type)}
-          {param.expression && ', computed if empty'}
+          {form.typeWords ?? typeWords(param.type)}
+          {form.isNullable && ', optional'}
+          {param.expression && !isRequired(param) && ', computed if empty'}
           {isFixed(param) && ', fixed'}
         </span>
         {isRequired(param) && <span className="mistake"> required</span>}
       </label>
-      {choices ? (
-        <select {...control}>
-          {[...new Set([defaultText(param), ...choices])].map((choice) => (
-            <option key={choice}>{choice}</option>
-          ))}
-        </select>
-      ) : long ? (
-        <textarea {...control} rows={3} placeholder={placeholder} />
-      ) : (
-        <input {...control} placeholder={placeholder} />
-      )}
+      <ParamControl {...{ id, name, param, text, onChange }} isInvalid={!!error} />
       <div id={`${id}-notes`} className="below-field">
         {error && (
           <p className="mistake" role="alert">

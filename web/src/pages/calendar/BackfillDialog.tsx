@@ -6,6 +6,7 @@ import { workflowPath } from '../../api/routes';
 import type { Backfill, Workflow } from '../../api/types';
 import { count, plural } from '../../lib/format';
 import { runHref } from '../../lib/links';
+import { withForms } from '../../lib/paramForms';
 import { readParams, type Texts } from '../../lib/params';
 import { CheckField, TextField } from '../../ui/Field';
 import { FormDialog } from '../../ui/FormDialog';
@@ -24,7 +25,8 @@ interface Props {
 }
 
 export function BackfillDialog({ workflow, initial, days, onClose }: Props) {
-  const { id, params = {} } = workflow;
+  const { id } = workflow;
+  const params = withForms(workflow);
   const [range, setRange] = useState(initial);
   const [restartFailed, setRestartFailed] = useState(true);
   const [rerun, setRerun] = useState(false);

@@ -3,12 +3,12 @@ import { send } from '../../api/client';
 import type { StepFile } from '../../api/types';
 import { bytes } from '../../lib/format';
 import { Loaded } from '../../ui/states';
-import { Card } from './Card';
 
 /** Larger files can only be downloaded, because rendering them would freeze the page. */
 const maxBytes = ({ kind }: StepFile) => (kind === 'markdown' ? 1e6 : 20e6);
 
-const isCard = ({ kind, name }: StepFile) => kind === 'file' && /^card-\d+-.+\.html$/.test(name);
+const isCard = ({ kind, name }: StepFile) =>
+  kind === 'file' && /\.(html?|plotly\.json)$/i.test(name);
 
 export const isViewable = (file: StepFile) =>
   ['markdown', 'image', 'notebook'].includes(file.kind) || isCard(file);
@@ -33,13 +33,7 @@ function TextAttachment({ file, files }: Props) {
   });
   return (
     <Loaded query={content}>
-      {({ Document, text }) =>
-        isCard(file) ? (
-          <Card key={file.url} name={file.name} html={text} />
-        ) : (
-          <Document file={file} text={text} files={files} />
-        )
-      }
+      {({ Document, text }) => <Document key={file.url} file={file} text={text} files={files} />}
     </Loaded>
   );
 }

@@ -3,15 +3,15 @@ import type { Kind } from '../../lib/status';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
 import type { DataReport, DbtModel, Preview } from './types';
 
-const NUMERIC_TYPES = ['integer', 'float', 'decimal'];
+const NUMERIC_TYPE = /^(integer|u?int\d|float|double|decimal)/i;
 
 function describeRows({ rows, truncated }: Preview, total = 0) {
   if (total > rows.length) return `First ${count(rows.length)} of ${plural(total, 'row')}`;
   return `${truncated ? 'First ' : ''}${plural(rows.length, 'row')}`;
 }
 
-function PreviewTable({ preview, total }: { preview: Preview; total?: number }) {
-  const align = preview.columns.map(({ type = '' }) => (NUMERIC_TYPES.includes(type) ? 'num' : ''));
+export function PreviewTable({ preview, total }: { preview: Preview; total?: number }) {
+  const align = preview.columns.map(({ type = '' }) => (NUMERIC_TYPE.test(type) ? 'num' : ''));
   return (
     <>
       <div className="scroll result-body" tabIndex={0}>

@@ -1,7 +1,10 @@
 import { useLayoutEffect, useMemo, useRef, useState, type ReactNode } from 'react';
 import type { StepFile } from '../../api/types';
+import { Code } from '../../ui/Code';
 import { ShowMore, useLimit } from '../../ui/ShowMore';
+import { Card } from './Card';
 import { readNotebook, svgUrl, type Cell, type Output } from './notebook';
+import { chartPage } from './plotly';
 import { markdownToHtml, sanitize, type ResolveUrl } from './sanitize';
 
 interface HtmlProps {
@@ -34,6 +37,8 @@ function Markdown({ text, resolve }: { text: string; resolve: ResolveUrl }) {
 function CellOutput({ output, resolve }: { output: Output; resolve: ResolveUrl }) {
   if (output.kind === 'image') return <img src={output.url} alt="Output of the cell" />;
   if (output.kind === 'markdown') return <Markdown text={output.text} resolve={resolve} />;
+  if (output.kind === 'chart')
+    return <Card name="Chart of the cell" html={chartPage(output.text)} />;
   if (output.kind !== 'html') return <pre className={`output-${output.kind}`}>{output.text}</pre>;
   const fallback = (
     <>
@@ -49,7 +54,7 @@ function CellOutput({ output, resolve }: { output: Output; resolve: ResolveUrl }
 function Source({ cell }: { cell: Cell }) {
   const code = (
     <pre className="code" data-number={cell.number && `[${cell.number}]`}>
-      {cell.source}
+      <Code text={cell.source} language={cell.language ?? ''} />
     </pre>
   );
   if (!cell.isInjected) return code;
@@ -122,6 +127,8 @@ export default function Document({ file, text, files }: Props) {
     },
     [files, file.step_id],
   );
+  if (file.kind === 'file')
+    return <Card name={file.name} html={/json$/i.test(file.name) ? chartPage(text) : text} />;
   if (file.kind === 'image') return <img src={svgUrl(text)} alt={file.name} />;
   if (file.kind === 'notebook') return <Notebook text={text} />;
   return <Markdown text={text} resolve={resolve} />;

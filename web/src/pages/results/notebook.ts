@@ -1,13 +1,14 @@
 import { isRecord, recordsIn } from '../../lib/json';
 
 export type Output =
-  | { kind: 'text' | 'stderr' | 'error' | 'markdown'; text: string }
+  | { kind: 'text' | 'stderr' | 'error' | 'markdown' | 'chart'; text: string }
   | { kind: 'html'; text: string; fallback: string }
   | { kind: 'image'; url: string };
 
 export interface Cell {
   type: string;
   source: string;
+  language?: string;
   number?: number;
   /** Papermill added this cell to set the parameters of the run. */
   isInjected: boolean;
@@ -62,6 +63,8 @@ function readOutput(output: Record<string, unknown>): Output {
   const data = isRecord(output.data) ? output.data : {};
   const url = imageUrl(data);
   const text = terminalText(joined(data['text/plain']));
+  const chart = data['application/vnd.plotly.v1+json'];
+  if (chart && !url) return { kind: 'chart', text: JSON.stringify(chart) };
   if (url) return { kind: 'image', url };
   if (data['text/html']) return { kind: 'html', text: joined(data['text/html']), fallback: text };
   if (data['text/markdown']) return { kind: 'markdown', text: joined(data['text/markdown']) };
@@ -95,7 +98,8 @@ export function readNotebook(text: string): Cell[] | undefined {
   } catch {
     return undefined;
   }
-  return isRecord(notebook) && Array.isArray(notebook.cells)
-    ? recordsIn(notebook.cells).map(readCell)
-    : undefined;
+  if (!isRecord(notebook) || !Array.isArray(notebook.cells)) return undefined;
+  const kernel = isRecord(notebook.metadata) && notebook.metadata.kernelspec;
+  const language = isRecord(kernel) ? joined(kernel.language) : undefined;
+  return recordsIn(notebook.cells).map((cell) => ({ ...readCell(cell), language }));
 }

@@ -1,7 +1,11 @@
+import { apiUrl } from '../../api/client';
+import { workflowPath } from '../../api/routes';
 import type { Param, Params, WorkflowInstance } from '../../api/types';
 import { isDagInternal } from '../../lib/airflow';
 import { bytes } from '../../lib/format';
 import { valueText } from '../../lib/json';
+import { parseUpload } from '../../lib/paramForms';
+import { entriesOf, isSdkParam } from '../../lib/params';
 import { Linked } from '../../ui/Linked';
 
 /** A value without a note stands in the definition as it is. */
@@ -31,6 +35,9 @@ export function paramsOf(run?: WorkflowInstance): Params {
 
 export const isBuiltIn = ([name, param]: [string, Param]) =>
   isDagInternal([name, param]) ||
+  isSdkParam(name) ||
+  (name === 'python' && !!entriesOf(param)?.runner) ||
+  (name === 'bundle' && valueText(param.value).startsWith('blob:sha256:')) ||
   !!param.source?.startsWith('SYSTEM') ||
   /^(maestro_|tutti_(context|fingerprint|run)$)/.test(name) ||
   name === 'loop_index';
@@ -87,6 +94,17 @@ function Rows({ params }: { params: [string, Param][] }) {
 }
 
 function Value({ text }: { text: string }) {
+  const file = parseUpload(text);
+  if (file)
+    return (
+      <a
+        className="link"
+        href={apiUrl(`${workflowPath(file.workflow)}/blobs/${file.digest}`)}
+        download={file.name}
+      >
+        {file.name}
+      </a>
+    );
   if (text.length <= SHORT)
     return (
       <code>

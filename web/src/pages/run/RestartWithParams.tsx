@@ -4,6 +4,7 @@ import { runPath } from '../../api/routes';
 import type { ActionPlan, Params } from '../../api/types';
 import { showDialog } from '../../lib/feedback';
 import { placeName } from '../../lib/links';
+import { withForms } from '../../lib/paramForms';
 import { ActionButton } from '../../ui/actions';
 import { CheckField } from '../../ui/Field';
 import { ParamFields } from '../../ui/ParamFields';
@@ -45,7 +46,7 @@ async function openForm(view: View) {
   return showDialog((close) => (
     <RestartForm
       view={view}
-      params={editable({ ...paramsOf(run), ...stepParams })}
+      params={editable({ ...withForms(run.runtime_workflow, paramsOf(run)), ...stepParams })}
       stepParams={editable(stepParams)}
       onClose={close}
     />

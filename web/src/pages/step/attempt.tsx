@@ -1,3 +1,4 @@
+import { lazy, Suspense } from 'react';
 import { useApi } from '../../api/queries';
 import { attemptPath } from '../../api/routes';
 import type { Params, ProcessUsage, StepInstance } from '../../api/types';
@@ -14,6 +15,8 @@ import { CacheNote } from './CacheNote';
 import { Log } from './Log';
 import { TaskValues } from './TaskValues';
 import { WorkerJob } from './WorkerJob';
+
+const StepValues = lazy(() => import('./values/StepValues'));
 
 /** Tabs for the first and the last attempt, and for those around the one that is shown. */
 function Attempts({ shown, last }: { shown: StepInstance; last: StepInstance }) {
@@ -127,14 +130,27 @@ export function Facts({
     );
   const outputs = part(true);
   const isTask = airflowRoleOf(params) === 'run' && Object.keys(outputs).length > 0;
+  const isPython = attempt.definition?.step?.type === 'Python' && !airflowRoleOf(params);
   return (
     <div>
       <Query params={params} />
       {isTask && <TaskValues outputs={outputs} />}
-      <Panel title="Inputs" aside="value and source">
-        <ParamList params={part(false)} />
-      </Panel>
-      {!isTask && (
+      {isPython ? (
+        <>
+          <Suspense>
+            <StepValues attempt={attempt} />
+          </Suspense>
+          <details className="panel raw-params">
+            <summary>All params and outputs</summary>
+            <ParamList params={params} />
+          </details>
+        </>
+      ) : (
+        <Panel title="Inputs" aside="value and source">
+          <ParamList params={part(false)} />
+        </Panel>
+      )}
+      {!isTask && !isPython && (
         <Panel title="Outputs">
           {Object.keys(outputs).length ? (
             <ParamList params={outputs} />

@@ -1,6 +1,6 @@
 import { useRef, useState } from 'react';
 import { perform } from '../../api/actions';
-import { get, newRequestId, request } from '../../api/client';
+import { ApiError, get, newRequestId, request } from '../../api/client';
 import { useDenial } from '../../api/permissions';
 import { versionPath, workflowPath } from '../../api/routes';
 import type { Params, WorkflowDefinition, WorkflowOverviewResponse } from '../../api/types';
@@ -9,13 +9,14 @@ import { useCommands } from '../../lib/commands';
 import { plural } from '../../lib/format';
 import { valueText } from '../../lib/json';
 import { runHref } from '../../lib/links';
+import { withForms } from '../../lib/paramForms';
 import { readParams, type Texts } from '../../lib/params';
 import { navigate } from '../../lib/url';
 import { TextField } from '../../ui/Field';
 import { Panel } from '../../ui/Panel';
 import { ParamFields } from '../../ui/ParamFields';
 import { ErrorNote } from '../../ui/states';
-import { brokenValidators, dryRun, withValues } from './validators';
+import { brokenValidators } from './validators';
 
 /** What happens to a start now, unless it simply begins. */
 function outlook({
@@ -54,7 +55,8 @@ export function StartForm({
   overview: WorkflowOverviewResponse;
   version: WorkflowDefinition;
 }) {
-  const { id, params = {} } = workflow;
+  const { id } = workflow;
+  const params = withForms(workflow);
   const form = useRef<HTMLFormElement>(null);
   // The same values keep their request id, so a second click starts no second run.
   const [draft, setDraft] = useState(() => ({
@@ -72,7 +74,11 @@ export function StartForm({
     },
   ]);
 
-  const onError = (refusal: unknown) => setProblems({ refusal });
+  const onError = (refusal: unknown) => {
+    const name = refusal instanceof ApiError && refusal.body.fields?.param;
+    if (typeof name !== 'string' || params[name]?.type === 'MAP') return setProblems({ refusal });
+    setProblems({ fields: { [name]: (refusal as ApiError).message } });
+  };
   const submit = async (run: () => Promise<string>) => {
     const fields = { ...errors, ...(await brokenValidators(workflow, values)) };
     setProblems({ fields });
@@ -89,7 +95,10 @@ export function StartForm({
     return `Started ${id}/${run.workflow_instance_id}`;
   };
   const evaluate = async () => {
-    await dryRun({ ...workflow, params: withValues(params, values) });
+    const run_params = { ...(await paramsForDate(id, draft.date)), ...values };
+    await request('POST', `${versionPath(id, 'default')}/actions/validate-start`, {
+      body: { initiator: { type: 'manual' }, run_params },
+    });
     return 'The params are valid; nothing was started';
   };
   const command = cli(
@@ -147,7 +156,12 @@ export function StartForm({
           >
             Start
           </button>
-          <button type="button" className="btn" onClick={() => submit(evaluate).catch(onError)}>
+          <button
+            type="button"
+            className="btn"
+            disabled={!!denial}
+            onClick={() => submit(evaluate).catch(onError)}
+          >
             Dry run
           </button>
         </div>

@@ -3,7 +3,7 @@ import type { Param, Params, Workflow } from '../../api/types';
 import { entriesOf, type Texts } from '../../lib/params';
 
 /** The params of a definition as they are with the values of a start. */
-export function withValues(params: Params, values: Params): Params {
+function withValues(params: Params, values: Params): Params {
   return Object.fromEntries(
     Object.entries(params).map(([name, param]) => {
       const [given, entries] = [values[name], entriesOf(param)];
@@ -18,7 +18,7 @@ export function withValues(params: Params, values: Params): Params {
 }
 
 /** Lets the server evaluate the params of a definition. It stores and starts nothing. */
-export const dryRun = (workflow: Workflow) =>
+const dryRun = (workflow: Workflow) =>
   request('PUT', '/workflows/actions/validate', { body: { workflow } });
 
 async function canEvaluate(id: string, params: Params) {

@@ -1,0 +1,130 @@
+import { execFileSync } from 'node:child_process';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { button, expect, expectAccessible, expectFitsPhone, link, region, test } from './support';
+import { BIN, installed } from './support/node';
+
+const CHURN = `
+import datetime as dt
+from pathlib import Path
+from typing import Literal
+import pyarrow as pa
+import pyarrow.csv
+import tutti
+
+@tutti.step
+def load(sheet: Path) -> pa.Table:
+    return pa.csv.read_csv(sheet)
+
+@tutti.step(retries=0)
+def features(customers: pa.Table, config: dict, day: dt.date) -> int:
+    return len(customers["revenue"])
+
+@tutti.workflow
+def churn(sheet: Path, country: Literal["de", "fr"], day: dt.date = dt.date(2026, 1, 5), limit: int | None = None,
+          plans: list[Literal["free", "pro"]] = ["pro"], note: str | None = None) -> int:
+    return features(load(sheet), {"country": country, "limit": limit, "plans": plans, "note": note}, day)
+`;
+
+const csv = (text: string) => ({
+  name: 'Q1 $ales.csv',
+  mimeType: 'text/csv',
+  buffer: Buffer.from(text),
+});
+
+test('a Python developer goes from a typed form and a failure to the argument values', async ({
+  page,
+  node,
+}) => {
+  const cwd = join(node.folder, 'churn');
+  await mkdir(cwd);
+  await writeFile(join(cwd, 'churn.py'), CHURN);
+  const python = {
+    TUTTI_PYTHON: installed('data', 'python'),
+    PYTHONPATH: resolve('../sdk/python/src'),
+  };
+  execFileSync(join(BIN, 'tutti'), ['push', 'churn.py'], {
+    cwd,
+    env: { ...process.env, ...python, TUTTI_SERVER: node.server },
+  });
+
+  await page.goto('/w/churn');
+  const form = region(page, 'Start a run');
+  await button(page, 'Start').click();
+  await expect(form.getByText('A value is required.')).toHaveCount(2);
+  const rows = Array.from({ length: 50 }, (_, i) => `${i},<b>shop ${i}</b>,${i * 2.5}`);
+  await form.getByLabel(/^sheet/).setInputFiles(csv(['id,name,Revenue', ...rows].join('\n')));
+  await expect(form.getByText('Uploaded Q1__ales.csv')).toBeVisible();
+  await form.getByLabel('country').selectOption('fr');
+  await form.getByLabel('free').check();
+  await form.getByLabel(/^day/).fill('2026-02-01');
+  await form.getByLabel('note').fill('null');
+  await expect(form.getByLabel('limit')).toHaveValue('');
+  await form.getByLabel('limit').fill('many');
+  await button(page, 'Dry run').click();
+  await expect(form.getByLabel('limit')).toHaveAccessibleDescription(/integer/);
+  await expectAccessible(page);
+  await expectFitsPhone(page);
+  await form.getByLabel('limit').fill('');
+  await button(page, 'Start').click();
+
+  await expect(page.locator('.title')).toContainText('Failed');
+  await page.locator('.node[title=features]').click();
+  await link(page, 'Values').click();
+  const argument = (name: string) => region(page, 'Arguments').getByRole('listitem', { name });
+  await expect(argument('config')).toContainText(
+    `{'country': 'fr', 'limit': None, 'plans': ['pro', 'free'], 'note': 'null'}`,
+  );
+  await expect(argument('day')).toContainText('2026-02-01');
+  await expect(
+    argument('customers').getByRole('row', { name: '1 <b>shop 1</b> 2.5' }),
+  ).toBeVisible();
+  await expect(argument('customers')).toContainText('First 20 of 50 rows');
+  await expectAccessible(page);
+  await expectFitsPhone(page);
+  const download = page.waitForEvent('download');
+  await link(page, 'Download customers.arrow').click();
+  expect(await readFile(await (await download).path(), 'latin1')).toMatch(/^ARROW1.*shop 49/s);
+  await argument('customers').getByRole('link', { name: 'load', exact: true }).click();
+  await expect(region(page, 'Returned value')).toContainText('pyarrow.Table, 50 × 3');
+  await expect(link(page, 'Download Q1__ales.csv')).toBeVisible();
+});
+
+test('an uploaded file reaches a Copy step', async ({ page, node }) => {
+  await node.push(`{tutti: 1, workflow: {id: budget, owner: ana, params: {sheet: ''}, param_schema: {sheet: {format: file}},
+    jobs: [job: {id: load, input_files: {budget.csv: $sheet}, copy: {from: {path: budget.csv}, to: {path: budget.parquet}}}]}}`);
+  await page.goto('/w/budget');
+  await page.getByLabel(/^sheet/).setInputFiles(csv('x'.repeat((16 << 20) + 1)));
+  await expect(page.getByText('is larger than 16 MiB')).toBeVisible();
+  await button(page, 'Start').click();
+  await expect(page.getByText('The file is not uploaded yet.')).toBeVisible();
+  await page.getByLabel(/^sheet/).setInputFiles(csv('team,total\nnorth,12\n'));
+  await expect(page.getByText('Uploaded Q1')).toBeVisible();
+  await button(page, 'Start').click();
+  await expect(page.getByRole('row', { name: 'north 12' })).toBeVisible();
+});
+
+test('Plotly charts are drawn in the sandbox, without a network @nightly', async ({
+  page,
+  node,
+}) => {
+  const figure = (type: string) => ({ data: [{ type, x: ['north', '</script>'], y: [3, 5] }] });
+  const outputs = [{ data: { 'application/vnd.plotly.v1+json': figure('scattergl') } }];
+  const files = {
+    'bars.plotly.json': JSON.stringify(figure('bar')),
+    'cells.ipynb': JSON.stringify({ cells: [{ cell_type: 'code', outputs }] }),
+    'report.html': `<script charset="utf-8" src="https://cdn.plot.ly/plotly-3.0.1.min.js"></script>
+      <div id="a"></div><script>Plotly.newPlot("a", [{type: "surface"}])</script>`,
+  };
+  const script = Object.entries(files)
+    .map(([name, text]) => `echo '${text}' > "$$TUTTI_ATTACHMENTS/${name}"`)
+    .join('\n');
+  const jobs = [{ job: { id: 'draw', type: 'shell', script } }];
+  await node.push(JSON.stringify({ workflow: { id: 'charts', owner: 'ana', jobs } }));
+  await node.run('charts');
+  await page.goto('/w/charts/1/draw');
+  const frame = (title: string) => page.frameLocator(`iframe[title="${title}"]`);
+  await expect(frame('bars.plotly.json').locator('.bars .point')).toHaveCount(2);
+  await expect(frame('Chart of the cell').locator('.scatter .point')).toHaveCount(2);
+  await expect(frame('report.html').getByText('To see this surface chart')).toBeVisible();
+});
