@@ -65,6 +65,7 @@ nav:
           - guide/pipelines.md
           - guide/trigger-rules.md
           - guide/passing-data.md
+          - guide/typed-parameters.md
           - guide/files.md
           - guide/loops.md
           - guide/backfills.md
