@@ -1,3 +1,4 @@
+#include "runtime/engine/blob/state.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/workflow/precondition.hpp"
 #include "runtime/engine/workflow/processor.hpp"
@@ -40,6 +41,11 @@ status workflow_processor::on(const delete_workflow& x) {
     send(triggers_entity(state.workflow_id), set_signal_triggers{});
   if (auto ok = state.deployed ? return_borrowed_bundles() : unit{}; !ok)
     return ok;
+  const auto bundles = read_bundle_summary();
+  if (!bundles)
+    return bundles.error();
+  if (bundles->due != 0)
+    disarm(timer_kind::bundle_expiry, bundles->due);
   if (auto ok = state.has_cache ? disarm_cache_timer() : unit{}; !ok)
     return ok;
   begin_deletion(x.caller);
