@@ -54,6 +54,7 @@ void add_words_of_value(const model::value& value, param_name_set& names) {
 void apply_code_digests(const model::cache_policy& policy, input_digests& digests) {
   // These describe the call and its capacity, not the work.
   digests.erase("parameter tutti_fingerprint");
+  digests.erase("parameter tutti_code");
   digests.erase("parameter job_resources");
   digests.erase("parameter job_memory_mb");
   if (const auto plan = digests.extract("python.runner"))

@@ -105,7 +105,7 @@ model::step without_code(model::step step) {
   // Expressions name the steps that they read, whose IDs may have changed.
   step.params->erase_if([](const auto& entry) {
     return !entry.second.literal || entry.first == "bundle" || entry.first == "python"
-           || entry.first == "subworkflow_version";
+           || entry.first == "subworkflow_version" || entry.first == "tutti_code";
   });
   if (step.steps)
     for (auto& inner : *step.steps)

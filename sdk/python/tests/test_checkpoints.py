@@ -1,12 +1,13 @@
 """Checkpoints of Python steps. The reference is the plain call, which nothing interrupts."""
 
 import random
+import subprocess
 import threading
 
 import numpy as np
 import pytest
 import resuming
-from harness import PATIENCE, eventually
+from harness import BIN, PATIENCE, eventually
 
 import tutti
 from tutti._values.checkpoint import Checkpoints
@@ -31,6 +32,51 @@ def test_a_restart_resumes_only_with_the_same_arguments(node, name, expected):
         assert run.wait(PATIENCE) == "FAILED"
         run = run.restart(**options)
     assert run.result(PATIENCE) == expected
+
+
+VERSIONED = """
+import tutti
+
+RATE = 1
+
+
+@tutti.step
+def train(seed: int) -> int:
+    if saved := tutti.current().load_checkpoint():
+        return saved
+    tutti.current().save_checkpoint({state})
+    raise MemoryError
+
+
+@tutti.step
+def report(model) -> str:
+    return f"draft {{model}}"
+
+
+@tutti.workflow(dynamic={dynamic})
+def versioned() -> str:
+    return report({call})
+"""
+
+
+@pytest.mark.parametrize(("dynamic", "call", "state", "expected"), [
+    (False, "train(3)", "seed * RATE", "final 6"),
+    (True, "train(3)", "seed * RATE", "final 6"),
+    (False, "[train(seed) for seed in tutti.each([3])]", "seed * RATE", "final [6]"),
+    (False, "train(3)", "seed * eval('RA' + 'TE')", "draft 6")])
+def test_a_new_version_keeps_a_checkpoint_unless_the_code_of_its_step_changes(node, tmp_path, dynamic, call, state, expected):
+    def push(text):
+        (tmp_path / "versioned.py").write_text(text)
+        subprocess.run([BIN / "tutti", "--server", node.url, "push", "versioned.py"], cwd=tmp_path, check=True)
+
+    push(source := VERSIONED.format(dynamic=dynamic, call=call, state=state))
+    run = node.start("versioned")
+    assert run.wait(PATIENCE) == "FAILED"
+    push(source := source.replace("RATE = 1", "RATE = 1 + 1"))
+    run = run.restart(version="latest")
+    assert run.wait(PATIENCE) == "FAILED"
+    push(source.replace("@tutti.step", "# More memory.\n@tutti.step(memory_mb=64, cpus=0.5, timeout='9h')", 1).replace("draft", expected[:5]))
+    assert run.restart(version="latest").result(PATIENCE) == expected
 
 
 def test_the_success_of_a_resumed_call_replaces_its_failure(node):

@@ -2,6 +2,7 @@
 
 #include "runtime/base/invariant.hpp"
 #include "runtime/engine/job/credentials.hpp"
+#include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/engine/step/executors/external_work.hpp"
 #include "runtime/model/json.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
@@ -36,6 +37,29 @@ void add_python_digests(const model::value_map& settings, input_digests& digests
   }
 }
 
+std::string_view evaluated_string(const model::param_map& params, std::string_view name) {
+  const auto* param = params.find(name);
+  const auto* text = param != nullptr && param->evaluated_result
+                       ? param->evaluated_result->as<std::string>()
+                       : nullptr;
+  return text != nullptr ? std::string_view{*text} : std::string_view{};
+}
+
+/// An SDK sets `tutti_code` to `BUNDLE/DIGEST`, where the digest covers what the step uses of that
+/// bundle. It says nothing about a bundle that a restart has set instead.
+void narrow_to_used_code(const model::param_map& params, input_digests& digests) {
+  const auto code = evaluated_string(params, "tutti_code");
+  const auto slash = code.find('/');
+  if (slash == std::string_view::npos
+      || code.substr(0, slash) != evaluated_string(params, "bundle"))
+    return;
+  const auto fingerprint = evaluated_string(params, fingerprint_param);
+  digests["parameter tutti_code"] = code.substr(slash + 1);
+  digests["parameter tutti_fingerprint"] = fingerprint.substr(0, fingerprint.find(':'));
+  digests.erase("parameter bundle");
+  digests.erase("python.preload");
+}
+
 } // namespace
 
 std::string attempt_inputs_digest(step_attempt attempt,
@@ -45,6 +69,7 @@ std::string attempt_inputs_digest(step_attempt attempt,
   for (const auto name : ignored_params)
     params.erase(name);
   auto digests = step_input_digests(mem, params);
+  narrow_to_used_code(params, digests);
   for (const auto& [name, param] : mem.run->params())
     if (param.evaluated_result)
       digests["workflow parameter " + name] = value_digest(*param.evaluated_result);

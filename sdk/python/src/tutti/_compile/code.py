@@ -8,6 +8,9 @@ from typing import Any
 
 from tutti._values.params import escape
 
+# `BUNDLE/DIGEST` of the code that a step uses, in workflows with checkpoints. Without it, any change of the bundle discards a checkpoint.
+CODE_PARAM = "tutti_code"
+
 
 @dataclass(frozen=True)
 class CachedCall:
@@ -25,6 +28,7 @@ class CodeReferences:
     names: set[str] = field(default_factory=set)  # Functions and classes, as `module:name`.
     kinds: set[str] = field(default_factory=set)  # The kinds of values that steps exchange.
     cached: list[tuple[dict[str, Any], CachedCall]] = field(default_factory=list)  # The field `cache` of each Python step that has one.
+    calls: list[tuple[dict[str, Any], CachedCall]] = field(default_factory=list)  # The parameters of each step that calls a function.
     driver_module: str = ""  # Of a dynamic workflow: what its driver preloads in addition.
 
     def link(self, root: str, sha256: str, preload: list[str]) -> None:

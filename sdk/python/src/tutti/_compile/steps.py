@@ -168,17 +168,20 @@ class StepWriter:
             step["params"][CONTEXT_PARAM] = {"type": "STRING", "expression": " + '/' + ".join(CONTEXT_FIELDS)}
         self._code.python_settings.append(settings)
         self._code.bundled_params.append(step["params"])
-        if "cache" in self._with_options(step, "Python", node) and node.kind == "python":
-            self._complete_cache(step, node, {function, *writer.names})
+        self._with_options(step, "Python", node)
+        if node.kind == "python":
+            self._note_call(step, node, {function, *writer.names})
         return step
 
-    def _complete_cache(self, step: Json, node: Node, names: set[str]) -> None:
-        """The step gets only its arguments, so that nothing else of the run can change its result."""
-        del step["params"][CONTEXT_PARAM]
-        step["cache"] = {"name": node.target.function.__name__, "inputs": []} | step["cache"]
+    def _note_call(self, step: Json, node: Node, names: set[str]) -> None:
         arguments = [schema for expr in node.args.values() for part in expr.walk() for schema in part.schema.walk()]
         names |= {schema.cls for schema in (*arguments, *node.schema.walk()) if schema.cls}
-        self._code.cached.append((step["cache"], CachedCall(frozenset(names), any(schema.kind not in _PLAIN_KINDS for schema in arguments))))
+        call = CachedCall(frozenset(names), any(schema.kind not in _PLAIN_KINDS for schema in arguments))
+        self._code.calls.append((step["params"], call))
+        if "cache" in step:  # It gets only its arguments, so that nothing else of the run can change its result.
+            del step["params"][CONTEXT_PARAM]
+            step["cache"] = {"name": node.target.function.__name__, "inputs": []} | step["cache"]
+            self._code.cached.append((step["cache"], call))
 
     def _worker(self, node: Node) -> Json:
         if taken := node.args.keys() & (RESERVED_NAMES - {"env", "script", "command"}):

@@ -8,11 +8,11 @@ import importlib
 import json
 import os
 import pickle
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from tutti._compile.code import CachedCall, CodeReferences
+from tutti._compile.code import CODE_PARAM, CachedCall, CodeReferences
 from tutti._compile.dynamic import DRIVER_MODULE, SUBWORKFLOWS_PARAM
 from tutti._compile.hooks import step_hook_nodes
 from tutti._compile.lower import lower
@@ -58,6 +58,7 @@ class CallCompiler:
         self._secrets = secrets
         self._codecs = {for_steps: ArgumentCodec(store, origins, secrets, for_steps) for for_steps in (False, True)}
         self._bundle = params["bundle"].rpartition(":")[2]
+        self._has_checkpoints = CODE_PARAM in params
         self._preload = [module for module in params["python"].get("preload", ()) if module != DRIVER_MODULE]
         self._pins = {pin["name"]: pin for pin in params.get(SUBWORKFLOWS_PARAM, {}).values()}
         self._module: str = json.loads(params["python"]["runner"]).get("function", params["python"]["function"]).partition(":")[0]
@@ -79,10 +80,13 @@ class CallCompiler:
             step["params"] |= self._pin(node.target.id)
         writer.finish_plans()
         code.link(os.environ["TUTTI_BUNDLE"], self._bundle, self._preload)
-        # Without `code`, the whole bundle counts. The state is an argument, so it is in the key.
-        for policy, cached in code.cached:
-            if not state.has_local_code and not any(name.startswith(f"{PICKLED_MODULE}:") for name in (*cached.names, *state.local_classes)):
-                policy["code"] = self._bundled_code.describe(CachedCall(cached.names, cached.takes_objects or bool(state.changed_globals)))
+        for policy, cached in _with_bundled_code(code.cached, state):
+            policy["code"] = self._bundled_code.describe(cached)
+        if self._has_checkpoints:
+            from tutti._cache.checkpoint_code import add_code_param
+
+            for params, called in _with_bundled_code(code.calls, state):
+                add_code_param(params, called, self._checkpoint_code)
         call: Json = {"definition": {kind: step}, **({"hooks": [dict([hook]) for hook in hook_steps]} if hooks else {})}
         text = json.dumps(call, ensure_ascii=False).encode(errors="replace")
         if self._secrets.occur_in(text + text.replace(b"$$", b"$")):
@@ -94,6 +98,12 @@ class CallCompiler:
         from tutti._cache.code import BundledCode
 
         return BundledCode.of_directory(os.environ["TUTTI_BUNDLE"], "" if self._module == PICKLED_MODULE else self._module)
+
+    @functools.cached_property
+    def _checkpoint_code(self) -> BundledCode:
+        from tutti._cache.checkpoint_code import CheckpointCode
+
+        return CheckpointCode.of_directory(os.environ["TUTTI_BUNDLE"], "" if self._module == PICKLED_MODULE else self._module)
 
     def _expression(self, node: Node, name: str, value: Any) -> Expr:
         if node.kind in ("python", "workflow") or (node.kind == "worker" and argument_schemas(node.target.function).get(name, ANY) != ANY):
@@ -120,6 +130,13 @@ class CallCompiler:
         codec = self._codecs[True]
         inputs = settings.setdefault("args", {"type": "MAP", "value": {}})["value"]
         inputs[STATE_INPUT] = tree_to_param(codec.encode(data, BYTES), BYTES, codec, inline=False)
+
+
+def _with_bundled_code(calls: list[tuple[Json, CachedCall]], state: CallerState) -> Iterator[tuple[Json, CachedCall]]:
+    """For the other calls, the whole bundle counts. The state is an argument, so the server compares it."""
+    for target, call in calls:
+        if not state.has_local_code and not any(name.startswith(f"{PICKLED_MODULE}:") for name in (*call.names, *state.local_classes)):
+            yield target, CachedCall(call.names, call.takes_objects or bool(state.changed_globals))
 
 
 def _require_cloudpickle() -> Any:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import importlib.util
 import os
+import pathlib
 import sys
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
@@ -138,6 +139,17 @@ def _describe_cached_code(compiled: Compiled, bundle: Bundle) -> list[str]:
             "dependencies with `uv lock`, or run `tutti cache clear` after an upgrade"] if unlocked else []
 
 
+def _describe_checkpoint_code(compiled: Compiled, bundle: Bundle, sources: Collection[str]) -> None:
+    if not any(b"load_checkpoint" in pathlib.Path(source).read_bytes() for source in sources):
+        return
+    from tutti._cache.checkpoint_code import CheckpointCode, add_code_param
+
+    path = source_file(compiled.workflow)
+    code = CheckpointCode.of_archive(bundle.data, module_of_file(path)[1] if path else "")
+    for params, call in compiled.code.calls:
+        add_code_param(params, call, code)
+
+
 class Bundler:
     def __init__(self) -> None:
         self._listings: dict[str, ProjectFiles] = {}
@@ -216,6 +228,7 @@ class Bundler:
         required = without_step_packages(imports.required, code.python_settings)
         environment, warnings = describe_environment(lock, required, roots, _images(compiled))
         warnings += _describe_cached_code(compiled, bundle)
+        _describe_checkpoint_code(compiled, bundle, imports.files)
         return Exported(compiled, bundle, [*bundle.notices(), environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)])
 
 
