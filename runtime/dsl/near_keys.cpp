@@ -73,7 +73,7 @@ constexpr foreign_key foreign_in_process[]
      {" cwd workdir workingdirectory ", "working_dir"},
      {" cmd commandline commands bash bashcommand run args ", "command"},
      {" cpu cpus gpu gpus jobcpus jobgpus resources ", "",
-      "to reserve resources, write job_resources: {cpus: 2, memory_mb: 1024, gpus: 1}"},
+      "to reserve resources, write job_resources: {cpus: 2, gpus: 1} in the strict format"},
      {" memory mem ", "job_memory_mb"},
      {" nodelabel nodeselector runson ", "node_labels"},
      {" outputs output ", "",

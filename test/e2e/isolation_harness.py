@@ -61,11 +61,13 @@ class Step:
     def __init__(self, node, script, owner="ana", **keys):
         self.node = node
         self.name = f"w{next(NUMBERS)}"
-        pushed = node.call("POST", "/workflows/yaml", definition(self.name, [job(script, **keys)], owner),
-                           {"Content-Type": "application/yaml"})
+        pushed = node.call("POST", "/workflows/yaml", self.source(script, owner, keys), {"Content-Type": "application/yaml"})
         assert pushed.status == 200, pushed.body
         node.ok("POST", f"/workflows/{self.name}/versions/active/actions/start", {"initiator": {"type": "manual"}})
         self.run = f"/workflows/{self.name}/instances/1/runs/1"
+
+    def source(self, script, owner, keys):
+        return definition(self.name, [job(script, **keys)], owner)
 
     def attempt(self):
         return self.node.get(self.run + "/steps/a/attempts/1")
@@ -94,3 +96,8 @@ class Step:
     def stop(self):
         self.node.tutti("stop", self.name, 1)
         assert self.status == "STOPPED"
+
+
+class StrictStep(Step):
+    def source(self, script, owner, keys):
+        return "tutti: 1\n" + definition(self.name, [{"job": job("", **keys)["job"] | {"script": script}}], owner)

@@ -10,7 +10,7 @@ import tempfile
 
 import pytest
 from harness import BIN, Node
-from isolation_harness import RULES, Step, definition, job, need_cgroup, need_namespaces
+from isolation_harness import RULES, Step, StrictStep, definition, job, need_cgroup, need_namespaces
 from skips import unsupported
 
 IMAGE = {"image": "localhost/tiny"}
@@ -105,7 +105,7 @@ def test_a_container_gets_only_its_gpus_and_counts_them_from_zero(podman, tmp_pa
     script = f'mount -t tmpfs tmpfs /run; mkdir /run/cdi; cp {tmp_path}/gpus.json /run/cdi; exec "$@"'
     node = Node(tmp_path, "--shards", 1, "--gpu-devices", "4,5", prefix=("unshare", "-m", "sh", "-ec", script, "sh"))
     try:
-        step = Step(node, "echo $CUDA_VISIBLE_DEVICES $TUTTI_GPUS $GPU_4 ${GPU_5-no}", container=IMAGE, job_resources={"gpus": 1})
+        step = StrictStep(node, "echo $CUDA_VISIBLE_DEVICES $TUTTI_GPUS $GPU_4 ${GPU_5-no}", container=IMAGE, job_resources={"gpus": 1})
         assert step.output() == "0 4 yes no\n"
     finally:
         node.stop()

@@ -52,7 +52,7 @@ private:
     if (const auto checked = engine::check_isolation(x); !checked)
       add(name + ": " + checked.error().message);
     if (engine::may_request_resources(x))
-      if (const auto request = engine::resource_request_of(*x.params); !request)
+      if (const auto request = engine::resource_request_of(x, *x.params); !request)
         add(name + ": " + request.error().message);
     if (x.params && !engine::has_optional_pod(x, *x.params))
       if (const auto checked = engine::check_pod_settings(x, *x.params); !checked)

@@ -283,7 +283,7 @@ result<run_pod> make_pod(const step_memory& mem, const std::optional<account>& u
   if (!working_dir)
     return working_dir.error();
   if (model::step_types::runs_process(mem.definition().type))
-    if (ok = apply_resource_request(*mem.params, *command); !ok)
+    if (ok = apply_resource_request(mem.definition(), *mem.params, *command); !ok)
       return bad_request("step " + to_string(mem.id) + ": " + ok.error().message);
   if (const auto& work = mem.state.external_id; work && !work->id.empty())
     command->env->set("TUTTI_EXTERNAL_ID", escape_for_kubelet(work->id));
@@ -323,7 +323,8 @@ result<std::string> executor_pod_manifest(const step_memory& memory, const execu
   settings->job_deduplication_key = pod.name;
   if (auto checked = check(*settings); !checked)
     return checked.error();
-  if (auto applied = apply_resource_request(*memory.params, *settings); !applied)
+  if (auto applied = apply_resource_request(memory.definition(), *memory.params, *settings);
+      !applied)
     return applied.error();
   settings->command = executor_pod_command(rules);
   for (auto& variable : *settings->env)

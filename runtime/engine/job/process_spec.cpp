@@ -378,7 +378,8 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
     return ok.error();
   // After `translate`, so that a warm parent gets the sizes of the thread pools before its imports.
   if (mem.params)
-    if (auto ok = apply_resource_request(*mem.params, mem.state.executor_pod.has_value(), b.job);
+    if (auto ok = apply_resource_request(mem.definition(), *mem.params,
+                                         mem.state.executor_pod.has_value(), b.job);
         !ok)
       return b.bad(ok.error().message);
   b.external_id();

@@ -124,7 +124,7 @@ private:
                                                 rows::step_params(step, attempts_[at].attempt));
     if (!own || !*own)
       return;
-    const auto needs = job_needs_of(**own);
+    const auto needs = job_needs_of(view_.steps()[at], **own);
     const auto request = needs ? needs->amounts() : model::resources{};
     if (request == model::resources{})
       return;

@@ -42,6 +42,8 @@ void mark_strict_code(std::vector<step>& steps) {
     const auto name = is_mail_hook(one) ? std::string_view{} : code_param_name(one);
     if (auto* code = name.empty() ? nullptr : one.params->find(name))
       code->meta.set(std::string{strict_code_field}, "true");
+    else if (auto* resources = one.params ? one.params->find("job_resources") : nullptr)
+      resources->meta.set(std::string{strict_code_field}, "true");
   }
 }
 

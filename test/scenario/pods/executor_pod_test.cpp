@@ -35,6 +35,12 @@ public:
     start();
   }
 
+  void start_strict_job(const std::string& keys) {
+    push("jobs: [job: {id: a, retry: {errors: 0, platform: 1, backoff: 1s}, " + keys + "}]\n",
+         {.is_strict = true});
+    start();
+  }
+
   void set_template(const std::string& spec) {
     auto rules = *options().kubernetes_pod_rules;
     rules.pod_template["spec"] = boost::json::parse(spec);
@@ -380,7 +386,7 @@ TEST_CASE("a rescheduled step has no pod while it waits, and a new one for its n
 TEST_CASE("the resources of a step become the limits of its pod") {
   for (const std::string work : {"type: shell, command: work", "jar: {path: /app.jar}"}) {
     pod_world pods;
-    pods.start_job(
+    pods.start_strict_job(
       work + ", job_resources: {cpus: 2.5, memory_mb: 512, gpus: 1}, kubernetes: {image: a}");
     const auto container = pods.manifest().at_pointer("/spec/containers/0");
     CHECK(boost::json::serialize(container.at("resources"))
@@ -392,7 +398,7 @@ TEST_CASE("the resources of a step become the limits of its pod") {
 
 TEST_CASE("the executor in a pod counts no resources") {
   pod_world pods;
-  pods.start_job(
+  pods.start_strict_job(
     "type: shell, command: work, job_resources: {cpus: 2, gpus: 1}, kubernetes: {image: a}");
   pods.run_job();
   REQUIRE(pods.launches.size() == 1);
@@ -402,7 +408,7 @@ TEST_CASE("the executor in a pod counts no resources") {
 
 TEST_CASE("a limit of a pod cannot be set twice") {
   pod_world pods;
-  pods.start_job(
+  pods.start_strict_job(
     "type: shell, command: work, job_resources: {gpus: 1}, kubernetes: {image: a, gpu: '2'}");
   CHECK(pods.reason().find("job_resources and kubernetes.gpu set the same limit")
         != std::string::npos);

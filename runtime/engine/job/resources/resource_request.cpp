@@ -3,6 +3,7 @@
 #include "runtime/engine/job/resources/setting_entries.hpp"
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/coerce.hpp"
 
 #include <fmt/core.h>
@@ -36,8 +37,18 @@ constexpr std::array thread_count_variables{"OMP_NUM_THREADS",     "POLARS_MAX_T
                                             "LOKY_MAX_CPU_COUNT",  "PYTHON_CPU_COUNT",
                                             "GOMAXPROCS",          "TUTTI_CPUS"};
 
-/// Empty unless the param has the shape of a request.
-setting_entries request_entries(const model::param_map& params) {
+/// Older definitions may use the name for the resources of a job in another system.
+bool is_resource_setting(const model::step& step) {
+  const auto* param = step.params ? step.params->find(resources_param) : nullptr;
+  const auto* mark = param ? param->meta.find(model::step_types::strict_code_field) : nullptr;
+  return (mark != nullptr && *mark == "true")
+         || model::step_types::find_strict_code(step) != nullptr;
+}
+
+/// Empty unless the param is a setting, and has the shape of a request.
+setting_entries request_entries(const model::step& step, const model::param_map& params) {
+  if (!params.contains(resources_param) || !is_resource_setting(step))
+    return {};
   auto entries = entries_of_setting(params.find(resources_param));
   const auto is_known = [](const auto& entry) {
     return std::ranges::count(resource_entries, std::string_view{entry.first},
@@ -104,16 +115,17 @@ status prepare_for_gpus(launch_job& job) {
 
 bool may_request_resources(const model::step& step) {
   const auto* param = step.params ? step.params->find(resources_param) : nullptr;
-  if (param == nullptr || !model::step_types::runs_process(step.type))
+  if (param == nullptr || !model::step_types::runs_process(step.type) || !is_resource_setting(step))
     return false;
   const auto is_map = param->type == model::param_type::map
                       || param->type == model::param_type::string_map;
-  return (is_map && param->expression) || !request_entries(*step.params).empty();
+  return (is_map && param->expression) || !request_entries(step, *step.params).empty();
 }
 
-result<model::resources> resource_request_of(const model::param_map& params) {
+result<model::resources> resource_request_of(const model::step& step,
+                                             const model::param_map& params) {
   model::resources request;
-  for (const auto& [name, text] : request_entries(params)) {
+  for (const auto& [name, text] : request_entries(step, params)) {
     const auto& entry = *std::ranges::find(resource_entries, std::string_view{name},
                                            &resource_entry::name);
     const auto amount = read_resource_amount(entry, text.value_or("0"));
@@ -124,8 +136,8 @@ result<model::resources> resource_request_of(const model::param_map& params) {
   return request;
 }
 
-result<model::job_needs> job_needs_of(const model::param_map& params) {
-  const auto request = resource_request_of(params);
+result<model::job_needs> job_needs_of(const model::step& step, const model::param_map& params) {
+  const auto request = resource_request_of(step, params);
   if (!request)
     return request.error();
   model::job_needs needs{.labels = {},
@@ -145,8 +157,9 @@ result<model::job_needs> job_needs_of(const model::param_map& params) {
   return needs;
 }
 
-status apply_resource_request(const model::param_map& params, bool is_in_pod, launch_job& job) {
-  auto needs = job_needs_of(params);
+status apply_resource_request(const model::step& step, const model::param_map& params,
+                              bool is_in_pod, launch_job& job) {
+  auto needs = job_needs_of(step, params);
   if (!needs)
     return needs.error();
   size_thread_pools(needs->cpu_millis, job.env);
@@ -162,8 +175,9 @@ status apply_resource_request(const model::param_map& params, bool is_in_pod, la
   return job.needs.gpus > 0 ? prepare_for_gpus(job) : unit{};
 }
 
-status apply_resource_request(const model::param_map& params, model::kubernetes_command& pod) {
-  const auto request = resource_request_of(params);
+status apply_resource_request(const model::step& step, const model::param_map& params,
+                              model::kubernetes_command& pod) {
+  const auto request = resource_request_of(step, params);
   if (!request)
     return request.error();
   const auto set_limit = [](auto& limit, const char* name, std::int64_t amount,
@@ -185,13 +199,13 @@ status apply_resource_request(const model::param_map& params, model::kubernetes_
   return unit{};
 }
 
-std::string resource_warning(const model::param_map& params) {
+std::string resource_warning(const model::step& step, const model::param_map& params) {
   if (!params.contains(resources_param))
     return {};
-  if (request_entries(params).empty())
+  if (request_entries(step, params).empty())
     return "job_resources is an ordinary param here and reserves nothing; to reserve resources, "
-           "write a map with only cpus, memory_mb and gpus";
-  if (const auto request = resource_request_of(params);
+           "use the strict format (tutti: 1) and a map with only cpus, memory_mb and gpus";
+  if (const auto request = resource_request_of(step, params);
       request && request->gpus > 0 && entries_of_setting(params.find("python"))["reuse"] == "true")
     return "python.reuse has no effect: a step with GPUs starts a new interpreter";
   return {};

@@ -76,7 +76,8 @@ void process_executor::send_launch(bool again, bool first) {
                                  failure_reason::isolation_unavailable);
   if (warning && !warning->empty() && first)
     attempt_.note(model::log_level::warn, *warning);
-  if (auto text = first && mem_.params ? resource_warning(*mem_.params) : ""; !text.empty())
+  if (auto text = first && mem_.params ? resource_warning(mem_.definition(), *mem_.params) : "";
+      !text.empty())
     attempt_.note(model::log_level::warn, std::move(text));
   dispatch(std::move(*job));
 }

@@ -162,6 +162,8 @@ def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[st
             _add_settings(params, name, settings)
         elif name in RESOURCE_OPTIONS:
             _add_settings(params, name, resources)
+            if "job_resources" in resources:  # Without the mark, it is an ordinary parameter.
+                params["job_resources"]["strict"] = True
             resources = {}
     if packages := package_list(options):
         if params.get("python", {}).get("type") != "MAP":
