@@ -232,7 +232,8 @@ struct builder {
 
   void data_host_params() {
     // A query can bind every built-in param.
-    all.emplace("workflow_instance_id", mem.id.instance_id);
+    if (visible.contains("workflow_instance_id"))
+      all.emplace("workflow_instance_id", mem.id.instance_id);
     for (const auto& built_in : params::system_defaults())
       if (const auto known = run_default(built_in.name);
           known != model::value{} && visible.contains(built_in.name))
@@ -358,6 +359,8 @@ result<launch_job> make_job(const step_memory& mem, const engine_options& option
   b.hand_on_params();
   if (mem.state.cache)
     b.job.env.set("TUTTI_CACHE_KEY", mem.state.cache->key.digest);
+  if (const auto& cache = mem.definition().cache; cache && cache->version)
+    b.all["tutti_cache_version"] = boost::json::string_view{*cache->version};
   const auto* type = model::step_types::find(mem.definition().type);
   const auto is_translated = type && type->make_command;
   if (mem.params)
