@@ -26,7 +26,8 @@ class Digits:
     labels: np.ndarray
 
 
-@tutti.step(cache="7d")
+# This example has no lock, so it uses the node's libraries. Change the version when you upgrade them.
+@tutti.step(cache="7d", cache_version="1")
 def load() -> Digits:
     images, labels = load_digits(return_X_y=True)
     order = np.random.default_rng(0).permutation(len(labels))

@@ -21,7 +21,7 @@ FILES = {
     "toolbox/__init__.py": "from .limits import deep\n",
     "toolbox/limits.py": "LIMIT = <deep>\ndef deep(): return LIMIT\ndef unused(): return <unused_function>\n",
     "lazy.py": "def get(): return <lazy>\n",
-    "unrelated.py": "print(<unused_module>)\n",
+    "unrelated.py": "print(<script>)\n",
     "plugins.py": "from helpers import REGISTRY\n@REGISTRY.append\ndef plugin(): return <plugin>\n",
     "models.py": "class Model:\n    def predict(self): return <method>\n",
     "helpers.py": """
@@ -77,7 +77,7 @@ if __name__ == "__main__":
     flow(1, 2)
 """,
 }
-UNUSED = ("readme", "unused_function", "unused_module", "downstream_helper", "comment", "downstream_constant", "upstream_log", "retries",
+UNUSED = ("unused_function", "downstream_helper", "comment", "downstream_constant", "upstream_log", "retries",
           "downstream", "rate")
 USED = (*sorted(set(re.findall(r"<(\w+)>", "".join(FILES.values()))) - set(UNUSED)), "size", "lock")
 

@@ -1,10 +1,12 @@
 """`@tutti.step(cache=...)`."""
 
 import datetime as dt
+import json
 import uuid
 
 import pytest
 from cache_model import UNUSED, USED, Project, check_random_edits
+from test_project import cli, write
 
 import tutti
 from tutti._cache.code import BundledCode
@@ -40,6 +42,7 @@ def test_the_key_covers_exactly_the_code_that_the_step_uses(tmp_path):
     "from importlib import import_module as get\ndef load(name): return get(name)",
     "from subprocess import run\ndef load(command): run(command)",
     "import hydra\ndef load(): return hydra.call('other.hidden')",
+    "from hydra.utils import instantiate\ndef load(target): return instantiate({'_target_': target})",
     "import joblib\ndef load(path): return joblib.load(path)",
     "import numpy\ndef load(path): return numpy.load(path, allow_pickle=True)",
     "LIMIT = EDIT\ndef load(frame): return frame.query('x > @LIMIT')",
@@ -60,12 +63,56 @@ def test_indirect_uses_are_in_the_key(source):
     assert first != second
 
 
-@tutti.step(cache="1h")
+@pytest.mark.parametrize("path", ["README.md", "notes/report.ipynb", "configs/small.py"])
+@pytest.mark.parametrize("body", ["(Path(__file__).parent / name).read_text()", "name"])
+def test_documents_and_scripts_count_if_the_step_can_locate_them(path, body):
+    files = {"flow.py": f"from pathlib import Path\ndef load(name): return {body}".encode()}
+    first, second = (BundledCode(files | {path: content}, "flow").describe(CachedCall(frozenset({"flow:load"}), takes_objects=False))
+                     for content in (b"1", b"2"))
+    assert (first == second) == (body == "name")
+
+
+@pytest.mark.parametrize("kind", ["traced", "dynamic", "yaml"])
+def test_a_package_of_the_node_needs_a_cache_version(node, tmp_path, kind):
+    def run(module, version, code):
+        job = {"id": "load", "python": {"function": "flow:load"}, "cache": {"ttl": "1h"} | ({"version": version} if version else {})}
+        write(tmp_path, {"flow.yaml": "tutti: 1\nworkflow: " + json.dumps({"id": "unlocked_yaml", "bundle": ".", "jobs": [{"job": job}]}),
+                         "flow.py": f"""
+import tutti
+
+@tutti.step(cache="1h", {f"cache_version={version!r}" if version else ""})
+def load() -> None:
+    import {module}
+
+@tutti.workflow(dynamic={kind == "dynamic"})
+def unlocked_{kind}() -> None:
+    load()
+"""})
+        return " ".join(cli(node, tmp_path, "run", "flow.yaml" if kind == "yaml" else "flow.py", code=code).split())
+
+    run("multiprocessing, zoneinfo", None, 0)
+    assert "cannot import iniconfig from the node" in run("iniconfig", None, 1)
+    run("iniconfig", "1", 0)
+
+
+def test_a_bundle_that_a_start_replaces_is_in_the_key(node, tmp_path):
+    for digit in "12":
+        write(tmp_path, {"flow.py": f"import tutti\n@tutti.step(cache='1h')\ndef load() -> int: return {digit}\n"
+                                    "@tutti.workflow\ndef replaced() -> int: return load()"})
+        cli(node, tmp_path, "run", "flow.py")
+    bundle = node.get("/workflows/replaced/instances/1/steps/load")["params"]["bundle"]["value"]
+    node.request("POST", "/workflows/replaced/versions/latest/actions/start",
+                 {"initiator": {"type": "manual"}, "step_run_params": {"load": {"bundle": {"type": "STRING", "value": bundle}}}})
+    assert node.get_run("replaced", 3).result(120) == 1
+
+
+# The steps of this module need a version, because it imports pytest from the node.
+@tutti.step(cache="1h", cache_version="1")
 def stamp(item: int) -> str:
     return f"{item}:{uuid.uuid4()}"
 
 
-@tutti.step(cache=dt.timedelta(hours=1))
+@tutti.step(cache=dt.timedelta(hours=1), cache_version="1")
 def join(stamps: list[str], day: dt.date) -> list[str]:
     return [*stamps, str(uuid.uuid4()) * 10_000]
 
@@ -89,7 +136,7 @@ def test_iterations_results_of_loops_and_dates_count_by_value(node):
     assert not set(run([1, 2], bypass_cache=True)) & set(first)
 
 
-@tutti.step(cache="1h")
+@tutti.step(cache="1h", cache_version="1")
 def read_context(what: str) -> str:
     return str(tutti.run_date() if what == "date" else tutti.events() if what == "events" else tutti.current().params.get("other"))
 
@@ -107,7 +154,7 @@ def test_a_cached_step_cannot_read_what_its_key_lacks(node, what):
 
 def test_the_variables_of_a_closure_are_in_the_key(node):
     def run(table):
-        step = tutti.step(lambda: table + str(uuid.uuid4()), cache="1h").named("read")
+        step = tutti.step(lambda: table + str(uuid.uuid4()), cache="1h", cache_version="1").named("read")
         return node.start(tutti.workflow(lambda: step(), id="cached_closure")).result(120)  # noqa: PLW0108
 
     first = run("a")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
 import importlib.metadata
@@ -22,7 +23,9 @@ from tutti._values.names import PICKLED_MODULE, resolve
 
 UNLOCKED_LABEL = "installed packages"
 _LABELS_MAX = 24
-_DOCUMENT = re.compile(r"(README|CHANGELOG|LICENSE)[^/]*|.*\.(ipynb)")
+_DOCUMENT = re.compile(r"(README|CHANGELOG|LICENSE)(\.(md|rst|txt))?|.*\.ipynb")
+_LOCATES_FILES = re.compile(r"__file__|__path__|__spec__|__loader__|TUTTI_BUNDLE|co_filename|sys\.path|import.*(resources|inspect)|find_spec"
+                            r"|README|CHANGELOG|LICENSE|ipynb")
 _SETTINGS_SUFFIXES = (".yaml", ".yml", ".json", ".toml", ".ini", ".cfg", ".conf", ".gin")
 _SETTINGS_BYTES_MAX = 1 << 20
 
@@ -79,12 +82,19 @@ class BundledCode:
             reach = None
         if reach is None:
             return _bounded({path: self._digests[path] for path in (*self._sources, *self._data)}, "project files") | self._environment(True)
-        strings = "\n".join(statement.strings for used in reach.used.values() for statement in used)
-        data = {path: self._digests[path] for path in self._data
-                if not (document := _DOCUMENT.fullmatch(path)) or (document[1] or document[2]) in strings}
+        data = {path: self._digests[path] for path in self._readable_files(reach)}
         # An import can change another library.
         imports = {"imported libraries": text_digest(sorted(reach.libraries))}
         return _statement_digests(reach) | _bounded(data, "data files") | imports | self._environment(bool(reach.libraries) or call.takes_objects)
+
+    def _readable_files(self, reach: Reach) -> list[str]:
+        """A step that can locate the project can get the name of any file from an argument or a pattern."""
+        if not any(_LOCATES_FILES.search(statement.text) for used in reach.used.values() for statement in used):
+            return [path for path in self._data if not _DOCUMENT.fullmatch(path)]
+        imported = Reach(self._sources)
+        with contextlib.suppress(UnknownReach, SyntaxError, ValueError, RecursionError):
+            imported.import_module(self._workflow_module)
+        return [*self._data, *(path for path in self._sources if path not in reach.used and path not in imported.used)]
 
     def _reach(self, call: CachedCall) -> Reach:
         reach, names = Reach(self._sources), [name.split(":") for name in sorted(call.names)]

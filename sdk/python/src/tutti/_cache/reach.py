@@ -11,7 +11,8 @@ from tutti._cache.statements import Statement, bound_name, is_library, split_mod
 # With these, code can get any object of the project without naming it.
 _REFLECTIVE_BUILTINS = frozenset({"eval", "exec", "globals", "__import__", "__builtins__"})
 _REFLECTIVE_ATTRIBUTES = frozenset({"import_module", "__import__", "spec_from_file_location", "SourceFileLoader", "pkgutil", "runpy", "pydoc",
-                                    "builtins", "entry_points", "getmodule", "getsource", "__globals__", "f_globals", "f_locals", "get_objects"})
+                                    "builtins", "entry_points", "getmodule", "getsource", "__globals__", "f_globals", "f_locals", "get_objects",
+                                    "instantiate", "get_class", "get_method", "import_string", "ImportString", "locate"})
 # Another process can run any file of the project.
 _PROCESS_ATTRIBUTES = frozenset({"subprocess", "system", "popen", "executable", "create_subprocess_exec", "create_subprocess_shell"})
 # A pickle can name any class or function.
@@ -56,7 +57,7 @@ class Reach:
 
     def use(self, module: str, name: str) -> None:
         """As `from module import name`, followed by a use of the name."""
-        self._import(module)
+        self.import_module(module)
         for path in self._paths.get(module, ()):
             self._use_names(path, {name})
         self._use_module(module if name == "*" else f"{module}.{name}")
@@ -114,7 +115,7 @@ class Reach:
         if name:
             self.use(module, name)
         else:
-            self._import(module)
+            self.import_module(module)
             self._use_module(module if alias.asname else bound_name(alias))
 
     def _use_module(self, module: str) -> None:
@@ -123,7 +124,7 @@ class Reach:
             self._load(path)
             self._use_names(path, {statement.name for statement in self.statements(path)} - {"__main__"})
 
-    def _import(self, module: str) -> None:
+    def import_module(self, module: str) -> None:
         paths = [path for package in _packages_of(module) for path in self._paths.get(package, ())]
         for path in paths:
             self._load(path)
@@ -138,7 +139,7 @@ class Reach:
         for statement in self.statements(path):
             if isinstance(statement.node, (ast.Import, ast.ImportFrom)):
                 for module, name, _ in _imports(path, statement):
-                    self._import(f"{module}.{name}" if name else module)
+                    self.import_module(f"{module}.{name}" if name else module)
 
 
 def _packages_of(module: str) -> list[str]:

@@ -134,9 +134,9 @@ def _describe_cached_code(compiled: Compiled, bundle: Bundle) -> list[str]:
     code = BundledCode.of_archive(bundle.data, module_of_file(path)[1] if path else "")
     for policy, call in compiled.code.cached:
         policy["code"] = code.describe(call)
-    unlocked = sorted({policy["name"] for policy, _ in compiled.code.cached if UNLOCKED_LABEL in policy["code"]})
+    unlocked = sorted({policy["name"] for policy, _ in compiled.code.cached if UNLOCKED_LABEL in policy["code"] and "version" in policy})
     return [f"without a lock, the cached results of {', '.join(unlocked)} stay valid when the packages of a node change. Lock the "
-            "dependencies with `uv lock`, or run `tutti cache clear` after an upgrade"] if unlocked else []
+            "dependencies with `uv lock`, or change cache_version after an upgrade"] if unlocked else []
 
 
 def _describe_checkpoint_code(compiled: Compiled, bundle: Bundle, sources: Collection[str]) -> None:

@@ -174,7 +174,17 @@ def _run(params: dict[str, Any], plan: dict[str, Any], inputs: dict[str, Any], s
         with driving(params, plan["driver"], codec.secrets) as driver:
             return _run_planned(driver.wrap(_load(name)), plan, inputs, server, codec, summaries)
     function = _load(name)
-    return _run_planned(function, plan, inputs, server, codec, summaries) if plan else _run_declared(function, inputs, codec, summaries)
+    _check_cached_imports(params)
+    outputs = _run_planned(function, plan, inputs, server, codec, summaries) if plan else _run_declared(function, inputs, codec, summaries)
+    _check_cached_imports(params)
+    return outputs
+
+
+def _check_cached_imports(params: dict[str, Any]) -> None:
+    if "TUTTI_CACHE_KEY" in os.environ:
+        from tutti._cache.node_imports import reject_node_imports
+
+        reject_node_imports(params)
 
 
 def _run_call(run: Callable[[], dict[str, Param]], inputs: dict[str, Any], codec: Codec) -> dict[str, Param]:
