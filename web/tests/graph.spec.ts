@@ -179,13 +179,11 @@ test('the grid and the timeline list Airflow tasks, and generated steps that fai
   page,
   node,
 }) => {
-  const name = { type: 'STRING', value: 'tutti._dags.step:expand' };
-  const python = { type: 'MAP', value: { function: name } };
   const broken = { type: 'LONG', expression: '1 / (step_attempt_id - step_attempt_id)' };
   const steps = [
     { id: 'task_gr_e-03bb91eec816', name: 'größe' },
-    { id: 'quiet.expand', params: { python } },
-    { id: 'broken.expand', params: { python, broken } },
+    { id: 'quiet.expand', generated: true },
+    { id: 'broken.expand', generated: true, params: { broken } },
   ].map((step) => ({ step: { type: 'NoOp', ...step } }));
   await node.push({ properties: { owner: 'ana' }, workflow: { id: 'dag_rows', steps } });
   expect(await node.run('dag_rows')).toBe('FAILED');

@@ -15,9 +15,6 @@ export function airflowRoleOf(params?: Params) {
 export const taskTitleOf = ({ id, name }: Pick<StepBody, 'id' | 'name'>) =>
   /^task_\w*-[0-9a-f]{12}(\.task)?$/.test(id) ? name : undefined;
 
-export const isAddedToTask = (params?: Params) =>
-  ['expand', 'on_crash'].includes(airflowRoleOf(params) ?? '');
-
 /** A generated step with any other status holds up its run, and is shown. */
 export const isQuietKind = (kind: Kind) => ['ok', 'run', 'skip', 'idle'].includes(kind);
 
@@ -30,7 +27,7 @@ export function taskRowsOf<Row extends { step_id: string }>(
   const steps = new Map(unwrapSteps(workflow?.steps ?? []).map((step) => [step.id, step]));
   return rows.flatMap((row) => {
     const step = steps.get(row.step_id);
-    if (isAddedToTask(step?.params) && kindsOf(row).every(isQuietKind)) return [];
+    if (step?.generated && kindsOf(row).every(isQuietKind)) return [];
     return [{ ...row, title: (step && taskTitleOf(step)) ?? row.step_id }];
   });
 }

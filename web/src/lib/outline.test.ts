@@ -14,6 +14,7 @@ const gate = step(
   { publish: 'condition', end: 'true' },
   {
     type: 'NoOp',
+    generated: true,
     params: { condition: { expression: "(params.getFromStep('score', 'value') > 0.5)" } },
   },
 );
@@ -28,8 +29,7 @@ test('a gate of the Python SDK becomes a label, or a tag if nothing is upstream'
 });
 
 test('a mapped Airflow task shows the trigger rule of its hidden expansion', () => {
-  const python = { value: { function: { value: 'tutti._dags.step:expand' } } };
-  const expand = step('b.expand', { b: 'true' }, { params: { python }, trigger_rule: 'ALL_DONE' });
+  const expand = step('b.expand', { b: 'true' }, { generated: true, trigger_rule: 'ALL_DONE' });
   expect(
     linesOf([
       step('a', { 'b.expand': 'true' }),

@@ -1,6 +1,6 @@
 // The steps of a definition as its author wrote them: without generated steps, and with conditions.
-import type { Params, StepBody } from '../api/types';
-import { isAddedToTask, taskTitleOf } from './airflow';
+import type { StepBody } from '../api/types';
+import { taskTitleOf } from './airflow';
 import { neighborsOf, type Edge } from './dag';
 import { unwrapSteps } from './steps';
 
@@ -9,20 +9,7 @@ type Step = Omit<StepBody, 'type'> & { type: string };
 const successorsOf = (step?: Step) => Object.entries(step?.transition?.successors ?? {});
 const isNoOp = (step: Step) => /^noop$/i.test(step.type);
 
-/** The Python SDK puts a gate before each step in an `if`. */
-const isGate = (step: Step) =>
-  isNoOp(step) &&
-  step.id.startsWith('if_') &&
-  !!step.params?.condition?.expression &&
-  successorsOf(step).some(([, condition]) => condition === 'condition');
-
-/** Whether the Python SDK or the Airflow package added the step. Definitions have no field for it. */
-export function isGenerated(step: Step) {
-  if (step.signal_dependencies?.length || step.signal_outputs?.length) return false;
-  if (isNoOp(step)) return isGate(step) || !!step.params?.tutti_fingerprint;
-  const name = String((step.params?.python?.value as Params | undefined)?.function?.value);
-  return name === 'tutti._runtime.plan:identity' || isAddedToTask(step.params);
-}
+export const isGenerated = (step: Step) => !!step.generated;
 
 function withoutParentheses(text: string): string {
   let depth = 0;

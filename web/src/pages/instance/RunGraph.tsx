@@ -13,9 +13,6 @@ import { panelQuery } from '../step/StepPanel';
 import { hasFailures } from './estimate';
 import { StepFact } from './StepFact';
 
-/** Each row count takes a request. */
-const DATA_FACTS_MAX = 40;
-
 interface Props {
   run: Progress;
   /** The address of the run. */
@@ -38,9 +35,6 @@ export const RunGraph = memo(function RunGraph({ run, base, workflow }: Props) {
     all,
     (step) => !generated && isGenerated(step) && isQuiet(step.id),
   );
-  const withData = run.steps
-    .filter(({ type, status }) => status === 'SUCCEEDED' && /^(sql|copy|spark|dbt)$/i.test(type))
-    .slice(0, DATA_FACTS_MAX);
   const nodes = steps.map(({ id, type, tag, title }): GraphNode => {
     const step = progress.get(id);
     return {
@@ -50,7 +44,7 @@ export const RunGraph = memo(function RunGraph({ run, base, workflow }: Props) {
       kind: kindOf(id),
       href: `${base}/${encodeURIComponent(id)}`,
       icon: <TypeIcon type={type} />,
-      detail: step && <StepFact run={run} step={step} readsData={withData.includes(step)} />,
+      detail: step && <StepFact run={run} step={step} />,
       ...(type === 'foreach' && { height: 64, className: 'stack' }),
     };
   });

@@ -4,15 +4,11 @@ import { useNow } from '../../lib/hooks';
 import { shownStepStatus, statusOf } from '../../lib/status';
 import { failureOf } from '../../lib/steps';
 import { Glyph, ProgressBar } from '../../ui/status';
-import { readDataReport } from '../results/dataReport';
-import { lastAttemptPath, useAtState } from '../run/queries';
 import { endedOf, loopShares } from './estimate';
 
 interface Props {
   run: Progress;
   step: StepProgress;
-  /** Whether to request the step's attempt for its number of rows or models. */
-  readsData?: boolean;
 }
 
 function factOf(step: StepProgress) {
@@ -28,15 +24,10 @@ function factOf(step: StepProgress) {
     return plural(step.while.launched, 'iteration');
   if (step.status === 'FATALLY_FAILED') return failureOf(step).cause || word;
   if (kind !== 'ok' || !start_time || !end_time) return word;
+  if (step.model_count) return plural(step.model_count, 'dbt result');
+  if (step.row_count !== undefined) return plural(step.row_count, 'row');
   if (!attempt) return 'From earlier run';
   return duration(end_time - start_time) + (attempt > 1 ? `, attempt ${attempt}` : '');
-}
-
-function DataFact({ run, step }: Props) {
-  const attempt = useAtState(lastAttemptPath(run, step), step.status).data;
-  const { row_count, model_count } = readDataReport(attempt?.artifacts?.tutti_data);
-  if (model_count) return plural(model_count, 'dbt result');
-  return row_count === undefined ? factOf(step) : plural(row_count, 'row');
 }
 
 function Elapsed({ run, step: { start_time = run.now } }: Props) {
@@ -44,13 +35,12 @@ function Elapsed({ run, step: { start_time = run.now } }: Props) {
 }
 
 /** The status of a step, and the one fact about it that matters most. */
-export function StepFact({ run, step, readsData }: Props) {
+export function StepFact({ run, step }: Props) {
   const isTicking = shownStepStatus(step) === 'RUNNING' && !step.foreach && !step.while;
-  const Live = readsData ? DataFact : isTicking && Elapsed;
   return (
     <>
       <Glyph status={shownStepStatus(step)} of="step" />
-      {Live ? <Live run={run} step={step} /> : factOf(step)}
+      {isTicking ? <Elapsed run={run} step={step} /> : factOf(step)}
       {!!step.foreach?.total && (
         <ProgressBar className="thin" shares={loopShares(step.foreach)} label="Iterations" />
       )}

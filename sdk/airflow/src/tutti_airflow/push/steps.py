@@ -65,7 +65,8 @@ class StepWriter:
                 own["failure_mode"] = "FAIL_IMMEDIATELY"
             steps += self._loop(node, entry, own) if node.expansion else [{"step": self._task(first, step_id) | entry | own}]
             if any(task.reports_failure and not task.is_empty for task in node.tasks.values()):
-                hooks.append(self._python(step_id + names.CRASH_HOOK, "on_crash", first) | {"runs_on": "FAILURE", "hook_for": step_id})
+                hooks.append(self._python(step_id + names.CRASH_HOOK, "on_crash", first)
+                             | {"runs_on": "FAILURE", "hook_for": step_id, "generated": True})
         last = [task for task in self._dag.tasks.values() if not task.downstream][-1]
         hooks += [self._python(names.DAG_HOOKS[result], "on_result", last) | {"runs_on": result} for result in self._dag.callbacks]
         steps += [{"step": hook | {"retry_policy": self._retry_policy(0, 1)}} for hook in hooks]
@@ -87,7 +88,7 @@ class StepWriter:
         subject = f'{"mapped task group" if node.is_group else "task"} "{node.id}": '
         self._findings.errors += [subject + error for error in graph.loop_errors(self._dag, node, node.expansion)]
         self._findings.warnings += [subject + warning for warning in graph.loop_warnings(node)]
-        head = self._python(node.first_step, "expand", first) | entry | _transition({step_id})
+        head = self._python(node.first_step, "expand", first) | entry | _transition({step_id}) | {"generated": True}
         head["retry_policy"] = self._retry_policy(first.retries, first.retry_seconds)
         inputs = [self._nodes[task_id] for task_id in node.expansion.inputs]
         # Airflow requires the success of the inputs that it has not expanded.

@@ -60,6 +60,8 @@ class StepWriter:
             step: Json = {"id": node.id, **write(node)}
         except (ValueError, TypeError, EncodingError) as error:
             raise DefinitionError(f"step {node.id}: {error}", node.location) from None
+        if node.kind in ("evaluate", "split", "value", "next", "marker"):
+            step["generated"] = True
         if node.hook_for:
             step["hook_for"] = node.hook_for.id
         if node.is_result:  # For clients that do not have the workflow function.
@@ -69,7 +71,7 @@ class StepWriter:
     def write_gate(self, node: Node) -> Json:
         """A step starts if any one of its incoming edges is true, so all edges end at a NoOp, and only that one decides."""
         assert node.condition is not None
-        return {"id": node.gate_id, "type": "NoOp", "params": {GATE_PARAM: self._param(node.condition, node)}}
+        return {"id": node.gate_id, "type": "NoOp", "generated": True, "params": {GATE_PARAM: self._param(node.condition, node)}}
 
     def finish_plans(self) -> None:
         """Whether a result must stay inline is known only when all its readers are written."""
