@@ -92,7 +92,7 @@ test('secrets and connections are created, changed and deleted', async ({ page, 
   await expect(link(page, 'crm')).toBeVisible();
   await openMenu(page, 'More actions for crm/password');
   await button(page, 'Delete crm/password').click();
-  await expect(page.getByRole('dialog')).toContainText('Connections that use it: crm.');
+  await expect(page.getByRole('dialog')).toContainText('Used by: connection crm.');
   await button(page, 'Cancel').click();
 
   for (const [section, name] of [

@@ -3,30 +3,34 @@ import { perform } from '../api/actions';
 import { request } from '../api/client';
 import { useDenial } from '../api/permissions';
 import { ifUnchanged, type RecordVersion } from '../api/records';
+import type { CredentialUsers } from '../api/types';
 import { cli, operand } from '../lib/cli';
 import { Menu } from './Menu';
 
+const NAMED_USERS_MAX = 10;
+
 interface Props {
   kind: 'secret' | 'connection';
-  record: RecordVersion & { name: string };
-  /** The connections that refer to a secret. */
-  usedBy?: string[];
+  record: RecordVersion & { name: string; used_by?: CredentialUsers };
   editLabel: string;
   onEdit: () => void;
 }
 
 /** Edit and Delete in the row of a secret or connection, or why the user may do neither. */
-export function RecordActions({ kind, record, usedBy = [], editLabel, onEdit }: Props) {
+export function RecordActions({ kind, record, editLabel, onEdit }: Props) {
   const { name } = record;
   const denial = useDenial(['edit', `${kind}:${name}`]);
   const denialId = useId();
   const shared = { disabled: !!denial, 'aria-describedby': denial && denialId };
-  const users = usedBy.length ? `Connections that use it: ${usedBy.join(', ')}. ` : '';
+  const { users = [], incomplete } = record.used_by ?? {};
+  const named = users.slice(0, NAMED_USERS_MAX).map((user) => `${user.kind} ${user.name}`);
+  if (incomplete || users.length > named.length) named.push('others that are not listed');
+  const usedBy = named.length ? `Used by: ${named.join(', ')}. ` : '';
   const remove = () =>
     void perform({
       confirm: {
         title: `Delete the ${kind} ${name}?`,
-        text: `${users}Steps that use this ${kind} will fail. This cannot be undone.`,
+        text: `${usedBy}Steps that use this ${kind} will fail. This cannot be undone.`,
         verb: 'Delete',
       },
       run: () =>

@@ -15,6 +15,7 @@ import { ConnectionForm } from './ConnectionForm';
 import { ConnectionTest } from './ConnectionTest';
 import { CredentialTabs } from './CredentialTabs';
 import { toRows } from './options';
+import { UsedBy } from './UsedBy';
 
 function Row({ connection, onEdit }: { connection: Connection; onEdit: () => void }) {
   const { name, url, description, max_steps, options, modify_time, modified_by } = connection;
@@ -40,6 +41,7 @@ function Row({ connection, onEdit }: { connection: Connection; onEdit: () => voi
           </p>
         ))}
       </td>
+      <UsedBy {...connection.used_by} />
       <td className="soft">
         <Time at={modify_time} /> by {modified_by}
       </td>
@@ -51,7 +53,11 @@ function Row({ connection, onEdit }: { connection: Connection; onEdit: () => voi
 
 export default function ConnectionsPage() {
   const { prefix = '', after } = useUrlQuery();
-  const query = useSearchPage('/connections', { prefix: prefix.trim(), cursor: after });
+  const query = useSearchPage('/connections', {
+    prefix: prefix.trim(),
+    cursor: after,
+    used_by: true,
+  });
   const [form, setForm] = useState<{ existing?: Connection }>();
   return (
     <Page
@@ -83,6 +89,7 @@ export default function ConnectionsPage() {
                       <th>Name</th>
                       <th>URL</th>
                       <th>Options</th>
+                      <th>Used by</th>
                       <th>Last change</th>
                       <th>Test</th>
                       <th className="num">Actions</th>

@@ -2,7 +2,6 @@ import { useState } from 'react';
 import type { Secret } from '../../api/types';
 import { Page } from '../../frame/Page';
 import { cli, operand } from '../../lib/cli';
-import { queryString } from '../../lib/links';
 import { useUrlQuery } from '../../lib/url';
 import { Pager, useSearchPage } from '../../ui/Pager';
 import { RecordActions } from '../../ui/RecordActions';
@@ -10,17 +9,16 @@ import { SearchField } from '../../ui/SearchField';
 import { Empty, Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { CredentialTabs } from '../connections/CredentialTabs';
+import { UsedBy } from '../connections/UsedBy';
 import { SecretForm } from './SecretForm';
-import { useSecretUsers } from './useSecretUsers';
 
 function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (secret: Secret) => void }) {
-  const { usersOf, isComplete } = useSecretUsers();
   return (
     <table className="records">
       <thead>
         <tr>
           <th>Name</th>
-          <th>Used by connections</th>
+          <th>Used by</th>
           <th>Last change</th>
           <th className="num">Actions</th>
         </tr>
@@ -34,21 +32,14 @@ function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (secret: 
                 <p className="mistake">This node does not have the encryption key.</p>
               )}
             </td>
-            <td className="soft">
-              {usersOf(secret.name).map((name) => (
-                <p key={name}>
-                  <a href={`/connections${queryString({ prefix: name })}`}>{name}</a>
-                </p>
-              ))}
-              {!usersOf(secret.name).length && (isComplete ? 'None that you can view' : 'Unknown')}
-            </td>
+            <UsedBy {...secret.used_by} />
             <td className="soft">
               Version {secret.version}, <Time at={secret.modify_time} /> by {secret.modified_by}
             </td>
             <RecordActions
               kind="secret"
               record={secret}
-              usedBy={usersOf(secret.name)}
+
               editLabel="Replace"
               onEdit={() => onEdit(secret)}
             />
@@ -61,7 +52,7 @@ function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (secret: 
 
 export default function SecretsPage() {
   const { prefix = '', after } = useUrlQuery();
-  const query = useSearchPage('/secrets', { prefix: prefix.trim(), cursor: after });
+  const query = useSearchPage('/secrets', { prefix: prefix.trim(), cursor: after, used_by: true });
   const [form, setForm] = useState<{ existing?: Secret }>();
   return (
     <Page crumbs={[{ label: 'Secrets' }]} cli={cli('secret', 'list', ...operand(prefix.trim()))}>
