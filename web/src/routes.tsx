@@ -46,6 +46,10 @@ export const router = createRouter({
       '/s/$',
       lazyPage(() => import('./pages/signals/SignalsPage')),
     ),
+    page(
+      '/catalog',
+      lazyPage(() => import('./pages/signals/SignalsPage')),
+    ),
     // These three bring the editor and a YAML library.
     page(
       '/edit/$',

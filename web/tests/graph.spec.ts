@@ -156,9 +156,9 @@ test('lineage joins tables, signals and workflows, and lists the affected owners
     .poll(() => node.get('/lineage?focus=workflow:lin_load&datasets=true&affected=true'))
     .toHaveProperty('affected.length', 2);
 
-  await page.goto('/s');
-  await page.getByLabel('Lineage of a table').fill(table.name);
-  await page.getByLabel('Lineage of a table').press('Enter');
+  await page.goto('/catalog');
+  await page.getByLabel('Search by name').fill(table.name);
+  await page.getByRole('link', { name: table.name }).click();
   await expect(page.locator('h1')).toHaveText(table.name);
   await expect(region(page, 'Affected if this is late')).toContainText(
     /Owner bi.*lin_mart.*Owner finance.*lin_mail/,

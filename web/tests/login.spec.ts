@@ -48,7 +48,7 @@ test('behind a login a user works in one namespace, and an admin sees the worker
 
     await link(page, 'Home').click();
     await expect(page.locator('h1')).toContainText('1 running');
-    await link(page, 'Signals').click();
+    await link(page, 'Catalog').click();
     await link(page, /^Workflows/).click();
     await expect(link(page, 'shop.orders')).toBeVisible();
     await expect(page.locator('body')).not.toContainText(/payroll|Cluster/);

@@ -47,13 +47,13 @@ test('a stale partition is shown, and refreshed by a rerun', async ({ page, node
   await page.goto('/s/sig/clean');
   const partitions = page.getByRole('region', { name: 'Partitions' });
   await expect(partitions).toContainText('sig/raw day=20260105 is newer');
-  await partitions.getByRole('button', { name: 'Rerun…' }).click();
+  await partitions.getByRole('button', { name: 'Rerun with downstream…' }).click();
   await expect(page.getByRole('region', { name: 'Plan' })).toContainText('Runs 1 stale key');
   await expectAccessible(page);
   await page.getByRole('button', { name: 'Rerun', exact: true }).click();
   await expect(page.getByRole('region', { name: 'Results' })).toContainText('Finished: 1 done');
   await page.getByRole('button', { name: 'Close' }).click();
-  await expect(partitions).toContainText('Present');
+  await expect(partitions).toContainText('1 present');
 });
 
 test('a rollup that ran early shows how many partitions it lacks', async ({ page, node }) => {

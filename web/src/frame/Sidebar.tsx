@@ -13,7 +13,13 @@ import { Icon } from './Icon';
 const SLOWLY = { live: false, everyMs: 15_000 };
 
 /** The entries of the pages that have none of their own. */
-const PARENTS: Record<string, string> = { new: 'w', move: 'w', edit: 'w', secrets: 'connections' };
+const PARENTS: Record<string, string> = {
+  new: 'w',
+  move: 'w',
+  edit: 'w',
+  secrets: 'connections',
+  s: 'catalog',
+};
 
 /** The entries that have the environment switch. */
 const LISTS = ['', 'w', 'runs'];
@@ -66,9 +72,9 @@ export function Sidebar() {
         <Icon name="list" />
         Runs
       </a>
-      <a {...item('s')}>
+      <a {...item('catalog')}>
         <Icon name="signal" />
-        Signals
+        Catalog
       </a>
       <a {...item('connections')}>
         <Icon name="database" />

@@ -40,6 +40,7 @@ const everywhere = (): Item[] => [
   link('Home', '/', 'page'),
   link('Workflows', '/w', 'page'),
   link('Runs', '/runs', 'page'),
+  link('Catalog', '/catalog', 'page'),
   link('Signals', '/s', 'page'),
   link('Editor', '/edit', 'page'),
   link('Cluster and nodes', '/cluster', 'page'),

@@ -1,7 +1,9 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { get } from '../api/client';
+import { paused } from '../api/queries';
 import type { PagedRoute, QueryOf } from '../api/routes';
 import type { Paged } from '../api/types';
+import { useStore } from '../lib/store';
 import { hrefWith, useUrlQuery } from '../lib/url';
 
 const PAGE_SIZE = 50;
@@ -13,6 +15,7 @@ export function useSearchPage<R extends PagedRoute>(
   query: NoInfer<QueryOf<R>>,
   enabled = true,
 ) {
+  const isPaused = useStore(paused);
   return useQuery({
     enabled,
     queryKey: [route, 'search', query],
@@ -29,8 +32,9 @@ export function useSearchPage<R extends PagedRoute>(
       }
       return result;
     },
-    // A search by name has no index, and is too dear to repeat with each event.
-    meta: { live: !('q' in query && query.q) },
+    // A search by name and a page of the catalog cost too much to repeat with each event.
+    meta: { live: !('q' in query && query.q) && route !== '/catalog' },
+    refetchInterval: route === '/catalog' && !isPaused && 15_000,
     placeholderData: keepPreviousData,
   });
 }

@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../api/client';
-import type { BulkAction, BulkPlan, KeyNeed } from '../../api/types';
+import type { BulkAction, BulkPlan, KeyNeed, PartitionSelection } from '../../api/types';
 import { showDialog } from '../../lib/feedback';
 import { CheckField } from '../../ui/Field';
 import { PlanDialog } from '../../ui/plan/PlanDialog';
@@ -11,6 +11,7 @@ import { ProgressDialog } from './reviewBulk';
 interface Range {
   from?: string;
   to?: string;
+  partitions?: PartitionSelection[];
 }
 
 const NEEDS: Record<KeyNeed, string> = {
@@ -24,7 +25,7 @@ function RerunDialog(props: { focus: string; range: Range; onClose: () => void }
   const [chosen, setChosen] = useState({ missing: true, failed: true, stale: true });
   const [hasHistory, setHasHistory] = useState(false);
   const states = (Object.keys(NEEDS) as KeyNeed[]).filter((need) => chosen[need]);
-  const history = hasHistory && chosen.missing;
+  const history = range.partitions ? undefined : hasHistory && chosen.missing;
   const body = { action: 'RERUN' as const, focus, ...range, states, history };
   return (
     <PlanDialog<BulkPlan>
@@ -34,18 +35,26 @@ function RerunDialog(props: { focus: string; range: Range; onClose: () => void }
       fields={() => (
         <>
           <p className="soft">
-            Runs keys {range.from && `from ${range.from} `}
-            {range.to && `up to ${range.to} `}with the active version, and then those downstream.
+            {range.partitions ? (
+              'Runs the producers of the selected partitions with the active version, after their stale inputs. Workflows that start on this signal follow by themselves.'
+            ) : (
+              <>
+                {' '}
+                Runs keys {range.from && `from ${range.from} `}
+                {range.to && `up to ${range.to} `}with the active version, and then those
+                downstream.
+              </>
+            )}
           </p>
           {(Object.keys(NEEDS) as KeyNeed[]).map((need) => (
             <CheckField
               key={need}
-              label={NEEDS[need]}
+              label={range.partitions ? `Partitions that are ${need}` : NEEDS[need]}
               checked={chosen[need]}
               onChange={(checked) => setChosen({ ...chosen, [need]: checked })}
             />
           ))}
-          {chosen.missing && (
+          {chosen.missing && !range.partitions && (
             <CheckField
               label="Keys from before the trigger, and scheduled times without a run"
               checked={hasHistory}

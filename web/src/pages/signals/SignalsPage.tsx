@@ -1,3 +1,5 @@
+import { useMatch } from '@tanstack/react-router';
+import { isGone } from '../../api/client';
 import { useApi } from '../../api/queries';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
@@ -5,20 +7,26 @@ import { relative } from '../../lib/format';
 import { setQuery, useSegments, useUrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
+import { CatalogList } from '../catalog/CatalogList';
+import { EntryStatus } from '../catalog/entry';
+import { Overview } from '../catalog/Overview';
 import { Announce } from './Announce';
 import { Dependants } from './Dependants';
 import { EventsPanel } from './EventsPanel';
-import { paramsText } from './lineage';
 import { LineagePanel } from './LineagePanel';
-import { PartitionsPanel } from './PartitionsPanel';
-import { SignalList } from './SignalList';
+import '../catalog/catalog.css';
 import './signals.css';
 
 export default function SignalsPage() {
   const { workflow, name, focus } = useUrlQuery();
   const signal = useSegments().join('/') || name;
   const target = signal ? `signal:${signal}` : workflow ? `workflow:${workflow}` : focus;
-  return target ? <LineagePage key={target} focus={target} /> : <SignalList />;
+  const isCatalog = useMatch({ strict: false }).pathname.startsWith('/catalog');
+  return target ? (
+    <LineagePage key={target} focus={target} />
+  ) : (
+    <CatalogList kind={isCatalog ? 'dataset' : 'signal'} />
+  );
 }
 
 /** `focus` is the id of a node, or its name. */
@@ -29,20 +37,27 @@ function LineagePage({ focus }: { focus: string }) {
     keep: true,
   });
   const own = query.data?.nodes.find(({ id }) => id === query.data.focus);
-  const name = own?.name ?? focus.replace(/^(signal|workflow|dataset|source):/, '');
+  const id = own?.id ?? focus;
+  const catalog = useApi(/^(signal|dataset):/.test(id) && '/catalog/entry', {
+    query: { focus: id },
+    everyMs: 10_000,
+  });
+  const entry = isGone(catalog.error) ? undefined : catalog.data;
+  const name = own?.name ?? entry?.name ?? focus.replace(/^(signal|workflow|dataset|source):/, '');
   const isSignal = focus.startsWith('signal:') || own?.kind === 'signal';
   return (
     <Page
-      className="p-signals tight"
-      crumbs={[{ label: 'Signals', href: '/s' }, { label: name }]}
+      className="p-signals p-catalog tight"
+      crumbs={[{ label: 'Catalog', href: isSignal ? '/s' : '/catalog' }, { label: name }]}
       cli={cli('lineage', focus, '--hops', hops, event && '--event', event)}
     >
       <div className="title">
         <h1>{name}</h1>
+        {entry && <EntryStatus entry={entry} badge />}
         {own?.namespace && <span className="soft cut">{own.namespace}</span>}
-        {own?.last_event && (
+        {entry?.update_time && (
           <span className="soft">
-            Last sent <Time at={own.last_event.time} format={relative} />.
+            Updated <Time at={entry.update_time} format={relative} />
           </span>
         )}
         <div className="acts">
@@ -61,11 +76,11 @@ function LineagePage({ focus }: { focus: string }) {
           {isSignal && <Announce name={name} like={own?.last_event} />}
         </div>
       </div>
+      {entry && <Overview entry={entry} />}
       <Loaded query={query}>
         {(lineage) => (
           <>
             <LineagePanel lineage={lineage} />
-            {isSignal && paramsText(own?.last_event) && <PartitionsPanel signal={name} />}
             <div className={lineage.events && 'cols'}>
               {own && lineage.events && <EventsPanel signal={own} events={lineage.events} />}
               <Dependants lineage={lineage} />

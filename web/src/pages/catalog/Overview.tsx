@@ -1,0 +1,140 @@
+import type { CatalogEntry, CatalogWorkflow } from '../../api/types';
+import { relative } from '../../lib/format';
+import { placeHref, runHref, workflowHref } from '../../lib/links';
+import { hrefWith, useUrlQuery } from '../../lib/url';
+import { Panel } from '../../ui/Panel';
+import { Status } from '../../ui/status';
+import { Time } from '../../ui/Time';
+import { Warnings } from '../../ui/Warnings';
+import { checksText, entryHref } from './entry';
+import { PartitionsPanel } from './PartitionsPanel';
+
+const CHECK_KINDS = { failed: 'fail', warned: 'wait', passed: 'ok' };
+
+function Workflows({
+  title,
+  workflows,
+  none,
+}: {
+  title: string;
+  workflows: CatalogWorkflow[];
+  none: string;
+}) {
+  return (
+    <Panel title={title}>
+      <ul>
+        {workflows.map(({ workflow_id, owner, paused, step_ids, last_run }) => (
+          <li key={workflow_id}>
+            <div className="grow">
+              <a className="strong" href={workflowHref(workflow_id)}>
+                {workflow_id}
+              </a>
+              <p className="note">
+                {step_ids.join(', ') || 'Trigger'} · {owner}
+              </p>
+            </div>
+            {paused && <Status status="PAUSED" />}
+            {last_run && (
+              <a href={runHref(last_run)}>
+                <Status status={last_run.status} />
+              </a>
+            )}
+          </li>
+        ))}
+        {!workflows.length && <li className="soft">{none}</li>}
+      </ul>
+    </Panel>
+  );
+}
+
+function Checks({ entry }: { entry: CatalogEntry }) {
+  return (
+    <Panel title="Checks" aside={checksText(entry)}>
+      <ul>
+        {entry.checks.map(({ name, status, message, run, step_id, time }, i) => (
+          <li key={i}>
+            <i className={`g ${CHECK_KINDS[status]}`} role="img" aria-label={status} />
+            <div className="grow">
+              <a
+                className="strong"
+                href={placeHref({
+                  workflow: run.workflow_id,
+                  instance: run.workflow_instance_id,
+                  run: run.workflow_run_id,
+                  path: [step_id],
+                })}
+              >
+                {name}
+              </a>
+              <p className="note">{message}</p>
+            </div>
+            {time > 0 && (
+              <span className="soft when">
+                <Time at={time} format={relative} />
+              </span>
+            )}
+          </li>
+        ))}
+        {!entry.checks.length && <li className="soft">No results of SQL checks or dbt tests.</li>}
+      </ul>
+    </Panel>
+  );
+}
+
+/** The health of a signal or a table. A table has the partitions of its signals. */
+export function Overview({ entry }: { entry: CatalogEntry }) {
+  const { late, related, source_type } = entry;
+  const chosen = useUrlQuery().signal ?? late?.signal;
+  const signals = (entry.kind === 'signal' ? [entry] : related).map(({ name }) => name);
+  const signal = signals.find((name) => name === chosen) ?? signals[0];
+  return (
+    <>
+      {related.length > 0 && (
+        <p className="related soft">
+          {entry.kind === 'signal' ? 'Announces' : 'Announced by'}
+          {related.map((other) => (
+            <a key={other.id} className="link" href={entryHref(other)}>
+              {other.name}
+            </a>
+          ))}
+        </p>
+      )}
+      {late && (
+        <div className="why bad">
+          <i className="g fail" />
+          <p className="grow">
+            Late since <Time at={late.since} />: {late.message}.
+          </p>
+        </div>
+      )}
+      {entry.incomplete && <Warnings texts={['Not all workflows and checks are listed']} />}
+      {signals.length > 1 && (
+        <nav className="tabs" aria-label="Partitions by signal">
+          {signals.map((name) => (
+            <a
+              key={name}
+              href={hrefWith({ signal: name })}
+              aria-current={name === signal ? 'page' : undefined}
+            >
+              {name}
+            </a>
+          ))}
+        </nav>
+      )}
+      {signal && <PartitionsPanel key={signal} signal={signal} />}
+      <div className="cards">
+        <Workflows
+          title="Producers"
+          workflows={entry.producers}
+          none={source_type ? `A ${source_type} source.` : 'No workflow that you can view.'}
+        />
+        <Checks entry={entry} />
+        <Workflows
+          title="Consumers"
+          workflows={entry.consumers}
+          none="No workflow that you can view."
+        />
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,180 @@
+import { useMemo, useState } from 'react';
+import { ApiError } from '../../api/client';
+import { useApi } from '../../api/queries';
+import type { SignalDeclaration } from '../../api/types';
+import { count, plural } from '../../lib/format';
+import { hrefWith, useUrlQuery } from '../../lib/url';
+import { CheckField } from '../../ui/Field';
+import { Panel } from '../../ui/Panel';
+import { Empty, ErrorNote } from '../../ui/states';
+import { Warnings } from '../../ui/Warnings';
+import { reviewRerun } from '../bulk/reviewRerun';
+import { CellDetails } from './CellDetails';
+import {
+  countStates,
+  linesOf,
+  needsRun,
+  rangesOf,
+  selectAll,
+  STATES,
+  type Cell,
+  type Grid,
+  type Selection,
+} from './grid';
+import { GridView } from './GridView';
+import { useGrid } from './useGrid';
+
+function declarationText({ partitions, timezone, freshness }: SignalDeclaration) {
+  const dimensions = Object.entries(partitions).map(
+    ([param, values]) =>
+      `${param}: ${typeof values === 'string' ? values : `${values.length} values`}`,
+  );
+  return [...dimensions, timezone, freshness && `freshness ${freshness}`]
+    .filter(Boolean)
+    .join(', ');
+}
+
+/** The newest partition that needs a run, or else the newest. */
+function initialCell({ columns }: Grid): Cell {
+  const { value = '', states = '' } =
+    columns.find((column) => needsRun(column.states)) ?? columns[0] ?? {};
+  return { value, row: Math.max(0, states.split('').findIndex(needsRun)) };
+}
+
+function Partitions({
+  signal,
+  grid,
+  isLoadingMore,
+}: {
+  signal: string;
+  grid: Grid;
+  isLoadingMore: boolean;
+}) {
+  const [{ active = initialCell(grid), selection }, setState] = useState<{
+    active?: Cell;
+    selection: Selection;
+  }>({ selection: new Map() });
+  const [hidesComplete, setHidesComplete] = useState(false);
+  const totals = useMemo(() => countStates(grid, selectAll(grid)), [grid]);
+  const lines = useMemo(
+    () =>
+      linesOf(grid).filter(
+        ({ row, slots }) =>
+          !hidesComplete || slots.some(({ column }) => column.states[row] !== 'p'),
+      ),
+    [grid, hidesComplete],
+  );
+  const selected = Object.entries(countStates(grid, selection));
+  const runCount = selected.reduce((sum, [state, n]) => sum + (needsRun(state) ? n : 0), 0);
+  return (
+    <>
+      <div className="tools">
+        <p className="totals grow">
+          {Object.entries(STATES).map(([letter, { kind, word }]) => (
+            <span key={letter} className={totals[letter] ? undefined : 'dim'}>
+              <i className={`part is-${kind}`} />
+              {count(totals[letter] ?? 0)} {word}
+            </span>
+          ))}
+          {isLoadingMore && <span className="dim">Loading older partitions…</span>}
+        </p>
+        <CheckField
+          label="Hide complete rows"
+          checked={hidesComplete}
+          onChange={setHidesComplete}
+        />
+      </div>
+      {lines.length ? (
+        <GridView
+          grid={grid}
+          lines={lines}
+          active={active}
+          selection={selection}
+          onChange={(cell, cells) => setState({ active: cell, selection: cells })}
+        />
+      ) : (
+        <Empty title="All partitions are present" />
+      )}
+      <div className="tools last">
+        <CellDetails signal={signal} grid={grid} cell={active} />
+        <span className="note">
+          {selected.length
+            ? `${count(selected.reduce((sum, [, n]) => sum + n, 0))} selected`
+            : 'Click or drag to select'}
+        </span>
+        <button
+          className="btn small"
+          disabled={isLoadingMore}
+          onClick={() =>
+            setState({ active, selection: selected.length ? new Map() : selectAll(grid) })
+          }
+        >
+          {selected.length ? 'Clear' : 'Select all'}
+        </button>
+        <button
+          className="btn small primary"
+          disabled={!runCount}
+          onClick={() => reviewRerun(`signal:${signal}`, { partitions: rangesOf(grid, selection) })}
+        >
+          Run {runCount ? plural(runCount, 'partition') : 'partitions'}…
+        </button>
+      </div>
+    </>
+  );
+}
+
+/** Shows nothing for a signal without partitions. */
+export function PartitionsPanel({ signal }: { signal: string }) {
+  const { to } = useUrlQuery();
+  const { grid, error, isLoadingMore } = useGrid(signal, to);
+  const declaration = useApi(grid && '/partitions', {
+    query: { signal, first: 1 },
+    live: false,
+    everyMs: 30_000,
+  }).data?.declaration;
+  const hasNone = !to && error instanceof ApiError && [400, 404].includes(error.status);
+  if (hasNone || !grid) return error && !hasNone && <ErrorNote error={error} />;
+  const aside = (
+    <>
+      {to && (
+        <a className="btn small" href={hrefWith({ to: '' })}>
+          Newest partitions
+        </a>
+      )}
+      {grid.next_cursor && !isLoadingMore && (
+        <a className="btn small" href={hrefWith({ to: grid.next_cursor })}>
+          Older partitions
+        </a>
+      )}
+      <button className="btn small" onClick={() => reviewRerun(`signal:${signal}`)}>
+        Rerun with downstream…
+      </button>
+    </>
+  );
+  const warnings = [
+    ...(declaration?.warnings ?? []),
+    grid.incomplete && 'Not everything could be checked, so stale partitions may appear as present',
+    error && `The grid may be out of date: ${error.message}`,
+  ].filter((text) => typeof text === 'string');
+  return (
+    <Panel
+      title="Partitions"
+      className="partitions"
+      hint={declaration ? declarationText(declaration) : `by ${grid.key}`}
+      aside={aside}
+    >
+      <Warnings texts={warnings} />
+      {grid.columns.length ? (
+        // A selection names rows by position, so it does not outlast them.
+        <Partitions
+          key={JSON.stringify([to, grid.rows])}
+          signal={signal}
+          grid={grid}
+          isLoadingMore={isLoadingMore}
+        />
+      ) : (
+        <Empty title="No partitions yet" />
+      )}
+    </Panel>
+  );
+}

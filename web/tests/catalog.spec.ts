@@ -1,0 +1,90 @@
+import {
+  button,
+  dialogButton,
+  expect,
+  expectAccessible,
+  expectFitsPhone,
+  link,
+  pressAtOnce,
+  region,
+  test,
+} from './support';
+import { daysAgo, pushLateTable } from './support/shop';
+
+test('an on-call engineer goes from a late table to its repair', async ({ page, node }) => {
+  const correctInput = await pushLateTable(node);
+  const cell = (days: number, state: string) =>
+    page.getByRole('gridcell', { name: `${daysAgo(days)} us: ${state}` });
+  const run = async (name: string, plan: string) => {
+    await button(page, name).click();
+    await expect(region(page, 'Plan')).toContainText(plan);
+    await expectAccessible(page);
+    await dialogButton(page, 'Rerun').click();
+    await expect(region(page, 'Results')).toContainText('Finished: 1 done');
+    await dialogButton(page, 'Close').click();
+  };
+  await page.goto('/');
+  await link(page, 'Catalog').click();
+  await expect(link(page, 'raw_orders')).toBeVisible();
+  await page.getByLabel('Only problems').click();
+  await expect(link(page, 'raw_orders')).toBeHidden();
+  await expect(page.getByRole('row', { name: /daily_sales/ })).toContainText(/Late.*1 failed/);
+  await expectAccessible(page);
+  await expectFitsPhone(page);
+
+  await link(page, 'daily_sales').click();
+  await expect(page.locator('.why.bad')).toContainText('lacks us');
+  await expect(region(page, 'Checks')).toContainText('expected at least 0');
+  await expect(region(page, 'Consumers')).toContainText('finance.revenue');
+  await cell(3, 'failed').click();
+  await expectAccessible(page, { always: true });
+  await expectFitsPhone(page);
+  await region(page, 'Partitions').getByRole('link', { name: 'shop.sales/2' }).click();
+  await expect(page.locator('main')).toContainText('total=-5');
+  await page.goBack();
+
+  await correctInput();
+  await cell(5, 'present').dragTo(cell(2, 'missing'));
+  await run('Run 2 partitions…', 'Runs 1 missing and 1 failed keys');
+  await expect(cell(2, 'present')).toBeVisible();
+  await cell(1, 'missing').click();
+  await run('Run 1 partition…', `${daysAgo(1)} us (missing)`);
+  await expect(page.locator('.title .badge')).toHaveText('On time');
+  await expect(region(page, 'Checks')).toContainText('1 passed');
+  expect(await node.get('/workflows/shop.sales/instances?first=10')).toHaveProperty(
+    'elements.length',
+    5,
+  );
+});
+
+test('a grid of 50,000 partitions has few elements, and works by keyboard', async ({
+  page,
+  node,
+}) => {
+  const name = 'wide/stock';
+  const store = Array.from({ length: 100 }, (_, i) => `<b>${i}</b>`);
+  await node.call('POST', '/signal-declarations', {
+    signal: { name, partitions: { day: 'daily', store } },
+  });
+  for (const day of ['2024-01-01', '2025-05-14'])
+    await node.call('POST', '/signals', { name, params: { day, store: store[0] } });
+  await page.goto(`/s/${name}`);
+  await expect(region(page, 'Partitions')).toContainText('49,998 missing');
+  const grid = page.getByRole('grid');
+  await expect(grid).toContainText('2025-05 <b>0</b>');
+  await grid.press('Space');
+  await pressAtOnce(page, ['ArrowLeft', 'ArrowLeft', 'ArrowDown']);
+  await grid.press('Shift+ArrowLeft');
+  await grid.press('Shift+ArrowDown');
+  await button(page, 'Run 4 partitions…').click();
+  await expect(page.getByRole('dialog')).toContainText(
+    'No run can be started for [day=20250511, store=<b>2</b>] and 3 more',
+  );
+  await expect(dialogButton(page, 'Rerun')).toBeDisabled();
+  await page.keyboard.press('Escape');
+  await grid.press('ControlOrMeta+a');
+  await expect(button(page, 'Run 49,998 partitions…')).toBeVisible();
+  await grid.evaluate((box) => box.scrollTo(0, box.scrollHeight));
+  await expect(grid).toContainText('2024-01 <b>99</b>');
+  expect(await grid.locator('.part').count()).toBeLessThan(1000);
+});

@@ -1,0 +1,84 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { promisify } from 'node:util';
+import { button, expect, link, Node, test } from './support';
+import { BIN } from './support/node';
+import { makeToken } from './support/tokens';
+
+const PREFIX = '/tools/tutti';
+
+/** A reverse proxy that serves only the prefix, and records all other requests. */
+async function startProxy(target: string, strips: boolean) {
+  const outside: string[] = [];
+  const server = createServer((incoming, outgoing) => {
+    const { url = '', method, headers } = incoming;
+    if (!url.startsWith(PREFIX)) {
+      outside.push(url);
+      return void outgoing.writeHead(404).end();
+    }
+    const path = strips ? url.slice(PREFIX.length) || '/' : url;
+    const upstream = request(target, { path, method, headers }, (response) => {
+      outgoing.writeHead(response.statusCode ?? 502, response.headers).flushHeaders();
+      response.pipe(outgoing);
+    });
+    incoming.pipe(upstream).on('error', () => outgoing.destroy());
+    outgoing.on('close', () => upstream.destroy());
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${PREFIX}`;
+  return { url, outside, close: () => server.close().closeAllConnections() };
+}
+
+for (const strips of [true, false])
+  test(`the UI and the CLI work behind a proxy that ${strips ? 'removes the prefix' : 'keeps the prefix @nightly'}`, async ({
+    page,
+  }) => {
+    const node = await Node.launch(
+      '--login',
+      'required',
+      '--shards',
+      '2',
+      '--http-path-prefix',
+      PREFIX,
+    );
+    const proxy = await startProxy(node.server, strips);
+    const expectPrefixedLinks = () =>
+      expect(page.locator(`a[href^="/"]:not([href^="${PREFIX}/"])`)).toHaveCount(0);
+    try {
+      node.token = makeToken(node, 'ana', '--admin');
+      await node.push(`workflow: {id: greet, owner: ana, jobs: [foreach: {id: each, loop_params: {n: [1, 2]},
+        jobs: [job: {id: say, type: noop}]}]}`);
+      await page.goto(`${proxy.url}/w/greet`);
+      await page.getByLabel('Token').fill(node.token);
+      await button(page, 'Sign in').click();
+      await expect(page.locator('h1')).toContainText('greet');
+      await promisify(execFile)(`${BIN}/tutti`, ['run', 'greet'], {
+        env: { ...process.env, TUTTI_SERVER: proxy.url, TUTTI_TOKEN: node.token },
+      });
+      await page.locator(`main a[href="${PREFIX}/w/greet/1"]`).first().click();
+      await page.locator('.node').click();
+      await expect(page).toHaveURL(`${proxy.url}/w/greet/1?node=each`);
+      await expectPrefixedLinks();
+
+      await page.goto(`${proxy.url}/w/greet/1/each`);
+      await expect(page.locator('canvas').first()).toBeVisible();
+      await link(page, 'Documentation').click();
+      await expect(link(page, 'Data lineage').first()).toBeVisible();
+      await expectPrefixedLinks();
+      await page.goBack();
+      await expect(page.locator('h1')).toContainText('each');
+
+      await page.goto(proxy.url);
+      await expect(link(page, 'Home')).toHaveAttribute('aria-current', 'page');
+      await button(page, /ana/).first().click();
+      await button(page, 'Sign out').click();
+      await expect(page.getByLabel('Token')).toBeVisible();
+      expect(proxy.outside).toEqual([]);
+    } finally {
+      await page.close();
+      proxy.close();
+      await node.stop();
+    }
+  });
