@@ -76,6 +76,7 @@ nav:
           - guide/partitions.md
           - guide/rollups.md
           - guide/lineage.md
+          - guide/catalog.md
           - guide/secrets.md
           - guide/cloud-identity.md
           - guide/connections.md

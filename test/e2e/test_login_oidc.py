@@ -165,3 +165,22 @@ def test_keys_rotate_and_outlast_an_issuer_that_is_down(issuer, start_node, monk
     issuer.down = True
     eventually(lambda: whoami(old).status == 401 and node.log.read_text().count("oidc-issuer-failed") == 2)
     assert whoami(new).status == 200
+
+
+def test_a_login_stays_under_the_path_prefix(issuer, tmp_path):
+    browser, address = new_browser(), free_address()
+    base = f"http://{address}/tools/tutti"
+    client = browser.post(issuer.url + "/oauth2/clients", json={"redirect_uris": [f"{base}/auth/oidc/callback"]}).json()
+    (tmp_path / "secret").write_text(client["client_secret"])
+    node = LoginNode(tmp_path, "--shards", 1, "--http", address, "--http-path-prefix", "/tools/tutti", "--oidc-issuer", issuer.url,
+                     "--oidc-client-id", client["client_id"], "--oidc-client-secret-file", tmp_path / "secret")
+    try:
+        page = browser.get(way_back(browser, f"{base}/auth/oidc/start?next=/w/etl"))
+        assert page.url == f"{base}/w/etl"
+        assert '"/tools/tutti/assets/' in page.text
+        assert "tutti_session.tools.tutti" in browser.cookies
+        assert browser.get(f"{base}/api/v3/whoami").json()["user"] == "bob"
+        assert browser.get(f"{base}/auth/oidc/callback").url.startswith(f"{base}/?login_error=")
+        assert browser.get(f"{base}w").status_code == 404
+    finally:
+        node.stop()

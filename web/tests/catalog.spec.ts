@@ -7,9 +7,24 @@ import {
   link,
   pressAtOnce,
   region,
-  test,
+  Node,
+  test as base,
 } from './support';
+import { installed } from './support/node';
 import { daysAgo, pushLateTable } from './support/shop';
+
+// A late table would change what other tests find on the shared node.
+const test = base.extend({
+  node: [
+    // eslint-disable-next-line no-empty-pattern -- Playwright reads dependencies from the pattern.
+    async ({}, use) => {
+      const node = await Node.launch('--shards', '4', '--python', installed('data', 'python'));
+      await use(node);
+      await node.stop();
+    },
+    { scope: 'worker' },
+  ],
+});
 
 test('an on-call engineer goes from a late table to its repair', async ({ page, node }) => {
   const correctInput = await pushLateTable(node);
@@ -19,7 +34,7 @@ test('an on-call engineer goes from a late table to its repair', async ({ page, 
     await button(page, name).click();
     await expect(region(page, 'Plan')).toContainText(plan);
     await expectAccessible(page);
-    await dialogButton(page, 'Rerun').click();
+    await dialogButton(page, 'Run').click();
     await expect(region(page, 'Results')).toContainText('Finished: 1 done');
     await dialogButton(page, 'Close').click();
   };
@@ -57,7 +72,7 @@ test('an on-call engineer goes from a late table to its repair', async ({ page, 
   );
 });
 
-test('a grid of 50,000 partitions has few elements, and works by keyboard', async ({
+test('a grid of 50,000 partitions has few elements, and works by keyboard @nightly', async ({
   page,
   node,
 }) => {
@@ -80,7 +95,7 @@ test('a grid of 50,000 partitions has few elements, and works by keyboard', asyn
   await expect(page.getByRole('dialog')).toContainText(
     'No run can be started for [day=20250511, store=<b>2</b>] and 3 more',
   );
-  await expect(dialogButton(page, 'Rerun')).toBeDisabled();
+  await expect(dialogButton(page, 'Run')).toBeDisabled();
   await page.keyboard.press('Escape');
   await grid.press('ControlOrMeta+a');
   await expect(button(page, 'Run 49,998 partitions…')).toBeVisible();

@@ -89,10 +89,12 @@ test('secrets and connections are created, changed and deleted', async ({ page, 
   expect(stored.elements[0]?.options).toEqual(options);
 
   await link(page, 'Secrets').click();
-  await expect(link(page, 'crm')).toBeVisible();
+  await expect(link(page, 'connection crm')).toBeVisible();
   await openMenu(page, 'More actions for crm/password');
   await button(page, 'Delete crm/password').click();
-  await expect(page.getByRole('dialog')).toContainText('Used by: connection crm.');
+  await expect(page.getByRole('dialog')).toContainText(
+    'Used by: connection crm, workflow reads_secret.',
+  );
   await button(page, 'Cancel').click();
 
   for (const [section, name] of [

@@ -1,8 +1,9 @@
 import type { Page } from '@playwright/test';
 import { writeFile } from 'node:fs/promises';
-import { button, expect, Node, setTheme, test } from './support';
+import { button, expect, link, Node, setTheme, test } from './support';
 import { pushCompany } from './support/company';
 import { freeAddress, installed } from './support/node';
+import { pushLateTable } from './support/shop';
 import { tellStory } from './support/story';
 import { pushWarehouse } from './support/warehouse';
 
@@ -90,4 +91,12 @@ test('the first screen and the lists', async ({ page, node }) => {
     await page.goto(url);
     await capture(page, name);
   }
+});
+
+test('the picture of the catalog', async ({ page, node }) => {
+  await pushLateTable(node, 75);
+  await page.goto('/catalog');
+  await link(page, 'daily_sales').click();
+  await page.getByRole('gridcell', { name: 'failed' }).click();
+  await capture(page, 'catalog');
 });

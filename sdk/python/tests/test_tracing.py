@@ -93,6 +93,7 @@ def test_opposite_tests_are_one_decision():
         publish(n)
 
     assert list(steps_of(flow)) == ["if_add", "add", "if_add_2", "add_2", "publish"]
+    assert [name for name, step in steps_of(flow).items() if step.get("generated")] == ["if_add", "if_add_2"]
 
 
 def test_a_condition_on_a_field_needs_no_extra_process():

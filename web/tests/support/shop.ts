@@ -40,7 +40,7 @@ export async function pushLateTable(node: Node, historyDays = 8) {
     'shop.sales',
     {
       ...sql(
-        `INSERT INTO daily_sales SELECT $RUN_DATE, region, amount FROM raw_orders WHERE region = $region;
+        `INSERT INTO daily_sales SELECT :RUN_DATE, region, amount FROM raw_orders WHERE region = :region;
         SELECT region, total FROM daily_sales`,
         { expect: { min: 0 }, result: 'none' },
       ),
@@ -49,6 +49,7 @@ export async function pushLateTable(node: Node, historyDays = 8) {
     {
       region: 'eu',
       time_triggers: regions.map((value) => ({
+        type: 'CRON',
         cron: '0 0 * * *',
         params: { region: { type: 'STRING', value } },
       })),

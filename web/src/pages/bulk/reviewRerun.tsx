@@ -29,8 +29,12 @@ function RerunDialog(props: { focus: string; range: Range; onClose: () => void }
   const body = { action: 'RERUN' as const, focus, ...range, states, history };
   return (
     <PlanDialog<BulkPlan>
-      title={`${bulkTitle({ action: 'RERUN', item_count: 0, focus })}?`}
-      verb="Rerun"
+      title={
+        range.partitions
+          ? 'Run the selected partitions?'
+          : `${bulkTitle({ action: 'RERUN', item_count: 0, focus })}?`
+      }
+      verb={range.partitions ? 'Run' : 'Rerun'}
       input={states.length ? JSON.stringify(body) : null}
       fields={() => (
         <>
@@ -49,7 +53,7 @@ function RerunDialog(props: { focus: string; range: Range; onClose: () => void }
           {(Object.keys(NEEDS) as KeyNeed[]).map((need) => (
             <CheckField
               key={need}
-              label={range.partitions ? `Partitions that are ${need}` : NEEDS[need]}
+              label={range.partitions ? `Include ${need} partitions` : NEEDS[need]}
               checked={chosen[need]}
               onChange={(checked) => setChosen({ ...chosen, [need]: checked })}
             />

@@ -77,14 +77,6 @@ export function CatalogList({ kind }: { kind: CatalogEntry['kind'] }) {
     >
       <div className="title">
         <h1>Catalog</h1>
-        <div className="acts">
-          <CheckField
-            label="Only problems"
-            checked={!!problems}
-            onChange={(checked) => setQuery({ problems: checked ? 1 : null, after: null })}
-          />
-          <SearchField name="q" label="Search by name" />
-        </div>
       </div>
       <nav className="tabs" aria-label="Parts">
         {Object.values(TABS).map((tab) => (
@@ -97,6 +89,14 @@ export function CatalogList({ kind }: { kind: CatalogEntry['kind'] }) {
           </a>
         ))}
       </nav>
+      <div className="row filters">
+        <SearchField name="q" label="Search by name" />
+        <CheckField
+          label="Only problems"
+          checked={!!problems}
+          onChange={(checked) => setQuery({ problems: checked ? 1 : null, after: null })}
+        />
+      </div>
       <section className="panel" aria-label={title}>
         <Loaded query={query}>
           {(page) => (

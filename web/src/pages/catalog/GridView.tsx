@@ -1,5 +1,12 @@
 import { useVirtualizer } from '@tanstack/react-virtual';
-import { useId, useRef, type CSSProperties, type KeyboardEvent, type MouseEvent } from 'react';
+import {
+  useEffect,
+  useId,
+  useRef,
+  type CSSProperties,
+  type KeyboardEvent,
+  type MouseEvent,
+} from 'react';
 import {
   rowLabel,
   selectAll,
@@ -40,6 +47,19 @@ export function GridView({ grid, lines, active, selection, onChange }: Props) {
     lines.findIndex(
       (line) => line.row === row && line.slots.some(({ column }) => column.value === value),
     );
+
+  const firstSlot = lines.reduce(
+    (least, { slots }) => Math.min(least, slots[0]?.slot ?? 0),
+    Infinity,
+  );
+  const hasItems = items.length > 0;
+  // A narrow window shows only a part of each line.
+  useEffect(() => {
+    const cell = document.getElementById(activeId);
+    if (!cell || !box.current || isDragging.current) return;
+    const { left, width } = box.current.getBoundingClientRect();
+    box.current.scrollLeft += cell.getBoundingClientRect().left - left - width * 0.6;
+  }, [activeId, active.value, hasItems]);
 
   function select(to: Cell, extend: boolean, toggle = false) {
     const { from, base, adds } =
@@ -117,7 +137,7 @@ export function GridView({ grid, lines, active, selection, onChange }: Props) {
               id={value === active.value && row === active.row ? activeId : undefined}
               role="gridcell"
               className={`part is-${kind}`}
-              style={{ gridColumn: slot + 2 }}
+              style={{ gridColumn: slot - firstSlot + 2 }}
               title={name}
               aria-label={name}
               aria-selected={!!selection.get(value)?.has(row)}
@@ -148,7 +168,10 @@ export function GridView({ grid, lines, active, selection, onChange }: Props) {
       aria-rowcount={lines.length}
       aria-activedescendant={items.some(({ index }) => index === activeLine) ? activeId : undefined}
       style={
-        { '--slots': slotCount, '--slot-max': lines[0]?.band ? '40px' : '120px' } as CSSProperties
+        {
+          '--slots': slotCount - firstSlot,
+          '--slot-max': lines[0]?.band ? '40px' : '120px',
+        } as CSSProperties
       }
       onKeyDown={onKeyDown}
     >

@@ -8,6 +8,7 @@ import { useStore } from '../../lib/store';
 const CELLS_MAX = 50_000;
 /** A short first page is on the screen while the others load. */
 const FIRST_COLUMNS = 31;
+const LATER_COLUMNS = 400;
 const REFRESH_MS_MIN = 3000;
 const REFRESH_MS_PER_CELL = 2;
 
@@ -20,7 +21,7 @@ export function useGrid(signal: string, to?: string) {
   const query = useInfiniteQuery({
     queryKey: ['/partitions/grid', signal, to],
     queryFn: ({ pageParam: cursor, signal: abort }) =>
-      get('/partitions/grid', { signal, to, cursor, first: cursor ? 2000 : FIRST_COLUMNS }, abort),
+      get('/partitions/grid', { signal, to, cursor, first: cursor ? LATER_COLUMNS : FIRST_COLUMNS }, abort),
     initialPageParam: '',
     getNextPageParam: (last, pages) => (cellCount(pages) < CELLS_MAX ? last.next_cursor : null),
     refetchInterval: ({ state }) =>

@@ -1,4 +1,5 @@
 import { PATH_PREFIX } from '../../lib/prefix/paths';
+
 /** A text that is not pushed yet, and the versions that were in force and the latest when editing began. */
 export interface Draft {
   text: string;

@@ -3,6 +3,7 @@ import { Icon } from '../../frame/Icon';
 import { valueText } from '../../lib/json';
 import { queryString, signalHref, workflowHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
+import { setQuery, useUrlQuery } from '../../lib/url';
 import { Graph, type GraphNode } from '../../ui/Graph';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
@@ -52,6 +53,7 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
 
 export function LineagePanel({ lineage }: { lineage: Lineage }) {
   const { focus, nodes, edges, incomplete } = lineage;
+  const { hops = '2' } = useUrlQuery();
   const lines = edges.map(({ from, to, missing, disabled, last_time, kind, step_id }) =>
     missing
       ? { from, to, className: 'bad', label: 'missing' }
@@ -68,12 +70,24 @@ export function LineagePanel({ lineage }: { lineage: Lineage }) {
   );
   return (
     <Panel
-      title="Producers and consumers"
+      title="Lineage"
       hint={incomplete ? 'only the nearest are shown' : 'lines show their last event or their step'}
       aside={
         <>
           <i className="dashes" />
           missing
+          <select
+            className="field"
+            aria-label="Lineage depth"
+            value={hops}
+            onChange={({ target }) => setQuery({ hops: target.value })}
+          >
+            {[1, 2, 3, 4, 5, 6].map((n) => (
+              <option key={n} value={n}>
+                {n} {n === 1 ? 'step' : 'steps'} away
+              </option>
+            ))}
+          </select>
         </>
       }
     >

@@ -4,7 +4,7 @@ import { useApi } from '../../api/queries';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { relative } from '../../lib/format';
-import { setQuery, useSegments, useUrlQuery } from '../../lib/url';
+import { useSegments, useUrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
 import { CatalogList } from '../catalog/CatalogList';
@@ -60,21 +60,7 @@ function LineagePage({ focus }: { focus: string }) {
             Updated <Time at={entry.update_time} format={relative} />
           </span>
         )}
-        <div className="acts">
-          <select
-            className="field"
-            aria-label="Lineage depth"
-            value={hops}
-            onChange={({ target }) => setQuery({ hops: target.value })}
-          >
-            {[1, 2, 3, 4, 5, 6].map((n) => (
-              <option key={n} value={n}>
-                {n} {n === 1 ? 'step' : 'steps'} away
-              </option>
-            ))}
-          </select>
-          {isSignal && <Announce name={name} like={own?.last_event} />}
-        </div>
+        <div className="acts">{isSignal && <Announce name={name} like={own?.last_event} />}</div>
       </div>
       {entry && <Overview entry={entry} />}
       <Loaded query={query}>
