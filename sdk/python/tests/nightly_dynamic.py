@@ -12,7 +12,11 @@ import tutti
 
 
 def test_frames_and_models_are_the_same_arguments_in_a_replay(node, tmp_path):
-    assert node.start(dynamic_frames.training, tmp_path).result(3 * PATIENCE) == dynamic_frames.training(tmp_path)
+    run = node.start(dynamic_frames.training, tmp_path)
+    assert run.result(3 * PATIENCE) == dynamic_frames.training(tmp_path)
+    values = {call["step_id"]: node.get(f"/workflows/{call['workflow_id']}/instances/1/runs/1/steps/{call['step_id']}/values")
+              for call in calls(node, run) if call["step_id"] in ("table", "fit")}
+    assert "[5000, 2]" in str(values["table"]["result"]) and "[5000, 3]" in str(values["fit"]["arguments"]), values
 
 
 def test_a_pickled_workflow_submits_more_calls_than_can_be_open(node, tmp_path):
