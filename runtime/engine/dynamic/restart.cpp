@@ -71,7 +71,7 @@ result<opened_history> open_history(const step_memory& driver, const row_reader&
   if (!reason.empty())
     return opened_history{empty, "All calls run again, because " + reason + "."};
   const auto next = next_generation(earlier, (*then)->version_id() != driver.run->version_id());
-  return opened_history{next, "The restart keeps the calls that have succeeded: "
+  return opened_history{next, "Successful calls that the restart can reuse: "
                                 + std::to_string(next.succeeded) + "."};
 }
 

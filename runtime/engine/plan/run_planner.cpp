@@ -14,6 +14,7 @@
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/step/scope.hpp"
 #include "runtime/engine/step/subworkflow.hpp"
+#include "runtime/model/step_types/python/driver.hpp"
 #include "runtime/model/wording/plain_messages.hpp"
 
 #include <fmt/format.h>
@@ -197,6 +198,10 @@ void run_planner::warn_about_inputs(const planned_step& step, const run_in_plan&
   if (!run.memory.state.launched)
     for (auto& warning : hidden_overrides(definition, context.params()))
       warn(std::move(warning));
+  if (model::step_types::python::is_driver(definition) && find_in_view(run.earlier, step.step_id))
+    warn(fmt::format("Step [{}] is dynamic, so its calls are not listed. Calls that have succeeded "
+                     "can run again, for example after a call in an except or finally block.",
+                     step.step_id));
   for (const auto* skipped : run.skipped)
     if (const auto name = missing_output(definition, *skipped))
       warn(fmt::format("Step [{}] will fail{}: it reads [{}] of step [{}], which is skipped.",
@@ -385,6 +390,8 @@ status run_planner::describe_stop(planned_step& step, const instance_memory& run
   if (attempt->loop)
     add_sentence(step,
                  fmt::format("Running iterations that stop: {}.", running_count(*attempt->loop)));
+  if (attempt->driver)
+    add_sentence(step, "Its running calls stop too.");
   if (has_runs_below(step.type))
     stopped_steps_.push_back(id);
   return unit{};

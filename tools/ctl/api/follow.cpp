@@ -17,6 +17,8 @@ using steady = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds reconnect_interval_max{500};
 constexpr std::chrono::milliseconds why_timeout{2000};
+/// The retries and waits of calls cause no progress events.
+constexpr std::chrono::seconds call_check_interval{3};
 
 bool is_passing(const error& why) {
   return exit_code_of_error(why.code) != exit_code::refused;
@@ -27,6 +29,18 @@ bool is_held(const run_progress& run) {
          || std::any_of(run.steps.begin(), run.steps.end(), [](const step_progress& x) {
               return x.status == "PAUSED" || x.status.starts_with("WAITING_FOR");
             });
+}
+
+bool has_open_calls(const run_progress& run) {
+  return std::ranges::any_of(run.steps, [](const step_progress& step) {
+    return number_of(step.calls, "running") > 0;
+  });
+}
+
+/// The workflow function may have handled its failure.
+bool is_about_finished_call(const json_value& reason) {
+  return !text_of(member(reason, "fields"), "driver_step_id").empty()
+         && text_of(reason, "waits_for") == "nothing";
 }
 
 /// Takes the answers about a run, from wherever they come.
@@ -83,6 +97,11 @@ private:
   void tick() {
     if (last_ && tell_.explain && is_held(*last_) && !std::exchange(explained_, true))
       tell_.explain(first_reason(link_, run_));
+    if (last_ && tell_.explain && has_open_calls(*last_)
+        && steady::now() - std::max(last_at_, calls_checked_at_) >= call_check_interval) {
+      tell_.explain(first_reason(link_, run_));
+      calls_checked_at_ = steady::now();
+    }
     if (last_ && tell_.tick)
       tell_.tick(std::chrono::duration_cast<std::chrono::milliseconds>(steady::now() - last_at_));
   }
@@ -94,6 +113,7 @@ private:
   const audience& tell_;
   std::optional<run_progress> last_;
   steady::time_point last_at_;
+  steady::time_point calls_checked_at_;
   request_pacer pacer_{reconnect_interval_max};
 };
 
@@ -101,12 +121,13 @@ private:
 
 std::string first_reason(const server_link& link, const run_name& run) {
   constexpr std::string_view ordinary
-    = " process timer predecessors iterations pod http subworkflow ";
+    = " process timer predecessors iterations pod http subworkflow calls ";
   // A connection of its own, since that of `link` may be reading the stream.
   const auto answer = link.separate().get(run.path() + "/why", why_timeout);
   if (answer)
     for (const auto& x : elements_of(*answer, "reasons"))
-      if (ordinary.find(" " + text_of(x, "waits_for") + " ") == std::string_view::npos)
+      if (ordinary.find(" " + text_of(x, "waits_for") + " ") == std::string_view::npos
+          && !is_about_finished_call(x))
         return one_line(text_of(x, "subject") + ": " + message_of(x));
   return {};
 }

@@ -27,6 +27,7 @@ step_progress read_step(const json_value& from) {
   step.message = text_of(from, "message");
   step.reason = member(from, "reason");
   step.fields = member(from, "fields");
+  step.calls = member(from, "calls");
   if (member(from, "foreach").is_object())
     step.loop = read_loop(member(from, "foreach"));
   return step;
@@ -112,6 +113,13 @@ std::string counts_text(const status_counts& counts, bool failures_first) {
     if (n > 0)
       text += (text.empty() ? "" : ", ") + std::to_string(n) + " " + status;
   return text;
+}
+
+std::string call_counts_text(const json_value& counts) {
+  status_counts ordered;
+  for (const auto* name : {"failed", "running", "succeeded", "skipped"})
+    ordered.emplace_back(name, number_of(counts, name));
+  return counts_text(ordered);
 }
 
 } // namespace tutti::ctl

@@ -34,6 +34,8 @@ struct step_progress {
   /// The reason code of its failure or wait, and the fields of that; null from an older server.
   json_value reason{};
   json_value fields{};
+  /// The counts of a dynamic step's calls, or null.
+  json_value calls{};
 };
 
 /// One answer of `…/runs/{run}/progress`. Times are the server's.
@@ -69,5 +71,8 @@ std::int64_t iteration_total(const run_progress& run);
 
 /// "2 SUCCEEDED, 1 FAILED"; failures first when `failures_first`. Zeros are left out.
 std::string counts_text(const status_counts& counts, bool failures_first = false);
+
+/// "1 failed, 2 running"; empty without calls.
+std::string call_counts_text(const json_value& counts);
 
 } // namespace tutti::ctl

@@ -72,6 +72,8 @@ std::string step_text(const step_progress& step, const columns& widths, const ra
     text += "  upstream failed";
   else if (step.reason == "skipped")
     text += "  " + one_line(step.message);
+  if (const auto calls = call_counts_text(step.calls); !calls.empty())
+    text += "  calls: " + calls;
   if (!step.loop)
     return text;
   const auto room_beside = [&](const std::string& x) {
@@ -254,6 +256,9 @@ text_lines summary_lines(const run_progress& run, const look& how) {
     say("steps", std::to_string(run.steps.size()) + ": " + counts_text(step_counts(run), true));
   if (const auto total = iteration_total(run); total > 0)
     say("iterations", std::to_string(total) + ": " + counts_text(iteration_counts(run), true));
+  for (const auto& x : run.steps)
+    if (const auto calls = call_counts_text(x.calls); !calls.empty())
+      say("calls", calls);
   if (const auto* slowest = slowest_step(run))
     say("slowest",
         one_line(slowest->id) + ", " + duration_text(step_time_ms(*slowest, run.now_ms)));
