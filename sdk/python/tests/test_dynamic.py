@@ -41,7 +41,7 @@ def failure(run):
     return str(raised.value)
 
 
-@pytest.mark.parametrize("name", ["exceptions", "values", "local_code", "subworkflows"])
+@pytest.mark.parametrize("name", ["exceptions", "values", "local_code", "changed_globals", "subworkflows"])
 def test_a_run_returns_what_the_plain_call_returns(start, name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert start(name).result(PATIENCE) == flows.cases(name, tmp_path)
@@ -92,7 +92,8 @@ def test_a_stop_reaches_the_calls_and_a_restart_continues(node, start, journal, 
 @pytest.mark.parametrize(("name", "problem"), [
     ("diverging", "earlier it had other arguments"), ("returning_early", "it reaches its end"), ("threads", "Use .submit()"),
     ("not_awaited", "nothing awaits it"), ("future_as_argument", ".result()"), ("global_of_step", "reads SEEN"), ("environment", "TARGET"),
-    ("secret_argument", "contains a secret")])
+    ("secret_argument", "contains a secret"), ("environment_of_program", "PGDATABASE"), ("working_directory", "working_dir="),
+    ("context_variable", "variable tenant"), ("output_directory", "Return the Path"), ("gather_not_awaited", "Add `await`")])
 def test_what_would_differ_from_the_plain_call_fails_with_its_line(start, journal, name, problem):
     line = next(number for number, text in enumerate(inspect.getsourcelines(flows)[0], 1) if text.endswith(f"# fails: {name}\n"))
     message = failure(start(name))
@@ -113,6 +114,7 @@ def test_an_ignored_failure_also_fails_the_plain_call():
     ("chain", "optional load", "optional fallback load", "load publish"),
     ("fan_out", "load", "a saw-a load b", "load saw-load saw-b"),
     ("ignored_future", "load", "publish load", "load"),
+    ("ignored_gather", "load", "load", "load"),
     ("ignored_task", "load", "load", "load"),
     ("staging", "load", "create load drop", "create load drop"),
     ("staging", "drop", "create load drop", "drop"),

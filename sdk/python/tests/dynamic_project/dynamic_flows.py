@@ -1,7 +1,10 @@
 """Each case is the body of a dynamic workflow. It gets a directory for its journal, and for the files that make its steps wait or fail."""
 
+import array
 import asyncio
 import concurrent.futures
+import contextlib
+import contextvars
 import dataclasses
 import datetime as dt
 import json
@@ -17,6 +20,8 @@ import tutti
 CASES = {}
 SETTINGS = {"rate": 1}
 SEEN = []
+WEIGHTS = array.array("i", [0])
+TENANT = contextvars.ContextVar("tenant", default="production")
 
 
 def case(function):
@@ -309,6 +314,67 @@ def target():
 def environment(directory):
     os.environ["TARGET"] = "scratch"
     return target()  # fails: environment
+
+
+@case
+def environment_of_program(directory):
+    os.environ["PGDATABASE"] = "scratch"
+    tutti.shell("true", env={"PGDATABASE": "scratch"})()
+    tutti.shell("true")()  # fails: environment_of_program
+
+
+@case
+def working_directory(directory):
+    os.chdir(directory)
+    work(Path(), "load")  # fails: working_directory
+
+
+@tutti.step
+def tenant():
+    return TENANT.get()
+
+
+@case
+def context_variable(directory):
+    tenant()
+    TENANT.set("scratch")
+    tenant()  # fails: context_variable
+
+
+@case
+def output_directory(directory):
+    os.mkdir("out")
+    with contextlib.suppress(Exception):
+        work(Path("out"), "load")  # fails: output_directory
+
+
+@case
+async def gather_not_awaited(directory):
+    asyncio.gather(fetch(directory, "load", "never"))  # fails: gather_not_awaited
+
+
+@case
+async def ignored_gather(directory):
+    await asyncio.wait([asyncio.gather(fetch(directory, "load"))])
+
+
+@tutti.step
+def shared_state():
+    from late_settings import TABLE
+
+    return TABLE, WEIGHTS[0]
+
+
+@case
+def changed_globals(directory):
+    found = [shared_state()]
+    import late_settings
+
+    for number in (1, 2):
+        late_settings.TABLE, WEIGHTS[0] = f"scratch{number}", number
+        found.append(shared_state())
+        crash(directory)
+    return found
 
 
 @case

@@ -22,6 +22,7 @@ from tutti._dynamic.exits import Uncatchable, reject
 from tutti._dynamic.futures import Call, CallFuture, in_order_of_completion
 from tutti._dynamic.history import Event
 from tutti._dynamic.identity import Identity, Origins
+from tutti._dynamic.process_state import ProcessState
 from tutti._dynamic.results import ResultReader
 from tutti._dynamic.scheduler import Scheduler, Waiter
 from tutti._dynamic.sites import Site, call_site
@@ -61,7 +62,8 @@ class Dispatcher:
         self._compiler = compiler
         self._reader = reader
         self._origins = origins
-        self._globals = Globals()
+        self._globals = Globals(function)
+        self._process = ProcessState()
         self._has_noted_each = False
 
     def call_function(self, called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Any:
@@ -127,6 +129,8 @@ class Dispatcher:
             self.handled.append((handled, self._scheduler.history.position))
         node.location = site.location
         with Uncatchable(f"call {node.name}"):
+            if node.kind in ("python", "workflow", "job"):
+                self._process.check(node.name, {**getattr(node.target, "params", {}), **node.options})
             identity, state = self._identify(node, target, values)
             code = _code_digest(node.function)[:8] if node.function and not state.closure else ""
             event = Event("call", identity=identity, name=node.name[:80], location=site.location, is_cleanup=site.is_cleanup, code=code)

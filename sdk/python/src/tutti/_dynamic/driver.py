@@ -82,6 +82,7 @@ class Driver:
         self._scheduler = Scheduler(CallServer(self._server), params["bundle"])
         self._tasks: set[asyncio.Task[Any]] = set()
         event_loop.install(lambda: event_loop.ReplayingLoop(self._scheduler, self._tasks))
+        self._gatherings = event_loop.Gatherings()
         _make_sleep_durable()
 
     def wrap(self, function: Callable[..., Any]) -> Callable[..., Any]:
@@ -108,6 +109,7 @@ class Driver:
             for task in self._tasks:
                 if task._log_traceback:  # It has failed, and nothing has asked for its exception.
                     task.result()
+            self._gatherings.check()
         except Reschedule:
             reject("a workflow function cannot raise tutti.Reschedule. Use tutti.sleep")
         except BaseException as error:

@@ -13,6 +13,7 @@ from typing import Any
 from tutti._api.active import active_tracer
 from tutti._dynamic.exits import reject
 from tutti._dynamic.scheduler import Operation, Scheduler, Waiter
+from tutti._dynamic.sites import call_site
 
 _BUSY_TURNS_MAX = 10_000
 _BUSY_WAIT_SECONDS = 0.5
@@ -117,6 +118,31 @@ class ReplayingLoop(asyncio.SelectorEventLoop):
         self._busy_turns = 0
         for callback in self._callbacks.pop(self._scheduler.next_outcome(self._waiter), ()):
             callback()
+
+
+class Gatherings:
+    """`asyncio.gather` takes the exceptions of its tasks, so they are lost if nothing awaits it."""
+
+    def __init__(self) -> None:
+        self._locations: dict[Any, str] = {}
+        gather = asyncio.gather
+
+        @functools.wraps(gather)
+        def watched(*awaitables: Any, **options: Any) -> Any:
+            future = gather(*awaitables, **options)
+            if isinstance(future.get_loop(), ReplayingLoop):
+                self._locations[future] = call_site().location
+                future.add_done_callback(lambda _: None if future._log_traceback else self._locations.pop(future))
+            return future
+
+        vars(asyncio)["gather"] = watched
+
+    def check(self) -> None:
+        for future, location in self._locations.items():
+            if future._log_traceback and not future._cancel_requested:
+                if isinstance(future.exception(), asyncio.CancelledError):
+                    reject("the tasks of this asyncio.gather have not finished, and nothing awaits it. Add `await`, or cancel it", location)
+                future.result()
 
 
 def install(create_loop: Callable[[], ReplayingLoop]) -> None:

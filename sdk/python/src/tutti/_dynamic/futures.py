@@ -8,10 +8,11 @@ from typing import Any
 
 from tutti._api.futures import Future
 from tutti._dynamic.event_loop import ReplayingLoop
-from tutti._dynamic.exits import Uncatchable
+from tutti._dynamic.exits import Uncatchable, reject
 from tutti._dynamic.results import ResultReader, exception_of
 from tutti._dynamic.scheduler import Operation, Scheduler, Waiter
 from tutti._dynamic.variables import Closure
+from tutti._runtime.call import LostWriteError
 from tutti._trace.graph import Node
 
 
@@ -29,6 +30,8 @@ class Call:
         assert self.operation.outcome
         if self._error is None and self.operation.has_failed:
             self._error = exception_of(self.node, self.operation.outcome)
+            if isinstance(self._error, LostWriteError):
+                reject(f"{self.node.name}: {self._error}", self.node.location)
         return self._error
 
 

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
+import dis
 import functools
 import os
 import sys
 from collections import deque
 from collections.abc import Hashable, Iterable, Mapping
-from types import FunctionType, ModuleType
+from contextvars import ContextVar, copy_context
+from importlib.machinery import SourceFileLoader
+from types import CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from tutti._api.configurable import Configurable
@@ -17,7 +21,8 @@ from tutti._dynamic.identity import Identity
 from tutti._dynamic.sites import is_workflow_code
 from tutti._trace.accesses import Access, accesses_of, later_accesses
 from tutti._trace.heap import MISSING, Place, Variable, is_record, walk
-from tutti._trace.ownership import is_importable, is_own_function, is_own_module, nested_code
+from tutti._trace.library_state import is_library_object
+from tutti._trace.ownership import is_importable, is_own_function, is_own_module, nested_code, used_names
 from tutti._trace.step_changes import stale_reads
 from tutti.errors import EncodingError
 
@@ -26,6 +31,12 @@ _OWN_COPY = "but a step changes only its own copy. Return the value from the ste
 
 def _is_definition(value: Any) -> bool:
     return isinstance(value, (FunctionType, type, Configurable))
+
+
+@functools.lru_cache(maxsize=4096)
+def _imported_names(code: CodeType) -> frozenset[str]:
+    instructions = (instruction for inner in nested_code(code) for instruction in dis.get_instructions(inner))
+    return frozenset(part for found in instructions if found.opname in ("IMPORT_NAME", "IMPORT_FROM") for part in found.argval.split("."))
 
 
 def _owner(variable: Variable) -> str | type | None:
@@ -37,33 +48,93 @@ def _owner(variable: Variable) -> str | type | None:
     return target if isinstance(target, type) and is_importable(target) else None
 
 
+class _LibraryState(Place):
+    """An object of a library, such as an array, a frame or a model. Raises EncodingError if it cannot be pickled."""
+
+    def read(self) -> tuple[list[Any], list[Any]]:
+        return [], [Identity(None).digest(self.target)]
+
+    def has_changed(self) -> bool:
+        return self.read()[1] != self.values
+
+
 class _Reach(NamedTuple):
     variables: list[tuple[Variable, list[Place]]]  # Each with the containers and objects in it, as they were after the import.
     strings: frozenset[str]
     accesses: list[Access]
+    context_variables: list[ContextVar[Any]]
 
 
 class Globals:
     """Create it after the import of the workflow's module."""
 
-    def __init__(self) -> None:
-        modules = [vars(module) for name, module in list(sys.modules.items())
-                   if type(module) is ModuleType and name != "__main__" and "_launcher" not in name and is_own_module(module)]
-        roots = [Variable(namespace, name) for namespace in modules for name in namespace if not name.startswith("__")]
-        self._imported = {place.identity: place for _, place in walk(roots, skip=lambda value: isinstance(value, FunctionType))
-                          if isinstance(place, Place)}
+    def __init__(self, function: Any) -> None:
+        self._function = function
+        self._modules: dict[str, dict[str, Any]] = {}
+        self._imported: dict[Hashable, Place] = {}
+        self._objects: dict[int, Place] = {}
+        self._context = copy_context()
         self._environment = dict(os.environ)
         self._step_changes: dict[Hashable, tuple[str, Access]] = {}
         self._checked: set[Hashable] = set()
         self._reach = functools.lru_cache(maxsize=1024)(self._find_reach)
+        self._note_modules()
+        self._watch_imports()
+
+    def _note_modules(self) -> None:
+        """Records the state of the user's modules that are new."""
+        modules = {name: vars(module) for name, module in list(sys.modules.items()) if name not in self._modules
+                   and type(module) is ModuleType and name != "__main__" and "_launcher" not in name and is_own_module(module)}
+        self._modules |= modules
+        roots = [Variable(namespace, name) for namespace in modules.values() for name in namespace if not name.startswith("__")]
+        for _, place in walk(roots, skip=lambda value: isinstance(value, FunctionType)):
+            if isinstance(place, Place):
+                self._imported.setdefault(place.identity, place)
+        # A digest is costly, so objects that only steps use get none.
+        for value in self._reachable(self._function, into_steps=False):
+            if is_library_object(value) and id(value) not in self._objects and value is not os.environ:
+                with contextlib.suppress(EncodingError):
+                    self._objects[id(value)] = _LibraryState(value)
+        self._reach.cache_clear()
+
+    def _watch_imports(self) -> None:
+        """The workflow function can import a module and then change it."""
+        execute, depth = SourceFileLoader.exec_module, 0
+
+        def exec_module(loader: SourceFileLoader, module: ModuleType) -> None:
+            nonlocal depth
+            depth += 1
+            try:
+                execute(loader, module)
+            finally:
+                depth -= 1
+            if not depth and is_own_module(module):
+                self._note_modules()
+
+        SourceFileLoader.exec_module = exec_module  # type: ignore[method-assign, assignment]
+
+    def _reachable(self, definition: Any, into_steps: bool) -> list[Any]:
+        """Also through the imports inside functions."""
+        imported: dict[tuple[str, str], Variable] = {}
+        while True:
+            found, count = [value for _, value in walk([definition, *imported.values()], into_steps=into_steps)], len(imported)
+            for code in (value.__code__ for value in found if isinstance(value, FunctionType) and is_own_function(value)):
+                imported |= {(module, name): Variable(namespace, name) for module, namespace in self._modules.items()
+                             if module.rpartition(".")[2] in _imported_names(code) for name in used_names(code) if name in namespace}
+            if len(imported) == count:
+                return found
+
+    def _places_in(self, variable: Variable) -> list[Place]:
+        return [self._as_imported(part) if isinstance(part, Place) else self._objects[id(part)]
+                for _, part in walk([variable], skip=_is_definition) if isinstance(part, Place) or id(part) in self._objects]
 
     def _find_reach(self, definition: Any) -> _Reach:
-        found = [value for _, value in walk([definition], into_steps=True)]
-        variables = [(variable, [self._as_imported(place) for _, place in walk([variable], skip=_is_definition) if isinstance(place, Place)])
-                     for variable in found if isinstance(variable, Variable) and _owner(variable)]
+        found = self._reachable(definition, into_steps=True)
+        variables = [(variable, self._places_in(variable)) for variable in found if isinstance(variable, Variable) and _owner(variable)]
         codes = [code for value in found if isinstance(value, FunctionType) and is_own_function(value) for code in nested_code(value.__code__)]
         strings = frozenset(text for code in codes for text in code.co_consts if isinstance(text, str) and text.isidentifier())
-        return _Reach(variables, strings, [access for access in accesses_of(definition) if access.is_global])
+        return _Reach(variables, strings, [access for access in accesses_of(definition) if access.is_global],
+                      [value for value in found if isinstance(value, ContextVar)])
 
     def _as_imported(self, place: Place) -> Place:
         if place.identity not in self._imported and isinstance(place, Variable) and isinstance(place.target, dict) \
@@ -94,6 +165,10 @@ class Globals:
             if os.environ.get(variable) != self._environment.get(variable):
                 reject(f"{name} reads the environment variable {variable}, which the workflow function has changed only in its own process. "
                        "Pass the value as an argument, or set it with .options(env=...)")
+        for context_variable in reach.context_variables:
+            if context_variable.get(MISSING) is not self._context.get(context_variable, MISSING):
+                reject(f"{name} reads the context variable {context_variable.name}, which the workflow function has set only in its own process. "
+                       "Pass the value as an argument")
         changes = {access.slots[-1]: (name, access) for access in reach.accesses if access.kind != "read"}
         if not changes and not self._step_changes:
             return

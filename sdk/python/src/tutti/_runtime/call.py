@@ -14,6 +14,7 @@ from tutti._values.params import Param, from_param, tree_to_param
 from tutti._values.schema import Schema
 from tutti._values.secrets import Secrets
 from tutti._values.trees import secret_error
+from tutti.errors import EncodingError
 
 STATE_INPUT = "tutti_state"
 CHANGES_OUTPUT = "tutti_changes"
@@ -21,6 +22,10 @@ EXCEPTION_OUTPUT = "tutti_exception"
 BYTES = Schema("bytes")
 _EXCEPTION_BYTES_MAX = 12_000
 _PART_BYTES_MAX = 4000
+
+
+class LostWriteError(EncodingError):
+    """The step has changed its copy of a Path. The caller would continue with the unchanged one, so it cannot handle this error."""
 
 
 def _dumps(value: Any) -> bytes:

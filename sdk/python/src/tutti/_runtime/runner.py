@@ -14,7 +14,7 @@ from typing import Any
 
 from tutti._api.context import set_process_context
 from tutti._api.endings import Ending, outcome_output
-from tutti._runtime.call import STATE_INPUT, exception_outputs, with_state
+from tutti._runtime.call import STATE_INPUT, LostWriteError, exception_outputs, with_state
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, work_entries
 from tutti._runtime.plan import Evaluator, identity, is_input
@@ -190,7 +190,10 @@ def _check_cached_imports(params: dict[str, Any]) -> None:
 def _run_call(run: Callable[[], dict[str, Param]], inputs: dict[str, Any], codec: Codec) -> dict[str, Param]:
     """For a step that a dynamic workflow has called."""
     try:
-        return with_state(inputs[STATE_INPUT], codec, run) if STATE_INPUT in inputs else run()
+        outputs = with_state(inputs[STATE_INPUT], codec, run) if STATE_INPUT in inputs else run()
+        if problem := changed_copy_warning(codec.store, codec.stored_paths):
+            raise LostWriteError(problem)
+        return outputs
     except Exception as error:
         if not hasattr(error, "tutti_platform"):
             _write_outputs(exception_outputs(error, codec.secrets), {"keep_outputs": True})

@@ -1,0 +1,3 @@
+"""Only functions import this module."""
+
+TABLE = "production"
