@@ -7,6 +7,7 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/build.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
+#include "runtime/engine/run/fingerprint.hpp"
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/run/progress.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -17,6 +18,7 @@
 #include "runtime/engine/trial/single_step_run.hpp"
 #include "runtime/params/limits.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace tutti::engine {
@@ -78,6 +80,40 @@ status check_typed_step_params(const restart_instance& request, const run_contex
   return unit{};
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a value is limited
+bool has_expression_with(const model::param_map& own, const std::string& code) {
+  return std::any_of(own.begin(), own.end(), [&](const auto& entry) {
+    const model::param& param = entry.second;
+    const auto* nested = param.literal ? param.literal->as<model::param_map>() : nullptr;
+    return (param.expression && param.expression->find(code) != std::string::npos)
+           || (nested != nullptr && has_expression_with(*nested, code));
+  });
+}
+
+/// A step of a Python workflow reads arguments as `params['x']`, which ignores the step's params.
+// NOLINTNEXTLINE(misc-no-recursion): the depth of loops is limited
+status check_step_params_apply(const restart_instance& request,
+                               const std::vector<model::step>& steps) {
+  if (!request.restart || !request.restart->step_restart_params)
+    return unit{};
+  for (const auto& step : steps) {
+    if (auto ok = step.steps ? check_step_params_apply(request, *step.steps) : unit{}; !ok)
+      return ok;
+    const auto* changes = request.restart->step_restart_params->find(step.id);
+    if (changes == nullptr || !step.params || !step.params->contains(fingerprint_param))
+      continue;
+    for (const auto& [name, param] : *changes)
+      if (!step.params->contains(name)
+          && has_expression_with(*step.params, "params['" + name + "']"))
+        return with_reason(
+          bad_request(
+            "cannot change the argument [" + name
+            + "] for one step of a Python workflow; restart the instance with it instead"),
+          error_reason::invalid_parameter);
+  }
+  return unit{};
+}
+
 started restarted_answer(const run_context& run, const step_again& again, time_ms now) {
   return {.workflow_id = run.spec.workflow_id,
           .version_id = run.version_id(),
@@ -122,6 +158,8 @@ status run_processor::on(const restart_instance& x) {
   if (auto ok = check_given(x, ctx_); !ok)
     return refuse(ok.error());
   if (auto ok = check_typed_step_params(x, *mem_.run, ctx_); !ok)
+    return refuse(ok.error());
+  if (auto ok = check_step_params_apply(x, mem_.run->workflow->workflow.steps); !ok)
     return refuse(ok.error());
   if (!over() && step_of(x) && !x.child && !x.version)
     return restart_step(with_caller_on_path(x, ctx_));
@@ -209,10 +247,10 @@ status run_processor::restart_step(const restart_instance& x) {
       !ok)
     return refuse(ok.error());
   if (const auto* later = started_downstream_step(mem_, at))
-    return refuse(with_reason(bad("Cannot restart step [" + id + "] now: the downstream step ["
-                                  + later->id
-                                  + "] has already started. Restart it after the run has finished."),
-                              error_reason::invalid_state));
+    return refuse(
+      with_reason(bad("Cannot restart step [" + id + "] now: the downstream step [" + later->id
+                      + "] has already started. Restart it after the run has finished."),
+                  error_reason::invalid_state));
   auto& progress = mem_.steps[at];
   if (!progress.started) {
     const auto is_ready = progress.dormant && progress.parents_left == 0 && mem_.state.launched;
