@@ -203,6 +203,21 @@ private:
   int foreach_depth_ = 0;
 };
 
+/// Whether a param with the format `file` has this value.
+bool is_file_param_value(const run_context& run, const std::string& source) {
+  const auto& schemas = run.workflow->workflow.param_schema;
+  return schemas && std::any_of(schemas->begin(), schemas->end(), [&](const auto& schema) {
+           const auto* param = run.params().find(schema.first);
+           return param != nullptr && param->evaluated_result == model::value{source}
+                  && schema.second.text.find(R"("format":"file")") != std::string::npos;
+         });
+}
+
+/// The second form is Python's `None`.
+bool is_unset_file(std::string_view source) {
+  return source.empty() || source == "null";
+}
+
 status locate_input(input_locator& locator, const std::vector<run_view>& runs,
                     const std::string& name, const std::string& source) {
   const auto target = normalize_relative_path(name);
@@ -210,9 +225,12 @@ status locate_input(input_locator& locator, const std::vector<run_view>& runs,
   const auto& outermost = *runs.back().run;
   if (const auto upload = model::parse_upload_ref(source); upload && target)
     return locator.add_upload(*upload, outermost.spec, *target);
-  // An optional file param that the run has not set.
-  if (source.empty() && outermost.workflow->workflow.param_schema)
-    return unit{};
+  if (target && is_file_param_value(outermost, source)
+      && !names_file_producer(runs.back().steps(), source)) {
+    if (is_unset_file(source))
+      return unit{};
+    return bad_request("it is not an uploaded file; pass one with tutti run --file NAME=PATH");
+  }
   if (!target || !path)
     return bad_request("both names must be relative paths without ..");
   const auto id = path->substr(0, path->find('/'));
@@ -268,7 +286,8 @@ result<located_inputs> locate_inputs(const shard_reader& from, const entity_id& 
   const auto names_producer = [&](const auto& input) {
     return std::any_of(runs->begin(), runs->end(), [&](const run_view& view) {
       return names_file_producer(view.steps(), input.second)
-             || model::parse_upload_ref(input.second);
+             || model::parse_upload_ref(input.second)
+             || (!is_unset_file(input.second) && is_file_param_value(*view.run, input.second));
     });
   };
   if (std::none_of(inputs.begin(), inputs.end(), names_producer))
