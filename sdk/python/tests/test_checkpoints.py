@@ -87,6 +87,13 @@ def test_the_success_of_a_resumed_call_replaces_its_failure(node):
     assert run.result(PATIENCE) == "ab"
 
 
+def test_a_cached_step_and_its_debugger_get_what_a_spawned_process_has_saved(node):
+    run = node.start(resuming.spawned)
+    assert run.wait(PATIENCE) == "FAILED"
+    debugged = subprocess.run([BIN / "tutti", "--server", node.url, "debug", "spawned", "--checkpoint"], capture_output=True, text=True, check=False)
+    assert (run.restart().wait(PATIENCE), debugged.stderr.splitlines()[-1]) == ("SUCCEEDED", "tutti: the step returned '7'")
+
+
 def test_a_step_can_save_while_it_is_stopped(node):
     run = node.start(resuming.stopped)
     eventually(lambda: run.steps()["save_on_stop"] == "RUNNING" and run.logs("save_on_stop"))

@@ -1,5 +1,6 @@
 """Workflows with checkpoints."""
 
+import multiprocessing
 import os
 import random
 import signal
@@ -70,6 +71,27 @@ def two_calls() -> str:
     first = second_try("a")
     tutti.sleep(4)  # Long enough for a replay.
     return first + second_try("b")
+
+
+def save_directory() -> None:
+    Path("state").mkdir()
+    Path("state/epoch").write_text("7")
+    tutti.current().save_checkpoint(Path("state"))
+
+
+@tutti.step(cache="1d")
+def train_in_child() -> str:
+    if directory := tutti.current().load_checkpoint():
+        return str((directory / "epoch").read_text())
+    child = multiprocessing.get_context("spawn").Process(target=save_directory)
+    child.start()
+    child.join()
+    raise RuntimeError("first try")
+
+
+@tutti.workflow
+def spawned() -> str:
+    return train_in_child()
 
 
 @tutti.step

@@ -131,8 +131,12 @@ class Context:
         """A step function that another step calls has other inputs, so it must not share the checkpoint."""
         if (direct := direct_checkpoints.get()) is not None:
             return direct.setdefault("checkpoints", Context._open_checkpoints(self))
+        if type(self) is Context and "TUTTI_JOB" in os.environ:  # An interpreter that a step has started.
+            from tutti._runtime.checkpoints import ServerCheckpoints
+
+            return self._opened.setdefault("checkpoints", ServerCheckpoints(os.environ["TUTTI_STEP_UUID"]))
         # Outside a step, the context outlives the calls and so keeps nothing.
-        return self._opened.setdefault("checkpoints", self._open_checkpoints()) if self.step_id else self._open_checkpoints()
+        return self._open_checkpoints() if type(self) is Context else self._opened.setdefault("checkpoints", self._open_checkpoints())
 
     def _open_checkpoints(self) -> Checkpoints:
         from tutti._values.checkpoint import Checkpoints
