@@ -56,6 +56,11 @@ lines engine_lines() {
             "flight. The default is 16 per MB of memory, at most 24000."),
     duration("passivate-after", &self::passivate_after_ms, {second, day},
              "Idle time after which a run is evicted from memory until its next event."),
+  };
+}
+
+lines retention_lines() {
+  return {
     duration("run-retention", &self::run_retention_ms, {0, 3650 * day},
              "Retention period of finished runs, unless the workflow sets its own. 0s: unlimited."),
     duration("failed-run-retention", &self::failed_run_retention_ms, {0, 3650 * day},

@@ -160,6 +160,7 @@ const std::vector<option<node_options>>& node_table() {
     add_section(all, "auth", login_lines());
     add_section(all, "security", security_lines());
     add_section(all, "engine", engine_lines());
+    add_section(all, "engine", retention_lines());
     add_section(all, "process", process_lines());
     add_section(all, "http-steps", http_step_lines());
     add_section(all, "mail", mail_lines());

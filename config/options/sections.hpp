@@ -23,6 +23,7 @@ lines login_lines();
 lines security_lines();
 
 lines engine_lines();
+lines retention_lines();
 
 lines process_lines();
 lines kubernetes_lines();

@@ -42,7 +42,7 @@ lines server_lines() {
     integer("in-flight-requests-max", &self::in_flight_requests_max, {1, 1'000'000},
             "Maximum number of concurrent requests, excluding health checks and waiting clients. "
             "Further requests are rejected with a retryable error."),
-    duration("drain-timeout", &self::drain_timeout_ms, {0, 7 * 24 * hour},
+    duration("drain-timeout", &self::drain_timeout_ms, {0, hour * 24 * 7},
              "Time allowed for requests to finish during shutdown. The step processes of a member "
              "keep running. An executor waits this long for its steps; see drain-stops-steps."),
     text("outbound-proxy", &self::outbound_proxy, 1000,

@@ -9,7 +9,7 @@ lines process_lines() {
       "process-slots", &self::process_slots, {0, process_slots_bounds.max},
       "Maximum number of concurrent step processes on this node, plus two for hooks only. The "
       "default is two per CPU core. 0: this member runs no step processes."),
-    bytes("process-memory", &self::process_memory_bytes, {mb, 64 * 1024 * gb},
+    bytes("process-memory", &self::process_memory_bytes, {mb, gb * 64 * 1024},
           "Total memory that steps can reserve. The default is all memory of the machine."),
     integer("process-cpus", &self::process_cpus, {1, node_cpus_max},
             "Total CPUs that steps can reserve. The default is all CPU cores of the machine."),
@@ -45,7 +45,7 @@ lines process_lines() {
           "Disk space for Python environments, and as much again for the cache directories of "
           "Python steps. The least recently used ones are removed first."),
     duration(
-      "result-storage-timeout", &self::result_storage_timeout_ms, {0, 7 * 24 * hour},
+      "result-storage-timeout", &self::result_storage_timeout_ms, {0, hour * 24 * 7},
       "Time that a step which has succeeded keeps its files and logs while the blob store is "
       "unavailable. After that, the attempt fails, or only the end of its log is kept."),
     bytes("bundle-cache", &self::bundle_cache_bytes, {0, 1024 * gb},

@@ -173,8 +173,8 @@ private:
   bool read_attempt_logs(std::size_t source) {
     const auto& [name, number, start_time, call_id] = sources_[source];
     const auto run = call_id.empty() ? run_.name : engine::views::run_name{call_id, 1, 1};
-    const auto attempt
-      = engine::views::attempt(deps_.rows, run, name.substr(0, name.find('#')), number);
+    const auto attempt = engine::views::attempt(deps_.rows, run, name.substr(0, name.find('#')),
+                                                number);
     return attempt && (query_.stream == "stderr" || read_stream(source, *attempt, false))
            && (query_.stream == "stdout" || read_stream(source, *attempt, true));
   }

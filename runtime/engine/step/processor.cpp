@@ -160,7 +160,8 @@ std::optional<outcome> decide_without_step(const entity_id& id, const message& w
       || std::holds_alternative<http_answered>(what))
     return outcome{};
   if (std::holds_alternative<child_news>(what) || std::holds_alternative<values_told>(what)
-      || std::holds_alternative<iterations_ended>(what) || std::holds_alternative<call_finished>(what)
+      || std::holds_alternative<iterations_ended>(what)
+      || std::holds_alternative<call_finished>(what)
       || std::holds_alternative<past_step_checked>(what))
     return outcome{};
   if (std::holds_alternative<cache_inputs_read>(what)

@@ -328,7 +328,7 @@ struct workflow_state {
   std::int64_t last_regular_instance = 0; ///< the latest one that no backfill created
   std::int64_t pause_changes = 0;         ///< pauses and resumes since protocol 5
   std::optional<trial_state> trial{};
-  bool has_cache = false; ///< a step has used its result cache
+  bool has_cache = false;       ///< a step has used its result cache
   std::string deactivated_by{}; ///< since protocol 5; empty while it is active
   key_index keys{};
   std::optional<deployment_mark> deployed{};
@@ -363,9 +363,8 @@ struct workflow_state {
       field(43, "stops", &self::stops), field(44, "last_stop_number", &self::last_stop_number),
       field(125, "backfills", &self::backfills), field(400, "deadlines", &self::deadlines),
       field(370, "last_regular_instance", &self::last_regular_instance),
-      field(800, "has_cache", &self::has_cache),
-      field(530, "trial", &self::trial), field(650, "keys", &self::keys),
-      field(740, "deployed", &self::deployed),
+      field(800, "has_cache", &self::has_cache), field(530, "trial", &self::trial),
+      field(650, "keys", &self::keys), field(740, "deployed", &self::deployed),
       field(840, "last_unsearchable_instance", &self::last_unsearchable_instance),
       field(45, "has_schedule_entity", &self::has_schedule_entity),
       field(46, "retention", &self::retention), field(135, "drops", &self::drops),

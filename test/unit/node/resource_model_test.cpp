@@ -160,7 +160,7 @@ private:
   void run() { dynamic_cast<caf::scheduler::test_coordinator&>(system_.scheduler()).run(); }
 
   std::mt19937_64 random_;
-  test::stepwise settings_;
+  tutti::test::stepwise settings_;
   caf::actor_system system_{settings_};
   wire::executor_actor executor_;
 };
