@@ -84,9 +84,11 @@ test('an administrator sets up a team, whose member sees what the role forbids',
     await openTab(page, 'Audit log');
     await expect(page.getByText('Requires the admin role on cluster.')).toBeVisible();
     await page.goto(`${node.url}/move`);
-    await expect(
-      page.getByText('You can edit workflows whose IDs start with "sales."'),
-    ).toBeVisible();
+    await expect(page.getByLabel('Workflow name')).toHaveAttribute(
+      'placeholder',
+      'sales.copy_data',
+    );
+    await expect(button(page, 'Schedule')).toBeEnabled();
     await signIn(page, node.url, makeToken(node, 'eve'));
     await expect(page.getByText('You have no access yet')).toBeVisible();
     expect(denied).toEqual([]);

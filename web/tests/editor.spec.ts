@@ -143,34 +143,44 @@ test('the form of a template checks its values, spares other workflows, and star
   await button(page, 'Start now').click();
   await expect(page).toHaveURL('/w/ed_form/1');
   expect(await node.ended('ed_form', 1)).toBe('SUCCEEDED');
+
+  await page.goto('/new?workflow=ed_form');
+  await expect(page.getByLabel('table')).toHaveValue('NO');
+  await page.getByLabel('rows').fill('8');
+  await expectAccessible(page);
+  await button(page, 'Save').click();
+  await expect(page).toHaveURL('/w/ed_form');
+  expect((await node.get('/workflows/ed_form/versions/active')).workflow).toMatchObject({
+    steps: [{ step: { params: { table: { value: 'NO' }, rows: { value: 8 } } } }],
+  });
 });
 
 test('a notebook is scheduled for every morning', async ({ page, node }) => {
   await page.goto('/new');
-  await page.getByLabel('input_path').fill('/reports/ed sales.ipynb');
-  await page.getByLabel('Notebook params').fill('python = 3.10\ntop = 5');
+  await page.getByLabel('Location').selectOption('path');
+  await page.getByLabel('Path').fill('/reports/ed sales.ipynb');
+  await page.getByText('Add a parameter').click();
+  await page.getByLabel('Parameter name').fill('python');
+  await page.keyboard.press('Enter');
+  await page.getByLabel(/^python/).fill('3.10');
   await page.getByLabel('Time zone').fill('Asia/Tokyo');
   await expectAccessible(page);
   await button(page, 'Schedule').click();
   await expect(page).toHaveURL('/w/ed_sales');
   expect((await node.get('/workflows/ed_sales/versions/active')).workflow).toMatchObject({
     time_triggers: [{ cron: '0 7 * * *', timezone: 'Asia/Tokyo' }],
-    params: { python: { value: '3.10' }, top: { value: 5 } },
+    params: { python: { value: '3.10' } },
     steps: [{ step: { type: 'Notebook' } }],
   });
 });
 
-test('the form of a built-in type comes from its descriptor', async ({ page, node }) => {
+test('the form of a built-in type comes from its descriptor', async ({ page }) => {
   await page.goto('/new/Jar');
-  await expect(page.getByLabel('jar.java')).toHaveValue('java');
-  await button(page, 'Start now').click();
-  await expect(page.getByRole('alert')).toContainText('A value is required');
-  await page.getByLabel('jar.path').fill('report.jar');
-  await page.getByLabel('jar.java').fill('/bin/echo');
-  await page.getByLabel('Workflow name').fill('ed_jar');
-  await button(page, 'Start now').click();
-  await expect(page).toHaveURL('/w/ed_jar/1');
-  expect(await node.ended('ed_jar', 1)).toBe('SUCCEEDED');
+  await expect(page.getByText('Jar steps have no form')).toBeVisible();
+  await page.getByRole('link', { name: 'Use a template' }).click();
+  await expectAccessible(page);
+  await page.getByRole('button', { name: /^dbt /i }).click();
+  await expect(page.getByLabel('dbt.command')).toHaveValue('build');
 });
 
 test('a new workflow is strict, and its scripts reach the shell as written', async ({

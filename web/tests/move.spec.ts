@@ -51,6 +51,7 @@ test('a file is previewed, loaded into a table and exported on a schedule', asyn
   await source
     .getByLabel('Query', { exact: true })
     .fill("select zip, 'US$' as currency from orders order by zip");
+  await target.getByLabel('Type').selectOption('file');
   await target.getByLabel('Path').fill('zips.csv');
   await page.getByLabel('Workflow name').fill('Zip export');
   await button(page, 'Schedule').click();
@@ -73,10 +74,10 @@ test('a cancelled preview stops its run', async ({ page, node }) => {
     (await node.get<{ elements: object[] }>('/instances?q=-preview')).elements.length;
   await node.call('POST', '/tag-permits', { tag: 'connection:move-slow', max_allowed: 0 });
   await page.goto('/new');
-  await expect(region(page, 'Settings')).toContainText('An s3 connection for');
-  await region(page, 'What to run').getByText(/^Copy/).click();
+  await link(page, /^Move data/).click();
+  await region(page, 'Source').getByLabel('Type').selectOption('table');
   await region(page, 'Source').getByLabel('Connection').selectOption('move-slow');
-  await page.getByLabel('Table', { exact: true }).fill('orders');
+  await region(page, 'Source').getByLabel('Table', { exact: true }).fill('orders');
   await button(page, 'Preview the first rows').click();
   await expect(region(page, 'Preview')).toContainText('connection:move-slow');
   expect(await previews()).toBe(1);

@@ -11,7 +11,14 @@ test('an analyst uploads a notebook, schedules it and reads its result', async (
       // The upload needs two pieces.
       padding: randomBytes(1_200_000).toString('base64'),
     },
-    cells: [{ ...cell, source: 'print("Revenue:", 6 * 7)' }],
+    cells: [
+      {
+        ...cell,
+        metadata: { tags: ['parameters'] },
+        source: 'units = 1  # Sold per day\nprice = 5.0\ncurrency = "$US"\nlimit = None',
+      },
+      { ...cell, source: 'print("Revenu:", units * price, currency, limit)' },
+    ],
   };
   const choose = (name: string, text: string) =>
     page
@@ -21,7 +28,8 @@ test('an analyst uploads a notebook, schedules it and reads its result', async (
   await choose('sales.csv', 'a,b');
   await expect(page.getByRole('alert')).toContainText('sales.csv is not a Jupyter notebook');
   await choose('Umsätze (1).ipynb', `\uFEFF${JSON.stringify(notebook)}`);
-  await expect(page.getByLabel('input_path')).toHaveValue('Umsatze_1.ipynb');
+  await expect(region(page, 'Preview')).toContainText('Revenu:');
+  await page.getByLabel(/^units/).fill('6');
   // A day that is months away, so that the schedule starts nothing during the test.
   await page.getByLabel('Repeat').selectOption('Cron expression');
   const month = ((new Date().getMonth() + 6) % 12) + 1;
@@ -30,10 +38,19 @@ test('an analyst uploads a notebook, schedules it and reads its result', async (
   await expectFitsPhone(page);
   await button(page, 'Schedule').click();
   await expect(page).toHaveURL('/w/Umsatze_1');
+
+  await page.getByRole('link', { name: 'Open form' }).click();
+  await choose(
+    'Umsätze (2).ipynb',
+    JSON.stringify(notebook).replace('Revenu:', 'Revenue:').replace('5.0', '7.0'),
+  );
+  await expect(page.getByLabel(/^price/)).toHaveValue('7');
+  await button(page, 'Save').click();
+  await expect(page.locator('.title')).toContainText('version 2');
   await button(page, 'Start').click();
   await expect(page).toHaveURL('/w/Umsatze_1/1');
   expect(await node.ended('Umsatze_1', 1)).toBe('SUCCEEDED');
-  await expect(region(page, 'Results')).toContainText('Revenue: 42');
+  await expect(region(page, 'Results')).toContainText('Revenue: 42.0 $US None');
 });
 
 test('a Metaflow card runs its scripts in an opaque origin', async ({ page, node }) => {

@@ -1,6 +1,6 @@
 import { get, request } from './client';
 import { instancePath, runPath, workflowPath } from './routes';
-import type { RunRef } from './types';
+import type { PreviewRequest, RunRef } from './types';
 
 const POLL_MS = 2000;
 
@@ -31,10 +31,9 @@ export const testConnection = async (name: string, options: ProbeOptions) =>
   resultOf(await request('POST', '/connections/actions/test', { query: { name } }), options);
 
 /** Reads the first rows of a source, as a Copy step in `workflow` would. */
-export const previewSource = async (workflow: string, from: object, options: ProbeOptions) =>
-  resultOf(
-    await request('POST', `${workflowPath(workflow)}/actions/preview`, {
-      body: { from: { ...from } },
-    }),
-    options,
-  );
+export const previewSource = async (
+  workflow: string,
+  body: PreviewRequest,
+  options: ProbeOptions,
+) =>
+  resultOf(await request('POST', `${workflowPath(workflow)}/actions/preview`, { body }), options);

@@ -7,6 +7,17 @@ export const unwrapSteps = (steps: Step[]) =>
     Object.entries(wrapped).map(([kind, step]) => ({ ...step, type: step.type ?? kind })),
   );
 
+/** These are steps of larger workflows, which the editor adds. */
+export const TYPES_WITHOUT_FORM = ['Sleep', 'Jar', 'Kubernetes'];
+
+/** The only step of a workflow besides its hooks, if a form may have written it. */
+export function formStepOf(steps: Step[]) {
+  const [step, other] = unwrapSteps(steps).filter(({ runs_on }) => !runs_on);
+  if (!step || other) return undefined;
+  const isGeneric = step.id === 'run' && !TYPES_WITHOUT_FORM.includes(step.type);
+  return isGeneric || step.sub_type || /^(sql|copy|notebook)$/i.test(step.type) ? step : undefined;
+}
+
 export const edgesOf = (steps: Step[]) =>
   unwrapSteps(steps).flatMap((step) =>
     Object.keys(step.transition?.successors ?? {}).map((to) => ({ from: step.id, to })),

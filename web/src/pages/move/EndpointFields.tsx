@@ -1,3 +1,4 @@
+import type { ReactNode } from 'react';
 import { useRecords } from '../../api/records';
 import { Field, SelectField, TextField } from '../../ui/Field';
 import { ErrorNote } from '../../ui/states';
@@ -7,6 +8,7 @@ interface Props {
   side: Side;
   endpoint: Endpoint;
   onChange: (endpoint: Endpoint) => void;
+  children?: ReactNode;
 }
 
 function pathHelp(side: Side, isInBucket: boolean) {
@@ -16,9 +18,61 @@ function pathHelp(side: Side, isInBucket: boolean) {
     : 'A relative path is stored with each run, for download. An absolute path is on the node.';
 }
 
-export function EndpointFields({ side, endpoint: { kind, values }, onChange }: Props) {
+interface ValueProps {
+  value: string;
+  onChange: (value: string) => void;
+}
+
+export function ConnectionField({ kind, ...field }: ValueProps & Pick<Endpoint, 'kind'>) {
+  const { data, error, refetch } = useRecords('/connections');
+  const suitable = data?.filter((each) => suitsConnection(kind, each.kind));
+  const options = new Map([['', kind === 'file' ? 'None' : 'Choose…']]);
+  for (const each of suitable ?? []) options.set(each.name, `${each.name} (${each.kind})`);
+  if (!options.has(field.value)) options.set(field.value, field.value);
+  return (
+    <div>
+      <SelectField
+        label="Connection"
+        required={kind !== 'file'}
+        options={[...options]}
+        help={
+          kind !== 'file' &&
+          suitable?.length === 0 && (
+            <>
+              There is none for this type. <a href="/connections">Create a connection</a> first.
+            </>
+          )
+        }
+        {...field}
+      />
+      {error && <ErrorNote error={error} retry={() => void refetch()} />}
+    </div>
+  );
+}
+
+export function QueryField({ value, onChange }: ValueProps) {
+  return (
+    <Field
+      label="Query"
+      help="Write :name for a parameter, and :TARGET_RUN_DATE_ISO for the date of the run."
+    >
+      {(control) => (
+        <textarea
+          {...control}
+          className="field mono"
+          rows={Math.min(Math.max(value.split('\n').length + 1, 10), 30)}
+          required
+          spellCheck={false}
+          value={value}
+          onChange={(event) => onChange(event.target.value)}
+        />
+      )}
+    </Field>
+  );
+}
+
+export function EndpointFields({ side, endpoint: { kind, values }, onChange, children }: Props) {
   const connections = useRecords('/connections');
-  const suitable = connections.data?.filter((each) => suitsConnection(kind, each.kind));
   const options = optionsOf(kind, side);
   const bind = (name: string) => ({
     value: values[name] ?? '',
@@ -35,51 +89,18 @@ export function EndpointFields({ side, endpoint: { kind, values }, onChange }: P
         <SelectField
           label="Type"
           value={kind}
-          options={Object.entries(KINDS).filter(([each]) => side === 'from' || each !== 'query')}
+          options={Object.entries(KINDS).filter(
+            ([each]) => side === 'from' || !['query', 'upload'].includes(each),
+          )}
           onChange={(next) => changeKind(next as Endpoint['kind'])}
         />
-        <SelectField
-          label="Connection"
-          required={kind !== 'file'}
-          options={[
-            ['', kind === 'file' ? 'None: not in S3' : 'Choose…'],
-            ...(suitable ?? []).map(({ name, kind }): [string, string] => [
-              name,
-              `${name} (${kind})`,
-            ]),
-          ]}
-          help={
-            kind !== 'file' &&
-            suitable?.length === 0 && (
-              <>
-                There is none for this type. <a href="/connections">Create a connection</a> first.
-              </>
-            )
-          }
-          {...bind('connection')}
-        />
+        {kind !== 'upload' && <ConnectionField kind={kind} {...bind('connection')} />}
       </div>
-      {connections.error && (
-        <ErrorNote error={connections.error} retry={() => void connections.refetch()} />
-      )}
+      {children}
       {kind === 'table' && (
         <TextField label="Table" placeholder="schema.table" required {...bind('table')} />
       )}
-      {kind === 'query' && (
-        <Field label="Query" help="Write :RUN_DATE_ISO for the date of the run.">
-          {(control) => (
-            <textarea
-              {...control}
-              className="field mono"
-              rows={4}
-              required
-              spellCheck={false}
-              value={values.query ?? ''}
-              onChange={(event) => bind('query').onChange(event.target.value)}
-            />
-          )}
-        </Field>
-      )}
+      {kind === 'query' && <QueryField {...bind('query')} />}
       {kind === 'file' && (
         <TextField
           label="Path"
@@ -93,7 +114,7 @@ export function EndpointFields({ side, endpoint: { kind, values }, onChange }: P
         <TextField label="Spreadsheet URL or id" required {...bind('spreadsheet')} />
       )}
       {options.length > 0 && (
-        <details>
+        <details open={options.some(({ name }) => name in values)}>
           <summary>{side === 'from' ? 'Options (detected by default)' : 'Options'}</summary>
           <div className="two">
             {options.map(({ name, label, placeholder, isNumber }) => (

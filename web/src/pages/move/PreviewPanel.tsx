@@ -1,20 +1,26 @@
 import '../results/results.css';
 import { useEffect, useRef, useState } from 'react';
+import { parse } from 'yaml';
 import { useDenial } from '../../api/permissions';
 import { previewSource } from '../../api/probes';
+import type { Params, PreviewRequest } from '../../api/types';
 import { askUserName } from '../../lib/feedback';
+import { toJson } from '../../lib/json';
 import { userName } from '../../lib/settings';
 import { Panel } from '../../ui/Panel';
 import { ErrorNote } from '../../ui/states';
+import { uploadBundle, type Bundle } from '../new/bundle';
+import { jobKeys, keysIn, textIn } from '../new/yamlPatch';
 import { readDataReport } from '../results/dataReport';
 import { DataTables } from '../results/DataTables';
 import type { DataReport } from '../results/types';
 
 interface Props {
   workflow: string;
-  from: Record<string, string | number>;
-  /** Points out missing input in the form, and returns whether the source is complete. */
-  checkSource: () => boolean;
+  /** The source is read from here, so that it includes the options without a field. */
+  yaml: string;
+  params: Params;
+  bundle?: Bundle;
 }
 
 interface State {
@@ -24,8 +30,33 @@ interface State {
   error?: unknown;
 }
 
-/** Give it a key that changes with the source: that discards the rows and cancels a preview. */
-export function PreviewPanel({ workflow, from, checkSource }: Props) {
+/** Points out missing input in the fields of the source. */
+const checkSource = () =>
+  [
+    ...document.querySelectorAll<HTMLInputElement>('[data-source] :is(input, select, textarea)'),
+  ].every((field) => field.reportValidity());
+
+export function PreviewPanel({ workflow, yaml, params, bundle }: Props) {
+  const job = jobKeys(keysIn(keysIn(parse(yaml)).workflow));
+  const longForms = Object.entries(params).map(([name, { type, value, expression }]) => [
+    name,
+    { type, value, expression },
+  ]);
+  const source = {
+    from: keysIn(keysIn(job.copy).from),
+    bundle: textIn(job.bundle) || undefined,
+    params: { ...Object.fromEntries(longForms), ...keysIn(job.params) },
+  };
+  // A new key discards the rows, and cancels a preview.
+  return <Rows key={toJson(source)} workflow={workflow} source={source} bundle={bundle} />;
+}
+
+function Rows({
+  workflow,
+  source,
+  bundle,
+}: Pick<Props, 'workflow' | 'bundle'> & { source: PreviewRequest }) {
+  const { from } = source;
   const [{ busy, waitsFor, report, error }, setState] = useState<State>({});
   const running = useRef<AbortController>(undefined);
   const denial = useDenial(!!from.connection && ['run', `connection:${from.connection}`]);
@@ -37,8 +68,9 @@ export function PreviewPanel({ workflow, from, checkSource }: Props) {
     const update = (state: State) => signal.aborted || setState(state);
     update({ busy: true });
     try {
+      await uploadBundle(workflow, bundle);
       const onWait = (message?: string) => update({ busy: true, waitsFor: message });
-      const { ok, message, data } = await previewSource(workflow, from, { signal, onWait });
+      const { ok, message, data } = await previewSource(workflow, source, { signal, onWait });
       update(ok ? { report: readDataReport(data) } : { error: new Error(message) });
     } catch (failure) {
       update({ error: failure });

@@ -1,6 +1,8 @@
+import { listTextIn, splitList, type Keys } from '../new/yamlPatch';
+
 /** The source or the target, as the form holds it. */
 export interface Endpoint {
-  kind: 'table' | 'query' | 'file' | 'spreadsheet';
+  kind: 'upload' | 'table' | 'query' | 'file' | 'spreadsheet';
   /** By the name of their entry in `copy.from` or `copy.to`. */
   values: Record<string, string>;
 }
@@ -8,9 +10,10 @@ export interface Endpoint {
 export type Side = 'from' | 'to';
 
 export const KINDS: Record<Endpoint['kind'], string> = {
+  upload: 'Uploaded file',
   table: 'Database table',
   query: 'SQL query',
-  file: 'File (CSV, Excel, Parquet, JSON Lines)',
+  file: 'File at a path',
   spreadsheet: 'Google sheet',
 };
 
@@ -19,6 +22,7 @@ export interface OptionSpec {
   label: string;
   placeholder?: string;
   isNumber?: boolean;
+  isList?: boolean;
 }
 
 const SHEET = { name: 'sheet', label: 'Sheet' };
@@ -35,6 +39,7 @@ const DECIMAL = { name: 'decimal', label: 'Decimal separator', placeholder: '. o
 const READING_OPTIONS: OptionSpec[] = [
   { name: 'date_format', label: 'Date format', placeholder: 'DD/MM/YYYY' },
   { name: 'timezone', label: 'Zone of timestamps', placeholder: 'Europe/Berlin' },
+  { name: 'null_values', label: 'Values that mean empty', placeholder: 'n/a, -', isList: true },
   { name: 'header_row', label: 'Header row', isNumber: true },
   { name: 'data_row', label: 'First data row', isNumber: true },
   { name: 'footer_rows', label: 'Footer rows', isNumber: true },
@@ -43,7 +48,8 @@ const READING_OPTIONS: OptionSpec[] = [
 export function optionsOf(kind: Endpoint['kind'], side: Side): OptionSpec[] {
   const reading = side === 'from' ? READING_OPTIONS : [];
   const quoting = side === 'from' ? QUOTING_OPTIONS : [];
-  if (kind === 'file') return [SHEET, ...CSV_OPTIONS, ...quoting, DECIMAL, ...reading];
+  if (kind === 'file' || kind === 'upload')
+    return [SHEET, ...CSV_OPTIONS, ...quoting, DECIMAL, ...reading];
   if (kind === 'spreadsheet') return side === 'from' ? [SHEET, DECIMAL, ...reading] : [SHEET];
   return [];
 }
@@ -54,28 +60,28 @@ export function suitsConnection(kind: Endpoint['kind'], connectionKind: string) 
   return !['s3', 'sftp', 'gsheets', 'spark', 'sc'].includes(connectionKind);
 }
 
-/** Only `${name}` refers to a parameter. Any other dollar sign is part of the value. */
-const escapeDollars = (text: string) => text.replace(/\$(?!\{)/g, '$$$$');
-
 /** The map `copy.from` or `copy.to`, without values left over from another kind. */
 export function settingsOf({ kind, values }: Endpoint, side: Side) {
-  const specs: OptionSpec[] = [
-    { name: 'connection', label: '' },
-    { name: kind === 'file' ? 'path' : kind, label: '' },
+  const location = kind === 'upload' ? [] : ['connection', kind === 'file' ? 'path' : kind];
+  const specs: Omit<OptionSpec, 'label'>[] = [
+    ...location.map((name) => ({ name })),
     ...optionsOf(kind, side),
   ];
-  const settings: Record<string, string | number> = {};
-  for (const { name, isNumber } of specs) {
-    const text = values[name]?.trim();
-    if (!text) continue;
-    if (isNumber) settings[name] = Number(text);
-    else settings[name] = name === 'query' ? text : escapeDollars(text);
+  const settings: Keys = {};
+  for (const { name, isNumber, isList } of specs) {
+    const typed = values[name] ?? '';
+    const text = ['query', 'delimiter'].includes(name) ? typed : typed.trim();
+    if (text) settings[name] = isNumber ? Number(text) : isList ? splitList(text) : text;
   }
   return settings;
 }
 
-export const keyColumns = (text: string) =>
-  text
-    .split(',')
-    .map((name) => escapeDollars(name.trim()))
-    .filter(Boolean);
+export function endpointOf(settings: Keys, defaultKind: Endpoint['kind']): Endpoint {
+  const named = (['table', 'query', 'spreadsheet'] as const).find((kind) => kind in settings);
+  return {
+    kind: named ?? ('path' in settings ? 'file' : defaultKind),
+    values: Object.fromEntries(
+      Object.entries(settings).map(([name, value]) => [name, listTextIn(value)]),
+    ),
+  };
+}

@@ -84,7 +84,7 @@ function NotebookCell({ cell, showsCode }: { cell: Cell; showsCode: boolean }) {
   );
 }
 
-function Notebook({ text }: { text: string }) {
+export function Notebook({ text }: { text: string }) {
   const cells = useMemo(() => readNotebook(text), [text]);
   const [showsCode, setShowsCode] = useState(true);
   const limit = useLimit(200);

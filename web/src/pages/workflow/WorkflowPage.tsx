@@ -6,8 +6,9 @@ import type { WorkflowDefinition, WorkflowOverviewResponse } from '../../api/typ
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { count, day } from '../../lib/format';
-import { editorHref, queryString, workflowHref } from '../../lib/links';
+import { editorHref, formHref, queryString, workflowHref } from '../../lib/links';
 import { pins, togglePin } from '../../lib/settings';
+import { formStepOf } from '../../lib/steps';
 import { useStore } from '../../lib/store';
 import { useSegments, useUrlQuery } from '../../lib/url';
 import { nameOf } from '../../lib/users';
@@ -92,7 +93,7 @@ interface Props {
   version: WorkflowDefinition;
 }
 
-function Summary({ overview, version: { metadata, deployment } }: Props) {
+function Summary({ overview, version: { metadata, deployment, workflow } }: Props) {
   const { workflow_id: id, paused } = overview;
   const { CREATED: queued = 0, IN_PROGRESS: running = 0 } = overview.nonterminal_instances ?? {};
   const pinned = useStore(pins).split(' ').includes(id);
@@ -155,6 +156,11 @@ function Summary({ overview, version: { metadata, deployment } }: Props) {
             shortcut
             run={pause}
           />
+        )}
+        {!deployment && formStepOf(workflow.steps) && (
+          <a className="btn" href={formHref(id)}>
+            Open form
+          </a>
         )}
         <a className="btn" href={editorHref(id)}>
           {deployment ? 'Source' : 'Edit'}

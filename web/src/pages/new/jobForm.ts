@@ -1,0 +1,41 @@
+import type { ReactNode } from 'react';
+import type { Bundle } from './bundle';
+import type { ParamValues } from './paramValues';
+import type { Keys } from './yamlPatch';
+
+/** What the fields of a job amount to. */
+export interface JobDraft {
+  /** The keys of the job, without its ID and type. */
+  keys: Keys;
+  defaultName: string;
+  bundle?: Bundle;
+  /** An optional file param that the job reads. */
+  fileParam?: string;
+  connections?: unknown[];
+  /** It is a Copy step, whose rows a mail can show. */
+  hasRows?: boolean;
+  /** The fields show an error. */
+  isInvalid?: boolean;
+}
+
+export interface FieldsProps<Values> {
+  values: Values;
+  change: (changes: Partial<Values>) => void;
+  changeParams: (change: (params: ParamValues) => ParamValues) => void;
+  /** The user has submitted the form. */
+  tried: boolean;
+  /** Panels that the fields place among their own. */
+  params: ReactNode;
+  preview: ReactNode;
+}
+
+/** The part of a workflow form that depends on the kind of job. */
+export interface JobForm<Values> {
+  /** Of a new job. */
+  identity: { id: string; type?: string };
+  isScheduledByDefault: boolean;
+  /** A new job has no keys. */
+  read: (job: Keys, bundle?: Bundle) => Values;
+  write: (values: Values) => JobDraft;
+  Fields: (props: FieldsProps<Values>) => ReactNode;
+}

@@ -1,0 +1,90 @@
+import { SelectField, TextField } from '../../ui/Field';
+import { Panel } from '../../ui/Panel';
+import { ConnectionField, QueryField } from '../move/EndpointFields';
+import type { FieldsProps, JobForm } from './jobForm';
+import { keysIn, textIn } from './yamlPatch';
+
+interface Values {
+  connection: string;
+  query: string;
+  /** A report is a Copy step, which takes NULLs and any number of rows. */
+  purpose: 'report' | 'change';
+  path: string;
+  /** A reopened step keeps its own `allow_empty` or `result`. */
+  storedPurpose?: Values['purpose'];
+  hasDefaults: boolean;
+}
+
+function Fields({ values, change, params, preview }: FieldsProps<Values>) {
+  const isReport = values.purpose === 'report';
+  return (
+    <>
+      <Panel title="SQL">
+        <div className="form" data-source>
+          <div className="two">
+            <ConnectionField
+              kind="query"
+              value={values.connection}
+              onChange={(connection) => change({ connection })}
+            />
+            <SelectField<Values['purpose']>
+              label="Purpose"
+              options={[
+                ['report', 'Read rows into a file'],
+                ['change', 'Change data'],
+              ]}
+              value={values.purpose}
+              onChange={(purpose) => change({ purpose })}
+            />
+          </div>
+          <QueryField value={values.query} onChange={(query) => change({ query })} />
+          {isReport && (
+            <TextField
+              label="Result file"
+              help="Ends with .xlsx, .csv, .parquet or .jsonl. Each run stores its file for download."
+              required
+              value={values.path}
+              onChange={(path) => change({ path })}
+            />
+          )}
+        </div>
+      </Panel>
+      {params}
+      {isReport && preview}
+    </>
+  );
+}
+
+export const queryForm: JobForm<Values> = {
+  identity: { id: 'query' },
+  isScheduledByDefault: true,
+  read(job) {
+    const copy = keysIn(job.copy);
+    const { connection, query, result } = keysIn(job.sql ?? copy.from);
+    const purpose = job.sql ? 'change' : 'report';
+    return {
+      connection: textIn(connection),
+      query: textIn(query),
+      purpose,
+      path: textIn(keysIn(copy.to).path) || 'result.xlsx',
+      storedPurpose: job.id ? purpose : undefined,
+      hasDefaults: result === 'none' || copy.allow_empty === 'true',
+    };
+  },
+  write({ connection, query, purpose, path, storedPurpose, hasDefaults }) {
+    const setsDefaults = hasDefaults || purpose !== storedPurpose || undefined;
+    const copy = {
+      from: { connection, query },
+      to: { path: path.trim() },
+      allow_empty: setsDefaults,
+    };
+    const sql = { connection, query, result: setsDefaults && 'none' };
+    return {
+      keys: purpose === 'report' ? { copy } : { sql },
+      defaultName: `query_${/\b(?:from|into|update)\s+(?:\w+\.)*(\w+)/i.exec(query)?.[1] ?? ''}`,
+      connections: [connection],
+      hasRows: purpose === 'report',
+    };
+  },
+  Fields,
+};

@@ -1,0 +1,138 @@
+import { useRecords } from '../../api/records';
+import type { Param, Params } from '../../api/types';
+import {
+  defaultText,
+  entriesOf,
+  isFixed,
+  isRequired,
+  readParams,
+  type Texts,
+} from '../../lib/params';
+import { SelectField } from '../../ui/Field';
+import { Panel } from '../../ui/Panel';
+import { ParamFields } from '../../ui/ParamFields';
+import { jobOf } from '../editor/documents';
+import { fieldsOf, type JobType } from '../editor/templates';
+import type { FieldsProps, JobForm } from './jobForm';
+import { keysIn, type Keys } from './yamlPatch';
+
+interface Values {
+  jobType: JobType;
+  fields: Params;
+  texts: Texts;
+}
+
+const flatten = (params: Params, prefix = ''): [string, Param][] =>
+  Object.entries(params).flatMap(([name, param]) => {
+    const entries = entriesOf(param);
+    return entries ? flatten(entries, `${prefix}${name}.`) : [[prefix + name, param]];
+  });
+
+/** Fills `texts`. A value that repeats its default stays in the job, because the template can change. */
+function readFields(params: Params, keys: Keys, texts: Texts, prefix = ''): Params {
+  const read = (name: string, param: Param): Param => {
+    const entries = entriesOf(param);
+    const value = keys[name] ?? keys[`${name}<${param.type === 'MAP' ? 'pmap' : param.type}>`];
+    if (entries)
+      return { ...param, value: readFields(entries, keysIn(value), texts, `${prefix}${name}.`) };
+    // The keys have lost the types of a map's entries, and a key with `!` is an expression.
+    const isOpaque =
+      value === undefined
+        ? Object.keys(keys).some((key) => key.replace(/^!|[<(].*/g, '') === name)
+        : param.type === 'MAP';
+    if (isOpaque) return { type: param.type, mode: 'IMMUTABLE', description: 'Set in the YAML.' };
+    if (value === undefined) return param;
+    const text = (texts[prefix + name] = defaultText({ ...param, value }));
+    return text === defaultText(param) ? { ...param, value: undefined } : param;
+  };
+  return Object.fromEntries(
+    Object.entries(params).map(([name, param]) => [name, read(name, param)]),
+  );
+}
+
+function Fields({
+  values: { jobType, fields, texts },
+  change,
+  tried,
+  params,
+}: FieldsProps<Values>) {
+  const connections = useRecords('/connections').data?.map(({ name }) => name) ?? [];
+  const errors = tried ? readParams(fields, texts).errors : {};
+  const isSetting = (name: string) => jobType.settings.includes(name.replace(/\..*/, ''));
+  const all = flatten(fields);
+  const hasOwnParams = all.some(([name]) => !isSetting(name));
+  const isAdvanced = ([name, param]: [string, Param]) =>
+    isSetting(name) &&
+    !isRequired(param) &&
+    (hasOwnParams ? !name.endsWith('.connection') : /^(interpreter|kubernetes\.)/.test(name));
+  const advanced = all.filter(isAdvanced);
+  function field([name, param]: [string, Param]) {
+    if (!isSetting(name) || !name.endsWith('.connection') || isFixed(param))
+      return (
+        <ParamFields
+          key={name}
+          params={{ [name]: param }}
+          texts={texts}
+          errors={errors}
+          onChange={(texts) => change({ texts })}
+        />
+      );
+    const value = texts[name] ?? defaultText(param);
+    return (
+      <SelectField
+        key={name}
+        label={name.includes('.to.') ? 'Target connection' : 'Connection'}
+        required={isRequired(param)}
+        options={[...new Set([defaultText(param), ...connections, value])].map((each) => [
+          each,
+          each || 'Choose…',
+        ])}
+        value={value}
+        onChange={(chosen) => change({ texts: { ...texts, [name]: chosen } })}
+      />
+    );
+  }
+  return (
+    <>
+      <Panel title="Settings">
+        <div className="form">
+          {all.filter((each) => !isAdvanced(each)).map(field)}
+          {advanced.length > 0 && (
+            <details open={advanced.some(([name]) => name in texts)}>
+              <summary>Advanced settings</summary>
+              <div className="two">{advanced.map(field)}</div>
+            </details>
+          )}
+        </div>
+      </Panel>
+      {params}
+    </>
+  );
+}
+
+/** The form of a job template, or of a step type without a form of its own. */
+export const templateForm = (jobType: JobType): JobForm<Values> => ({
+  identity: { id: 'run', type: jobType.name },
+  isScheduledByDefault: false,
+  read(job) {
+    const texts: Texts = {};
+    const settings = Object.entries(job).filter(([key]) =>
+      jobType.settings.includes(key.replace(/^!|<.*/g, '')),
+    );
+    const keys = { ...Object.fromEntries(settings), ...keysIn(job.params) };
+    return { jobType, fields: readFields(fieldsOf(jobType, true), keys, texts), texts };
+  },
+  write({ fields, texts }) {
+    const { values, errors } = readParams(fields, texts);
+    const keys = Object.entries(jobOf('', jobType, values, true).job).filter(
+      ([key]) => key !== 'id' && key !== 'type',
+    );
+    return {
+      keys: Object.fromEntries(keys),
+      defaultName: jobType.name.toLowerCase(),
+      hasRows: jobType.settings.includes('copy') && 'copy' in fields,
+      isInvalid: Object.keys(errors).length > 0,
+    };
+  },
+  Fields,
+});

@@ -1,0 +1,147 @@
+// The fields that all forms share, and the YAML that they stand for.
+import { withPrefix } from '../../lib/prefix/paths';
+import { entryOf, everyMorning, RHYTHMS, type Schedule } from '../../lib/schedule';
+import { paramKeys } from '../editor/documents';
+import type { JobDraft } from './jobForm';
+import { writeParamValues, type ParamValues } from './paramValues';
+import { jobKeys, keysIn, textIn, type Keys } from './yamlPatch';
+
+const MAILED_ROWS = 100;
+
+export interface Timing {
+  isScheduled: boolean;
+  schedule: Schedule;
+  /** The source has the cron expression as a string, and this `timezone` beside it. */
+  shortForm?: { timezone: string };
+}
+
+export interface Mail {
+  to: string;
+  /** The address of the UI. A node does not know it. */
+  origin: string;
+  /** The options of a hook that no form has written. */
+  custom?: Keys;
+}
+
+/** A part is absent if the source has it in a shape that the fields cannot show. */
+export interface WorkflowValues {
+  timing?: Timing;
+  alert?: Mail;
+  result?: Mail;
+  textRows: number;
+  params: ParamValues;
+}
+
+function scheduleOf(cron: string, timezone: string): Schedule {
+  const [, minute = '0', hour = '7'] = /^(\d\d?) (\d\d?) /.exec(cron) ?? [];
+  const fields = { cron, timezone, time: `${hour.padStart(2, '0')}:${minute.padStart(2, '0')}` };
+  const rhythms = Object.keys(RHYTHMS) as Schedule['rhythm'][];
+  return {
+    ...fields,
+    rhythm: rhythms.find((rhythm) => entryOf({ ...fields, rhythm }).cron === cron) ?? 'cron',
+  };
+}
+
+function readTiming(workflow: Keys, isScheduled: boolean): Timing | undefined {
+  const { schedule } = workflow;
+  if (workflow.time_triggers ?? workflow.start_on ?? workflow.signal_triggers) return undefined;
+  if (!schedule) return { isScheduled, schedule: everyMorning() };
+  if (typeof schedule === 'string' && !schedule.includes('=')) {
+    const timezone = textIn(workflow.timezone);
+    return {
+      isScheduled: true,
+      schedule: scheduleOf(schedule, timezone || 'UTC'),
+      shortForm: { timezone },
+    };
+  }
+  const { cron, timezone } = keysIn(schedule);
+  return cron && timezone
+    ? { isScheduled: true, schedule: scheduleOf(textIn(cron), textIn(timezone)) }
+    : undefined;
+}
+
+function writeTiming(timing?: Timing) {
+  if (!timing?.isScheduled) return {};
+  const { cron, timezone } = entryOf(timing.schedule);
+  if (!timing.shortForm) return { schedule: { cron, timezone } };
+  return {
+    schedule: cron,
+    timezone: timing.shortForm.timezone || timezone !== 'UTC' ? timezone : undefined,
+  };
+}
+
+const ALERT = { subject: '${workflow_id} failed', body: '${run_message}\n\n${failure_log}' };
+
+const resultText = (jobId: string, hasRows?: boolean) => ({
+  subject: '${workflow_id}: result of ${TARGET_RUN_DATE_ISO}',
+  body: hasRows ? `\${text@${jobId}}` : '${run_message}',
+});
+
+const messageOf = (body: string, origin: string) =>
+  `${body}\n\nOpen the run and its files:\n${origin}/w/\${workflow_id}/\${workflow_instance_id}`;
+
+function readMail(hook: unknown, { subject, body }: typeof ALERT): Mail | undefined {
+  if (!hook) return { to: '', origin: location.origin + withPrefix('/').slice(0, -1) };
+  const { mail: to, ...options } = keysIn(hook);
+  if (
+    typeof to !== 'string' ||
+    Object.keys(options).some((key) => key !== 'subject' && key !== 'message')
+  )
+    return undefined;
+  const origin = /^(\S+)\/w\/\S+$/m.exec(textIn(options.message))?.[1] ?? '';
+  const isGenerated = options.subject === subject && options.message === messageOf(body, origin);
+  return { to, origin, custom: isGenerated ? undefined : options };
+}
+
+const writeMail = (mail: Mail | undefined, { subject, body }: typeof ALERT) =>
+  mail?.to.trim()
+    ? {
+        mail: mail.to.trim(),
+        ...(mail.custom ?? { subject, message: messageOf(body, mail.origin) }),
+      }
+    : undefined;
+
+export function readWorkflowValues(
+  workflow: Keys,
+  params: ParamValues,
+  isScheduledByDefault: boolean,
+): WorkflowValues {
+  const job = jobKeys(workflow);
+  const textRows = Number(keysIn(job.copy).text_rows);
+  return {
+    timing: readTiming(workflow, isScheduledByDefault),
+    alert: readMail(workflow.on_failure, ALERT),
+    result: readMail(workflow.on_success, resultText(textIn(job.id), !!textRows)),
+    textRows: textRows || MAILED_ROWS,
+    params,
+  };
+}
+
+const OPTIONAL_FILE = {
+  description: 'Replaces the uploaded file for this run. It must have the same format.',
+  anyOf: [{ format: 'file' }, { enum: [''] }],
+};
+
+/** The keys of the workflow, apart from its ID and name. */
+export function writeWorkflow(
+  values: WorkflowValues,
+  identity: { id: string },
+  { keys, hasRows, fileParam }: JobDraft,
+) {
+  const params = {
+    ...paramKeys(writeParamValues(values.params).params),
+    ...(fileParam && { [fileParam]: '' }),
+  };
+  const on_success = writeMail(values.result, resultText(identity.id, hasRows));
+  const job: Keys = { ...identity, ...keys };
+  if (on_success && hasRows && !values.result?.custom)
+    job.copy = { ...keysIn(job.copy), text_rows: values.textRows };
+  return {
+    ...writeTiming(values.timing),
+    params: Object.keys(params).length ? params : undefined,
+    param_schema: fileParam && { [fileParam]: OPTIONAL_FILE },
+    jobs: [{ job }],
+    on_success,
+    on_failure: writeMail(values.alert, ALERT),
+  };
+}

@@ -1,0 +1,145 @@
+import { execFileSync } from 'node:child_process';
+import {
+  button,
+  expect,
+  expectAccessible,
+  expectFitsPhone,
+  link,
+  Node,
+  region,
+  test,
+} from './support';
+import { installed } from './support/node';
+import { launchRelay, type Mail } from './support/relay';
+
+type Rows = (string | number | null)[][];
+
+const HEADER = ['zip', 'customer', 'total'];
+const ORDERS: Rows = [
+  ['01067', 'Zoë <b>李</b>', 1234.5],
+  ['20095', null, -0.25],
+  ['80331', "$HOME ${owner} $$ O'Neil\\", 19.99],
+];
+
+function workbook(name: string, rows: Rows) {
+  const script = `
+import io, json, sys, openpyxl
+book, out = openpyxl.Workbook(), io.BytesIO()
+for row in json.load(sys.stdin): book.active.append(row)
+book.save(out)
+sys.stdout.buffer.write(out.getvalue())`;
+  const input = JSON.stringify([['Orders of March'], [], HEADER, ...rows]);
+  return {
+    name,
+    mimeType: 'application/octet-stream',
+    buffer: execFileSync(installed('data', 'python'), ['-c', script], { input }),
+  };
+}
+
+function expectRows({ lines }: Mail, rows: Rows) {
+  const table = lines.slice(0, lines.indexOf('')).map((line) => line.split(/ +\| /));
+  expect(table).toEqual([HEADER, ...rows].map((row) => row.map((cell) => String(cell ?? 'NULL'))));
+}
+
+let relay: Awaited<ReturnType<typeof launchRelay>>;
+let node: Node;
+
+test.beforeAll(async () => {
+  relay = await launchRelay();
+  node = await Node.launch('--python', installed('data', 'python'), '--smtp-relay', relay.url);
+  await node.call('POST', '/connections', {
+    connection: { name: 'shop', url: `sqlite:///${node.folder}/shop.db` },
+  });
+});
+
+test.afterAll(async () => {
+  relay.stop();
+  await node.stop();
+});
+
+/** The mail that links to an instance. */
+async function mailOf(instance: string) {
+  const find = () => relay.mails.find(({ lines }) => lines.includes(`${node.url}/w/${instance}`));
+  await expect.poll(find, { timeout: 90_000 }).toBeDefined();
+  return find() as Mail;
+}
+
+test('an analyst gets from an uploaded spreadsheet to a scheduled, mailed result', async ({
+  page,
+}) => {
+  await test.step('load the spreadsheet', async () => {
+    await page.goto(`${node.url}/w`);
+    await link(page, 'Move data').click();
+    await page.getByLabel('Upload a file').setInputFiles(workbook('Aufträge $März.xlsx', ORDERS));
+    await expect(region(page, 'Source')).toContainText('Auftrage_Marz.xlsx');
+    await button(page, 'Preview the first rows').click();
+    await expect(region(page, 'Preview')).toContainText('01067Zoë <b>李</b>1234.5');
+    await page.getByLabel('Connection', { exact: true }).selectOption('shop');
+    await page.getByLabel('Table', { exact: true }).fill('orders');
+    await page.getByLabel('Mode').selectOption('replace');
+    await page.getByLabel('Once, now').click();
+    await page.getByLabel('Send the result to').fill('ana@example.com');
+    await page.getByLabel('Send a failure alert to').fill('help@example.com');
+    await expectAccessible(page, { always: true });
+    await expectFitsPhone(page);
+    await button(page, 'Start now').click();
+    expectRows(await mailOf('copy_orders/1'), ORDERS);
+  });
+
+  await test.step('schedule a query', async () => {
+    await page.goto(`${node.url}/new`);
+    await link(page, /^Run a query/).click();
+    await page.getByLabel('Connection', { exact: true }).selectOption('shop');
+    await page
+      .getByLabel('Query')
+      .fill('select *\nfrom orders\nwhere total < :most\norder by zip\n');
+    await page.getByText('Add a parameter').click();
+    await page.getByLabel('Parameter name').fill('most');
+    await page.getByLabel('Kind of value').selectOption('number');
+    await button(page, 'Add').click();
+    await page.getByLabel(/^most/).fill('100');
+    await button(page, 'Preview the first rows').click();
+    await expect(region(page, 'Preview')).toContainText(/20095NULL.*2 rows/);
+    await page.getByLabel('Send the result to').fill('ana@example.com, Bo <bo@example.com>');
+    await expectAccessible(page);
+    await expectFitsPhone(page);
+    // In a few seconds, or a minute later if the test misses that.
+    await page.getByLabel('Repeat').selectOption('Cron expression');
+    await page.getByLabel('Expression').fill(`${(new Date().getSeconds() + 6) % 60} * * * * ?`);
+    await button(page, 'Schedule').click();
+    await expect(page).toHaveURL(`${node.url}/w/query_orders`);
+    const mail = await mailOf('query_orders/1');
+    await node.call('PUT', '/workflows/query_orders/actions/deactivate');
+    expectRows(mail, ORDERS.slice(1));
+    expect(mail.to).toEqual(['ana@example.com', 'bo@example.com']);
+    expect(mail.subject).toMatch(/^query_orders: result of \d{4}-\d\d-\d\d$/);
+    await link(page, 'Open form').click();
+    await expect(page.getByLabel(/^most/)).toHaveValue('100');
+    await page.goto(mail.lines.at(-1) ?? '');
+    await expect(link(page, 'Download result.xlsx')).toBeVisible();
+  });
+
+  await test.step('upload a corrected spreadsheet', async () => {
+    const corrected = [['04109', 'Max', 7.5]];
+    await page.goto(`${node.url}/w/copy_orders`);
+    await link(page, 'Open form').click();
+    await page.getByLabel('Upload a file').setInputFiles(workbook('April.xlsx', corrected));
+    await expect(region(page, 'Source')).toContainText('April.xlsx');
+    await button(page, 'Save').click();
+    await expect(page.locator('.title')).toContainText('version 2');
+    await button(page, 'Start').click();
+    expectRows(await mailOf('copy_orders/2'), corrected);
+  });
+
+  await test.step('get an alert for a bad file of one run', async () => {
+    await page.goto(`${node.url}/w/copy_orders`);
+    await page
+      .getByLabel(/^source_file/)
+      .setInputFiles(workbook('May.xlsx', [...ORDERS, ['04109', 'Max', 'twelve']]));
+    await expect(page.getByText('Uploaded May.xlsx')).toBeVisible();
+    await button(page, 'Start').click();
+    const alert = await mailOf('copy_orders/3');
+    expect(alert).toMatchObject({ to: ['help@example.com'], subject: 'copy_orders failed' });
+    expect(alert.lines.join()).toContain('twelve');
+  });
+});
