@@ -38,6 +38,7 @@ nav:
       - guide/tutorial.md
       - concepts.md
       - guide/web.md
+      - guide/forms.md
       - Examples: repository/examples/README.md
       - Comparison: comparison.md
       - Migrate:
