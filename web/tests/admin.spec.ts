@@ -88,7 +88,7 @@ test('an administrator sets up a team, whose member sees what the role forbids',
       'placeholder',
       'sales.copy_data',
     );
-    await expect(button(page, 'Schedule')).toBeEnabled();
+    await expect(button(page, 'Start now')).toBeEnabled();
     await signIn(page, node.url, makeToken(node, 'eve'));
     await expect(page.getByText('You have no access yet')).toBeVisible();
     expect(denied).toEqual([]);

@@ -59,7 +59,8 @@ test.afterAll(async () => {
 
 /** The mail that links to an instance. */
 async function mailOf(instance: string) {
-  const find = () => relay.mails.find(({ lines }) => lines.includes(`${node.url}/w/${instance}`));
+  const find = () =>
+    relay.mails.find(({ lines }) => lines.at(-1)?.startsWith(`${node.url}/w/${instance}/`));
   await expect.poll(find, { timeout: 90_000 }).toBeDefined();
   return find() as Mail;
 }

@@ -1,5 +1,13 @@
 import type { Page } from '@playwright/test';
-import { dialogButton, expect, expectAccessible, gate, renewal, test } from './support';
+import {
+  dialogButton,
+  expect,
+  expectAccessible,
+  expectFitsPhone,
+  gate,
+  renewal,
+  test,
+} from './support';
 
 const definition = (id: string, keys = '', type = 'noop') =>
   `workflow:\n  id: ${id}\n  owner: edith\n${keys}  jobs:\n    - job: {id: first, type: ${type}}\n`;
@@ -147,6 +155,7 @@ test('the form of a template checks its values, spares other workflows, and star
   await page.goto('/new?workflow=ed_form');
   await expect(page.getByLabel('table')).toHaveValue('NO');
   await page.getByLabel('rows').fill('8');
+  await expectFitsPhone(page);
   await expectAccessible(page);
   await button(page, 'Save').click();
   await expect(page).toHaveURL('/w/ed_form');

@@ -45,7 +45,7 @@ test('a file is previewed, loaded into a table and exported on a schedule', asyn
   await expect(page).toHaveURL('/w/copy_orders/1');
   await expect(region(page, 'Results')).toContainText(/80331Max.*2 rows/);
 
-  await page.goto('/move');
+  await page.goto('/move?when=schedule');
   await source.getByLabel('Type').selectOption('query');
   await source.getByLabel('Connection').selectOption('move-shop');
   await source

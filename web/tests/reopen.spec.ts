@@ -93,13 +93,16 @@ test('a setting in a form means the same as in YAML', async ({ page, node }) => 
     await button(page, 'Schedule').click();
     await expect(page).toHaveURL(`/w/${id}`);
     const yaml = `{tutti: 1, workflow: {id: ${id}, schedule: "0 7 * * *", timezone: Europe/Berlin, jobs: [job: {${keys}}]}}`;
-    expect(
-      await node.call('PUT', '/workflows/actions/validate/yaml?details=true', yaml),
-    ).toMatchObject({ unchanged: true, changes: [] });
+    const { definition } = await node.call<{ definition: { workflow: object } }>(
+      'PUT',
+      '/workflows/actions/validate/yaml?details=true',
+      yaml,
+    );
+    expect((await node.get(`/workflows/${id}/versions/1`)).workflow).toEqual(definition.workflow);
     await node.call('PUT', `/workflows/${id}/actions/deactivate`);
   }
 
-  await page.goto('/move');
+  await page.goto('/move?when=schedule');
   await source.getByLabel('Type').selectOption('file');
   await source.getByLabel('Path').fill('/in/$RUN_DATE US$$.xlsx');
   await source.locator('summary').click();

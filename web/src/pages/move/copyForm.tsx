@@ -96,7 +96,7 @@ function Fields({ values, change, params, preview }: FieldsProps<Values>) {
 
 export const copyForm: JobForm<Values> = {
   identity: { id: 'copy' },
-  isScheduledByDefault: true,
+  isScheduledByDefault: false,
   read(job, stored) {
     const { from, to, mode, key } = keysIn(job.copy);
     const source = endpointOf(keysIn(from), 'upload');

@@ -56,6 +56,11 @@ export function ParamsPanel({ values, reserved, errors, onChange }: Props) {
             </button>
           </div>
         ))}
+        {Object.values(fields).some(({ type }) => type === 'STRING') && (
+          <p className="note">
+            In text, write $TARGET_RUN_DATE_ISO for the date of the run, and $$ for a dollar sign.
+          </p>
+        )}
         <details>
           <summary>Add a parameter</summary>
           <div className="new-param">

@@ -82,6 +82,8 @@ export function WorkflowForm<Values>(props: Props<Values>) {
     return <ErrorNote error={noForm(id, `its fields cannot show ${initial.misread.join(', ')}`)} />;
 
   const { params, errors } = writeParamValues(values.params);
+  if (draft.fileParam && draft.fileParam in params)
+    errors[draft.fileParam] = 'The upload needs this name. Remove the parameter.';
   const isComplete = !draft.isInvalid && !Object.keys(errors).length;
   const schedule = values.timing?.isScheduled ? entryOf(values.timing.schedule) : undefined;
   const keys = writeWorkflow(values, initial.identity, draft);
@@ -94,11 +96,15 @@ export function WorkflowForm<Values>(props: Props<Values>) {
   const error = conflict ?? state.error;
 
   async function run() {
+    // The page of a run selects a step by itself only if there is no other.
+    const node = (keys.on_success ?? keys.on_failure) && initial.identity.id;
     const made = await (stored
       ? update(stored, edit, draft.bundle)
       : create(id, yaml(), draft.bundle));
     if (!made) return 'Nothing was saved';
-    navigate(stored || schedule ? workflowHref(id) : runHref(await start(made)));
+    navigate(
+      stored || schedule ? workflowHref(id) : runHref(await start(made), undefined, { node }),
+    );
     if (stored) return `Saved ${id} as version ${made.workflow_version_id}`;
     return schedule ? `${id} is scheduled: ${describeTrigger(schedule)}` : `Started ${id}`;
   }

@@ -49,8 +49,8 @@ function Fields({ values, change, params, preview }: FieldsProps<Values>) {
           )}
         </div>
       </Panel>
-      {params}
       {isReport && preview}
+      {params}
     </>
   );
 }

@@ -1,6 +1,7 @@
+import type { Finding } from '../../api/types';
 import { confirm } from '../../lib/feedback';
 import { nameOf } from '../../lib/users';
-import { plainMessage, push, validate, type CheckedText } from '../editor/validation';
+import { plainMessage, push, validate } from '../editor/validation';
 import { withActivation } from '../workflow/scheduleText';
 import { uploadBundle, type Bundle } from './bundle';
 import { readStored, type Stored } from './stored';
@@ -18,7 +19,7 @@ async function check(text: string) {
   return checked;
 }
 
-function acceptsWarnings({ hints }: CheckedText, notes: string[] = []) {
+function acceptsWarnings(hints: Finding[], notes: string[] = []) {
   const text = [...notes, ...hints.map(plainMessage)].join('. ');
   return !text || confirm({ title: 'Review before saving', text, verb: 'Continue' });
 }
@@ -27,7 +28,7 @@ function acceptsWarnings({ hints }: CheckedText, notes: string[] = []) {
 export async function create(id: string, text: string, bundle?: Bundle) {
   const checked = await check(text);
   if (checked.base_version_id && !checked.unchanged) throw new NameTaken(id);
-  if (!(await acceptsWarnings(checked))) return undefined;
+  if (!(await acceptsWarnings(checked.hints))) return undefined;
   await uploadBundle(id, bundle);
   return push(text, { expected_version: checked.base_version_id ?? 0 });
 }
@@ -59,7 +60,10 @@ export async function update(opened: Stored, edit: (source: string) => string, b
     notes.push(
       `Your edits apply to the active version ${base}, without the changes of version ${latest}`,
     );
-  if (!(await acceptsWarnings(checked, notes))) return undefined;
+  const hints = checked.hints.filter(
+    ({ message }) => !unedited.hints.some((old) => old.message === message),
+  );
+  if (!(await acceptsWarnings(hints, notes))) return undefined;
   await uploadBundle(id, bundle);
   // A deactivation or a rollback adds no version, so `expected_version` would miss it.
   const now = (await readStored(id)).overview;

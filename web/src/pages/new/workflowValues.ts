@@ -70,17 +70,24 @@ function writeTiming(timing?: Timing) {
   };
 }
 
-const ALERT = { subject: '${workflow_id} failed', body: '${run_message}\n\n${failure_log}' };
+const alertText = (jobId: string) => ({
+  jobId,
+  subject: '${workflow_id} failed',
+  body: '${run_message}\n\n${failure_log}',
+});
+
+type MailText = ReturnType<typeof alertText>;
 
 const resultText = (jobId: string, hasRows?: boolean) => ({
+  jobId,
   subject: '${workflow_id}: result of ${TARGET_RUN_DATE_ISO}',
   body: hasRows ? `\${text@${jobId}}` : '${run_message}',
 });
 
-const messageOf = (body: string, origin: string) =>
-  `${body}\n\nOpen the run and its files:\n${origin}/w/\${workflow_id}/\${workflow_instance_id}`;
+const messageOf = ({ body, jobId }: MailText, origin: string) =>
+  `${body}\n\nOpen the run and its files:\n${origin}/w/\${workflow_id}/\${workflow_instance_id}/${jobId}`;
 
-function readMail(hook: unknown, { subject, body }: typeof ALERT): Mail | undefined {
+function readMail(hook: unknown, text: MailText): Mail | undefined {
   if (!hook) return { to: '', origin: location.origin + withPrefix('/').slice(0, -1) };
   const { mail: to, ...options } = keysIn(hook);
   if (
@@ -89,15 +96,16 @@ function readMail(hook: unknown, { subject, body }: typeof ALERT): Mail | undefi
   )
     return undefined;
   const origin = /^(\S+)\/w\/\S+$/m.exec(textIn(options.message))?.[1] ?? '';
-  const isGenerated = options.subject === subject && options.message === messageOf(body, origin);
+  const isGenerated =
+    options.subject === text.subject && options.message === messageOf(text, origin);
   return { to, origin, custom: isGenerated ? undefined : options };
 }
 
-const writeMail = (mail: Mail | undefined, { subject, body }: typeof ALERT) =>
+const writeMail = (mail: Mail | undefined, text: MailText) =>
   mail?.to.trim()
     ? {
         mail: mail.to.trim(),
-        ...(mail.custom ?? { subject, message: messageOf(body, mail.origin) }),
+        ...(mail.custom ?? { subject: text.subject, message: messageOf(text, mail.origin) }),
       }
     : undefined;
 
@@ -110,7 +118,7 @@ export function readWorkflowValues(
   const textRows = Number(keysIn(job.copy).text_rows);
   return {
     timing: readTiming(workflow, isScheduledByDefault),
-    alert: readMail(workflow.on_failure, ALERT),
+    alert: readMail(workflow.on_failure, alertText(textIn(job.id))),
     result: readMail(workflow.on_success, resultText(textIn(job.id), !!textRows)),
     textRows: textRows || MAILED_ROWS,
     params,
@@ -142,6 +150,6 @@ export function writeWorkflow(
     param_schema: fileParam && { [fileParam]: OPTIONAL_FILE },
     jobs: [{ job }],
     on_success,
-    on_failure: writeMail(values.alert, ALERT),
+    on_failure: writeMail(values.alert, alertText(identity.id)),
   };
 }
