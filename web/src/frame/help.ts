@@ -6,7 +6,7 @@ const TOPICS: Record<string, string> = {
   catalog: 'guide/catalog',
   s: 'guide/signals',
   edit: 'guide/workflows',
-  move: 'guide/copy',
+  move: 'guide/forms',
   connections: 'guide/connections',
   secrets: 'guide/secrets',
   cluster: 'operate/cluster',
