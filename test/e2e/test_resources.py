@@ -161,7 +161,8 @@ def test_the_setting_stays_a_parameter_outside_the_strict_format(node, value):
 
 def test_a_step_whose_script_is_in_a_template_reserves_resources(node):
     script = {"script": {"type": "STRING", "value": "printenv TUTTI_CPUS"}}
-    node.ok("POST", "/job-templates", {"metadata": {"owner": "ana"}, "definition": {"job_type": "threads", "step_type": "Shell", "params": script}})
+    metadata = {"owner": "ana", "status": "stable", "support": "ana"}
+    node.ok("POST", "/job-templates", metadata | {"definition": {"job_type": "threads", "step_type": "Shell", "params": script}})
     node.run("tutti: 1\n" + definition("templated", [{"job": {"id": "a", "type": "threads", "job_resources": {"cpus": 3}}}]))
     assert node.tutti("logs", "templated/1/a").stdout == "3\n"
 
