@@ -6,6 +6,7 @@ const TOPICS: Record<string, string> = {
   catalog: 'guide/catalog',
   s: 'guide/signals',
   edit: 'guide/workflows',
+  new: 'guide/forms',
   move: 'guide/forms',
   connections: 'guide/connections',
   secrets: 'guide/secrets',
