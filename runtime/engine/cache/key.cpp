@@ -51,7 +51,7 @@ void add_words_of_value(const model::value& value, param_name_set& names) {
       add_words_of_value(entry.second, names);
 }
 
-/// `cache.code` describes the bundle of the definition, which a start or a restart can replace.
+/// `cache.code` describes the bundle of the definition, which a restart can replace.
 bool has_defined_bundle(const model::step& definition, const model::param_map& params) {
   const auto* defined = definition.params ? definition.params->find("bundle") : nullptr;
   const auto* actual = params.find("bundle");

@@ -64,7 +64,8 @@ def test_indirect_uses_are_in_the_key(source):
 
 
 @pytest.mark.parametrize("path", ["README.md", "notes/report.ipynb", "configs/small.py"])
-@pytest.mark.parametrize("body", ["(Path(__file__).parent / name).read_text()", "name"])
+@pytest.mark.parametrize("body", ["(Path(__file__).parent / name).read_text()", "name.read_text()\ndef flow(name): load(Path(__file__).parent / name)",
+                                  "name"])
 def test_documents_and_scripts_count_if_the_step_can_locate_them(path, body):
     files = {"flow.py": f"from pathlib import Path\ndef load(name): return {body}".encode()}
     first, second = (BundledCode(files | {path: content}, "flow").describe(CachedCall(frozenset({"flow:load"}), takes_objects=False))
@@ -95,15 +96,16 @@ def unlocked_{kind}() -> None:
     run("iniconfig", "1", 0)
 
 
-def test_a_bundle_that_a_start_replaces_is_in_the_key(node, tmp_path):
+def test_a_bundle_that_a_restart_replaces_is_in_the_key(node, tmp_path):
     for digit in "12":
         write(tmp_path, {"flow.py": f"import tutti\n@tutti.step(cache='1h')\ndef load() -> int: return {digit}\n"
                                     "@tutti.workflow\ndef replaced() -> int: return load()"})
         cli(node, tmp_path, "run", "flow.py")
     bundle = node.get("/workflows/replaced/instances/1/steps/load")["params"]["bundle"]["value"]
-    node.request("POST", "/workflows/replaced/versions/latest/actions/start",
-                 {"initiator": {"type": "manual"}, "step_run_params": {"load": {"bundle": {"type": "STRING", "value": bundle}}}})
-    assert node.get_run("replaced", 3).result(120) == 1
+    node.request("POST", "/workflows/replaced/instances/2/steps/load/actions/restart",
+                 {"restart_policy": "RESTART_FROM_BEGINNING", "step_run_params": {"bundle": {"type": "STRING", "value": bundle}}})
+    assert node.get_run("replaced", 2).result(120) == 1
+    assert node.submit("replaced").result(120) == 2
 
 
 # The steps of this module need a version, because it imports pytest from the node.

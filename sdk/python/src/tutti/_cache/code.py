@@ -25,7 +25,7 @@ UNLOCKED_LABEL = "installed packages"
 _LABELS_MAX = 24
 _DOCUMENT = re.compile(r"(README|CHANGELOG|LICENSE)(\.(md|rst|txt))?|.*\.ipynb")
 _LOCATES_FILES = re.compile(r"__file__|__path__|__spec__|__loader__|TUTTI_BUNDLE|co_filename|sys\.path|import.*(resources|inspect)|find_spec"
-                            r"|README|CHANGELOG|LICENSE|ipynb")
+                            r"|[\"'/](README|CHANGELOG|LICENSE)|ipynb")
 _SETTINGS_SUFFIXES = (".yaml", ".yml", ".json", ".toml", ".ini", ".cfg", ".conf", ".gin")
 _SETTINGS_BYTES_MAX = 1 << 20
 
@@ -88,12 +88,12 @@ class BundledCode:
         return _statement_digests(reach) | _bounded(data, "data files") | imports | self._environment(bool(reach.libraries) or call.takes_objects)
 
     def _readable_files(self, reach: Reach) -> list[str]:
-        """A step that can locate the project can get the name of any file from an argument or a pattern."""
-        if not any(_LOCATES_FILES.search(statement.text) for used in reach.used.values() for statement in used):
-            return [path for path in self._data if not _DOCUMENT.fullmatch(path)]
+        """Code that can locate the project can get the name of any file from an argument or a pattern, and pass its path to the step."""
         imported = Reach(self._sources)
         with contextlib.suppress(UnknownReach, SyntaxError, ValueError, RecursionError):
             imported.import_module(self._workflow_module)
+        if not any(_LOCATES_FILES.search(self._sources[path].decode(errors="replace")) for path in {*reach.used, *imported.used}):
+            return [path for path in self._data if not _DOCUMENT.fullmatch(path)]
         return [*self._data, *(path for path in self._sources if path not in reach.used and path not in imported.used)]
 
     def _reach(self, call: CachedCall) -> Reach:
