@@ -51,13 +51,6 @@ void add_words_of_value(const model::value& value, param_name_set& names) {
       add_words_of_value(entry.second, names);
 }
 
-/// `cache.code` describes the bundle of the definition, which a restart can replace.
-bool has_defined_bundle(const model::step& definition, const model::param_map& params) {
-  const auto* defined = definition.params ? definition.params->find("bundle") : nullptr;
-  const auto* actual = params.find("bundle");
-  return defined != nullptr && actual != nullptr && defined->literal == actual->evaluated_result;
-}
-
 void apply_code_digests(const model::cache_policy& policy, input_digests& digests) {
   // These describe the call and its capacity, not the work.
   digests.erase("parameter tutti_fingerprint");
@@ -70,6 +63,7 @@ void apply_code_digests(const model::cache_policy& policy, input_digests& digest
     digests["cache version"] = bytes_digest(*policy.version);
   if (!policy.code)
     return;
+  digests.erase("parameter bundle");
   digests.erase("python.preload");
   for (const auto& [label, digest] : *policy.code)
     digests[label] += bytes_digest(digest);
@@ -103,8 +97,6 @@ result<input_digests> cache_key_inputs(const step_memory& mem, const surrounding
                          + "], which is not a parameter of the step or the workflow");
   auto digests = step_input_digests(mem, own);
   apply_code_digests(policy, digests);
-  if (policy.code && has_defined_bundle(mem.definition(), own))
-    digests.erase("parameter bundle");
   const visible_params visible{mem};
   for (const auto& [name, value] : built_in_values(mem, ctx))
     digests["workflow parameter " + name] = bytes_digest(value);
