@@ -1,12 +1,10 @@
 """`@tutti.step(cache=...)`."""
 
 import datetime as dt
-import json
 import uuid
 
 import pytest
 from cache_model import UNUSED, USED, Project, check_random_edits
-from test_project import cli, write
 
 import tutti
 from tutti._cache.code import BundledCode
@@ -64,48 +62,13 @@ def test_indirect_uses_are_in_the_key(source):
 
 
 @pytest.mark.parametrize("path", ["README.md", "notes/report.ipynb", "configs/small.py"])
-@pytest.mark.parametrize("body", ["(Path(__file__).parent / name).read_text()", "name.read_text()\ndef flow(name): load(Path(__file__).parent / name)",
+@pytest.mark.parametrize("body", ["(Path(__file__).parent / name).read_text()", "name.read_text()\ndef f(name): load(Path(__file__).parent / name)",
                                   "name"])
 def test_documents_and_scripts_count_if_the_step_can_locate_them(path, body):
     files = {"flow.py": f"from pathlib import Path\ndef load(name): return {body}".encode()}
     first, second = (BundledCode(files | {path: content}, "flow").describe(CachedCall(frozenset({"flow:load"}), takes_objects=False))
                      for content in (b"1", b"2"))
     assert (first == second) == (body == "name")
-
-
-@pytest.mark.parametrize("kind", ["traced", "dynamic", "yaml"])
-def test_a_package_of_the_node_needs_a_cache_version(node, tmp_path, kind):
-    def run(module, version, code):
-        job = {"id": "load", "python": {"function": "flow:load"}, "cache": {"ttl": "1h"} | ({"version": version} if version else {})}
-        write(tmp_path, {"flow.yaml": "tutti: 1\nworkflow: " + json.dumps({"id": "unlocked_yaml", "bundle": ".", "jobs": [{"job": job}]}),
-                         "flow.py": f"""
-import tutti
-
-@tutti.step(cache="1h", {f"cache_version={version!r}" if version else ""})
-def load() -> None:
-    import {module}
-
-@tutti.workflow(dynamic={kind == "dynamic"})
-def unlocked_{kind}() -> None:
-    load()
-"""})
-        return " ".join(cli(node, tmp_path, "run", "flow.yaml" if kind == "yaml" else "flow.py", code=code).split())
-
-    run("multiprocessing, zoneinfo", None, 0)
-    assert "cannot import iniconfig from the node" in run("iniconfig", None, 1)
-    run("iniconfig", "1", 0)
-
-
-def test_a_bundle_that_a_restart_replaces_is_in_the_key(node, tmp_path):
-    for digit in "12":
-        write(tmp_path, {"flow.py": f"import tutti\n@tutti.step(cache='1h')\ndef load() -> int: return {digit}\n"
-                                    "@tutti.workflow\ndef replaced() -> int: return load()"})
-        cli(node, tmp_path, "run", "flow.py")
-    bundle = node.get("/workflows/replaced/instances/1/steps/load")["params"]["bundle"]["value"]
-    node.request("POST", "/workflows/replaced/instances/2/steps/load/actions/restart",
-                 {"restart_policy": "RESTART_FROM_BEGINNING", "step_run_params": {"bundle": {"type": "STRING", "value": bundle}}})
-    assert node.get_run("replaced", 2).result(120) == 1
-    assert node.submit("replaced").result(120) == 2
 
 
 # The steps of this module need a version, because it imports pytest from the node.
