@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 from typing import Any
 
 from tutti._runtime.plan import is_input
@@ -103,7 +104,9 @@ class Summaries:
     def _shortened(self, part: Any, count: int, chars: int) -> Any:
         """A secret is searched before the string is cut, because the server would not recognize a part of it."""
         if isinstance(part, str):
-            if self._secrets.occur_in(part[:_SECRET_CHARS_MAX].encode(errors="replace")):
+            data = part[:_SECRET_CHARS_MAX].encode(errors="replace")
+            # The second form is without the escapes that `repr` has added.
+            if self._secrets.occur_in(data) or self._secrets.occur_in(re.sub(rb"\\(['\\])", rb"\1", data)):
                 return "***"
             return part if len(part) <= chars else part[:chars] + "…"
         if isinstance(part, list):
