@@ -144,15 +144,27 @@ def _outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param
     return to_outputs(result, schema, codec, plan.get("inline", False), exact=not plan.get("as_text"))
 
 
+def _check_no_upload_path(outputs: dict[str, Param], inputs: dict[str, Any], server: StepServer) -> None:
+    """The copy of an upload is removed when this step finishes, before the step that gets the string starts."""
+    names = {os.path.basename(raw) for raw in inputs.values() if isinstance(raw, str) and raw.startswith("upload:")}
+    for directory, name in map(os.path.split, server.received):
+        if name in names and directory in str(outputs):
+            raise EncodingError(f"the uploaded file {name} has no path that another step type can read. "
+                                'Pass the argument as in input_files={"in.csv": argument}, or pass only its .name')
+
+
 def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec,
                  summaries: Summaries) -> dict[str, Param]:
     def encode(result: Any) -> dict[str, Param]:
         try:
-            return _outputs(result, plan, codec)
+            outputs = _outputs(result, plan, codec)
         except EncodingError as error:
             if function is identity:
                 raise
             raise EncodingError(f"the result of {function.__name__}: {error}") from None
+        if function is identity and plan.get("as_text"):
+            _check_no_upload_path(outputs, inputs, server)
+        return outputs
 
     return _call(function, _planned_arguments(plan, inputs, server), plan.get("bind", False), encode, summaries)
 
