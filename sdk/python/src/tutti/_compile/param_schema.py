@@ -22,15 +22,17 @@ Rules = dict[str, Any]
 _SCHEMA_CHARS_MAX = 200_000
 _NO_DEFAULT = inspect.Parameter.empty
 # References to blobs, tagged values, and what only Python reads as JSON.
-_UNCHECKED_JSON = {"pattern": r"^tutti-blob:|^\s*[\[{][\s\S]*(__tutti|NaN|Infinity|\\u[dD])"}
+_LONE_SURROGATE = r"\\u[dD][89abAB]..(?!\\u[dD][c-fC-F])|(?<!\\u[dD][89abAB]..)\\u[dD][c-fC-F]"
+_UNCHECKED_JSON = {"pattern": r'^tutti-blob:|^(?=\s*[\[{])[\s\S]*("__tutti|[\[,:]\s*(NaN|-?Infinity)\s*[\]},]|' + _LONE_SURROGATE + ")"}
+_MONTH, _DAY = r"(0[1-9]|1[0-2])", r"(0[1-9]|[12]\d|3[01])"
 # `int` and `float` also read the digits and spaces of other scripts.
 _ATOMS: dict[str, list[Rules]] = {
     "int": [{"type": "integer"}, {"type": ["string", "boolean"], "pattern": r"^[-+\d_ ]+$|[^ -~]"}],
     "float": [{"type": "number"}, {"type": ["string", "boolean"], "pattern": r"(?i)^[-+\d_.e ]+$|inf|nan|[^ -~]"}],
     "bool": [{"type": "boolean"}],
     "str": [{"type": "string"}],
-    "date": [{"type": "string", "format": "date"}, {"type": ["string", "integer"], "pattern": r"^\d{4}(\d{4}|-?W)"}],
-    "datetime": [{"type": "string", "format": "date-time"}, {"type": "string", "pattern": r"^\d{4}"}],
+    "date": [{"type": "string", "format": "date"}, {"type": ["string", "integer"], "pattern": rf"^\d{{4}}({_MONTH}{_DAY}|-?W)"}],
+    "datetime": [{"type": "string", "format": "date-time"}, {"type": "string", "pattern": rf"^\d{{4}}-?({_MONTH}-?{_DAY}|W)"}],
 }
 
 
@@ -40,25 +42,25 @@ def _any_of(*alternatives: Rules) -> Rules:
 
 
 def _members(annotation: Any, depth: int = 0) -> list[Any]:
-    """The members of a union except None, without `Annotated` and aliases."""
+    """The members of a union, without `Annotated` and aliases."""
     origin, args = typing.get_origin(annotation), typing.get_args(annotation)
     if origin in (typing.Union, types.UnionType, typing.Annotated):
         return [member for arg in (args[:1] if origin is typing.Annotated else args) for member in _members(arg, depth)]
     aliased = None if isinstance(annotation, type) else getattr(annotation, "__supertype__", None) or getattr(annotation, "__value__", None)
     if aliased is not None:
         return _members(aliased, depth + 1) if depth < 5 else [Any]
-    return [] if annotation is type(None) else [annotation]
+    return [annotation]
 
 
 def _choices(members: list[Any]) -> list[Any]:
-    """All values that the members allow, or none if they cannot be listed."""
+    """All values except None that the members allow, or none if they cannot be listed."""
     values: list[Any] = []
     for member in members:
         if typing.get_origin(member) is typing.Literal:
             values += [value for value in typing.get_args(member) if value is not None]
         elif isinstance(member, enum.EnumMeta) and _has_usual_lookup(member):
             values += [item.value for item in typing.cast(Any, member)]
-        else:
+        elif member is not type(None):
             return []
     return values if all(type(value) in (str, int, bool) for value in values) else []
 
@@ -69,9 +71,13 @@ def _has_usual_lookup(cls: Any) -> bool:
             and len(cls._value2member_map_) == len(cls))
 
 
-def _choice_rules(choices: list[Any], kind: str) -> Rules:
-    converted = [value for value in (0, 1, False, True) if value in choices] + ([None] if kind == "any" else [])
-    return _any_of({"enum": choices}, *([{"enum": converted}] if converted else []), *_ATOMS.get(kind, [])[1:])
+def _choice_rules(choices: list[Any], kind: str, members: list[Any]) -> Rules:
+    converted: list[Any] = [value for value in (0, 1, False, True) if value in choices]
+    if kind == "int":
+        converted += map(str, choices)
+    if kind == "any" and any(member is type(None) or None in typing.get_args(member) for member in members):
+        converted.append(None)
+    return _any_of({"enum": choices}, *([{"enum": converted}] if converted else []))
 
 
 def _record_rules(schema: Schema, cls: Any) -> Rules:
@@ -105,7 +111,8 @@ def _rules(schema: Schema, annotation: Any) -> Rules:
     if kind == "optional":
         return _any_of(_rules(schema.args[0], annotation), {"type": "null"})
     if choices := _choices(members):
-        return _choice_rules(choices, kind)
+        return _choice_rules(choices, kind, members)
+    members = [member for member in members if member is not type(None)]
     only = members[0] if len(members) == 1 else Any
     if kind in RECORD_KINDS:
         return _record_rules(schema, typing.get_origin(only) or only)
