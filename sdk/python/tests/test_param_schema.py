@@ -16,7 +16,7 @@ from tutti._compile.param_schema import param_schema
 from tutti._values.annotations import schema_of_type
 from tutti._values.codec import Codec
 from tutti._values.params import from_param
-from tutti.errors import EncodingError, InvalidParameter
+from tutti.errors import EncodingError, InvalidParameter, RunFailed
 
 LEAVES = [int, float, bool, str, dt.date, dt.datetime, dt.timedelta, Any, Size, Lenient, Config, Normalized, Pair, Options, Country, Country | str,
           Annotated[int, "note"], int | str]
@@ -63,18 +63,22 @@ def accepts(node, raw):
     return True
 
 
-def test_the_schema_agrees_with_the_decoder(node):
-    def function(x): ...
+def push_schema(node, annotation):
+    def function(x: annotation): ...
 
+    node.push_definition({"properties": {"owner": "ana"}, "workflow": {
+        "id": "seeded", "params": {"x": {"type": "STRING", "value": ""}}, "steps": [{"step": {"id": "a", "type": "NoOp"}}],
+        "param_schema": param_schema(function, {"x": schema_of_type(annotation)}, {"x": {}})}})
+
+
+def test_the_schema_agrees_with_the_decoder(node):
     counts = collections.Counter()
     for seed in range(80):
         rng = random.Random(seed)
-        annotation = function.__annotations__["x"] = random_type(rng)
+        annotation = random_type(rng)
         if (schema := schema_of_type(annotation)).param_type != "STRING":
             continue
-        node.push_definition({"properties": {"owner": "ana"}, "workflow": {
-            "id": "seeded", "params": {"x": {"type": "STRING", "value": ""}}, "steps": [{"step": {"id": "a", "type": "NoOp"}}],
-            "param_schema": param_schema(function, {"x": schema}, {"x": {}})}})
+        push_schema(node, annotation)
         for tree in (random_tree(rng, schema) for _ in range(25)):
             raw = tree if isinstance(tree, str) and rng.random() < 0.7 else json.dumps(tree)
             try:
@@ -83,10 +87,31 @@ def test_the_schema_agrees_with_the_decoder(node):
                 verdict = "invalid"
             is_accepted = accepts(node, raw)
             assert is_accepted or verdict != "valid", (seed, annotation, raw)
-            is_unchecked = any(word in raw for word in ("NaN", "Infinity", "__tutti", r"\ud"))
+            is_unchecked = any(word in raw for word in ("NaN", "Infinity", "__tutti"))
             assert not is_accepted or verdict != "outside" or is_unchecked, (seed, annotation, raw)
             counts[verdict, is_accepted] += 1
     assert counts["valid", True] > 400 and counts["outside", False] > 30 and counts["invalid", False] > 2 * counts["invalid", True], counts
+
+
+@pytest.mark.parametrize(("annotation", "good", "bad"), [
+    (tuple[Country, str], [r'["de","\ud800"]', r'["de","\ude00"]'], ['["DE","Infinity War"]', r'["DE","\ud83d\ude00"]', r'["DE","\ud55c"]']),
+    (Literal[1, 2] | None, ['"2"', "null"], ['"3"', "false"]),
+    (Literal[1, "auto"], ["auto"], ["null"]),
+    (Literal[1, "auto"] | None, ["null"], ["2"]),
+    (dt.datetime, ["2026-01-31", "20260131T0930"], ["2026-31-01", "1767225600000"]),
+    (dt.date, ["20261231"], ["20263112"]),
+])
+def test_other_spellings_are_checked(node, annotation, good, bad):
+    push_schema(node, annotation)
+    assert [raw for raw in good + bad if accepts(node, raw)] == good
+
+
+def test_a_restart_of_one_step_cannot_change_an_argument(node):
+    (run := node.start(typed_values.unchecked, "de")).result(PATIENCE)
+    with pytest.raises(InvalidParameter, match=r"\[country\] for one step"):
+        node.request("POST", f"/workflows/unchecked/instances/{run.instance_id}/steps/echo/actions/restart",
+                     {"restart_policy": "RESTART_FROM_INCOMPLETE", "step_run_params": {"country": {"type": "STRING", "value": "fr"}}})
+    assert run.restart(from_beginning=True, params={"country": "fr"}).result(PATIENCE) == "'fr'"
 
 
 def test_a_literal_is_enforced_unless_the_workflow_opts_out(node):
@@ -112,6 +137,16 @@ def test_an_upload_reaches_a_shell_step(node, tmp_path):
     (path := tmp_path / "data.csv").write_text("a,b")
     node.push(typed_values.file_script)
     assert node.start("file_script", data=node.upload_file("file_script", path)).result(PATIENCE) is None
+
+
+def test_a_shell_step_does_not_run_without_its_file(node, tmp_path):
+    (path := tmp_path / "data.csv").write_text("a,b")
+    node.start(typed_values.file_as_string, path).result(PATIENCE)
+    with pytest.raises(RunFailed, match="has no path that another step type can read"):
+        node.start("file_as_string", data=node.upload_file("file_as_string", path)).result(PATIENCE)
+    with pytest.raises(RunFailed, match="not an uploaded file"):
+        node.start(typed_values.file_count, path).result(PATIENCE)
+    node.start("file_count", data=node.upload_file("file_count", path)).result(PATIENCE)
 
 
 def test_a_dynamic_workflow_takes_typed_arguments_and_uploads(node, tmp_path):

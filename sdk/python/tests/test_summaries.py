@@ -16,7 +16,7 @@ from harness import BIN, PATIENCE
 from tutti._runtime.summaries import Summaries
 from tutti._values.secrets import Secrets
 
-SECRET = "hunter2-" + "s3cr3t" * 30
+SECRET = "hunter2'" + "s3cr3t" * 30
 
 
 @pytest.fixture
@@ -54,6 +54,18 @@ def test_large_values_stay_small_and_hide_secrets(report):
     for value in (wide, [wide] * 100, cycle, "x" * 1590 + SECRET * 9, {SECRET: [SECRET] * 999}, [10**9999, "\ud800" * 3000], SECRET.encode()):
         text = json.dumps(report(value), ensure_ascii=False, separators=(",", ":"))
         assert "shape" in text and "hunter2" not in text and len(text.encode()) <= 12 * 1024
+
+
+def test_a_secret_that_repr_escapes_is_hidden(report):
+    assert report(pd.Series([[f'"{SECRET}"']]))["rows"] == [["***"]]
+
+
+def test_a_cache_hit_has_the_summary_of_its_source(node):
+    for _ in range(2):
+        (run := node.start(typed_values.cached_numbers)).result(PATIENCE)
+        step = f"/workflows/cached_numbers/instances/{run.instance_id}/runs/1/steps/many_numbers"
+        assert node.get(f"{step}/values")["result"]["shape"] == [5000]
+    assert "Cache hit" in json.dumps(node.get(f"{step}/attempts/1"))
 
 
 def test_no_code_of_the_value_runs(report):

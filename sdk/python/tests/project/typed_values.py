@@ -83,6 +83,26 @@ def file_script(data: Path) -> None:
     tutti.shell("grep -x a,b in.csv", retries=0)(input_files={"in.csv": data})
 
 
+@tutti.workflow
+def file_count(data: Path, other: Path | None = None) -> None:
+    tutti.shell("cat *.csv | wc -c", retries=0)(input_files={"in.csv": data, "other.csv": other})
+
+
+@tutti.workflow
+def file_as_string(data: Path) -> None:
+    tutti.shell('cat "$source" | wc -c', retries=0)(source=str(data))
+
+
+@tutti.step(cache="1d", cache_version="1")
+def many_numbers() -> list[int]:
+    return list(range(5000))
+
+
+@tutti.workflow
+def cached_numbers() -> None:
+    many_numbers()
+
+
 @tutti.step
 def tables() -> tuple[Any, int]:
     import pyarrow as pa
