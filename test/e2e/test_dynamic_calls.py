@@ -1,11 +1,13 @@
 """The routes for the calls of dynamic workflows, without the SDK."""
 
+import os
 import signal
+import subprocess
 
 import pytest
 from checkpoint_harness import SECOND_TRY
 from driver_harness import Driver, call_of, shell_call, typed
-from harness import eventually
+from harness import BIN, eventually
 from login_harness import LoginNode
 from role_harness import User, definition
 from secret_harness import set_secret
@@ -44,7 +46,22 @@ def test_commands_show_calls_as_steps_of_the_run(node):
     text("stop", "shown/1/wait#4")
     assert driver.run(call_of("wait"))[0]["status"] == "STOPPED"
     assert driver.finish() == "SUCCEEDED"
+    assert "calls      2 failed, 1 succeeded" in text("watch", "shown", 1)
     driver.rejection(call_of("late"), status=409)
+
+
+def test_watch_reports_a_call_that_waits_for_its_retry(node):
+    driver = Driver(node).start("watched")
+    driver.run(shell_call("handled", "exit 1"))
+    driver.submit(shell_call("flaky", "exit 3", retry_policy={"error_retry_limit": 1})).require_success()
+    with (output := node.folder / "watched").open("w") as file:
+        watch = subprocess.Popen([BIN / "tutti", "watch", "watched", "1"], stdout=file, stderr=file, env=os.environ | {"TUTTI_SERVER": node.url})
+    try:
+        eventually(lambda: "exit code 3; 1 retry left" in output.read_text())
+    finally:
+        driver.finish()
+        watch.wait()
+    assert "exit code 1" not in output.read_text()
 
 
 def test_an_invalid_call_is_rejected_with_its_whole_batch(node):
@@ -87,6 +104,7 @@ def test_a_call_that_a_restart_repeats_gets_its_checkpoint(node):
     assert driver.run(call)[0]["status"] == "FATALLY_FAILED"
     node.tutti("stop", "resumed", 1)
     assert driver.finish() == "STOPPED"
+    assert "its calls are not listed" in node.tutti("restart", "resumed", 1, "--dry-run", "-o", "json").stdout
     node.tutti("restart", "resumed", 1)
     assert [entry["status"] for entry in driver.attach().run(call, call | {"key": "other"})] == ["SUCCEEDED", "FATALLY_FAILED"]
     driver.finish()
