@@ -2,6 +2,7 @@
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/approval/actions.hpp"
+#include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -16,6 +17,7 @@
 #include "runtime/engine/run/schema/param_schema.hpp"
 #include "runtime/engine/step/child_run.hpp"
 #include "runtime/engine/trial/single_step_run.hpp"
+#include "runtime/model/blob.hpp"
 #include "runtime/params/limits.hpp"
 
 #include <algorithm>
@@ -91,25 +93,46 @@ bool has_expression_with(const model::param_map& own, const std::string& code) {
 }
 
 /// A step of a Python workflow reads arguments as `params['x']`, which ignores the step's params.
+/// It can also get them through a generated step among its `siblings`.
+bool reads_argument(const model::step& step, const std::vector<model::step>& siblings,
+                    const std::string& name) {
+  const auto reads = [&](const model::step& reader) {
+    return (&reader == &step || reader.generated.value_or(false)) && reader.params
+           && has_expression_with(*reader.params, "params['" + name + "']");
+  };
+  return step.params && step.params->contains(fingerprint_param) && !step.params->contains(name)
+         && std::ranges::any_of(siblings, reads);
+}
+
+bool replaces_bundle(const model::step& step, const model::param_map& changes) {
+  auto changed = step;
+  changed.params = changes;
+  return changes.contains(model::bundle_param) && !bundle_of(step).empty()
+         && bundle_of(changed) != bundle_of(step);
+}
+
+/// Rejects overrides that the restarted step would ignore.
 // NOLINTNEXTLINE(misc-no-recursion): the depth of loops is limited
 status check_step_params_apply(const restart_instance& request,
                                const std::vector<model::step>& steps) {
   if (!request.restart || !request.restart->step_restart_params)
     return unit{};
+  const auto reject = [](const std::string& text) {
+    return with_reason(bad_request(text), error_reason::invalid_parameter);
+  };
   for (const auto& step : steps) {
     if (auto ok = step.steps ? check_step_params_apply(request, *step.steps) : unit{}; !ok)
       return ok;
     const auto* changes = request.restart->step_restart_params->find(step.id);
-    if (changes == nullptr || !step.params || !step.params->contains(fingerprint_param))
+    if (changes == nullptr)
       continue;
+    if (!request.version && replaces_bundle(step, *changes))
+      return reject("cannot change the bundle of a step; push a new version, and restart with it");
     for (const auto& [name, param] : *changes)
-      if (!step.params->contains(name)
-          && has_expression_with(*step.params, "params['" + name + "']"))
-        return with_reason(
-          bad_request(
-            "cannot change the argument [" + name
-            + "] for one step of a Python workflow; restart the instance with it instead"),
-          error_reason::invalid_parameter);
+      if (reads_argument(step, steps, name))
+        return reject(
+          "cannot change the argument [" + name
+          + "] for one step of a Python workflow; restart the instance with it instead");
   }
   return unit{};
 }
