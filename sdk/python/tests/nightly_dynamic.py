@@ -5,6 +5,7 @@ import subprocess
 
 import dynamic_flows as flows
 import dynamic_frames
+import pytest
 from dynamic_runs import calls
 from harness import BIN, PATIENCE, eventually
 
@@ -17,6 +18,12 @@ def test_frames_and_models_are_the_same_arguments_in_a_replay(node, tmp_path):
     values = {call["step_id"]: node.get(f"/workflows/{call['workflow_id']}/instances/1/runs/1/steps/{call['step_id']}/values")
               for call in calls(node, run) if call["step_id"] in ("table", "fit")}
     assert "[5000, 2]" in str(values["table"]["result"]) and "[5000, 3]" in str(values["fit"]["arguments"]), values
+
+
+@pytest.mark.parametrize("library", ["numpy.random", "NumPy", "pandas", "scikit-learn"])
+def test_a_changed_setting_of_a_library_fails_the_next_call(node, library):
+    with pytest.raises(tutti.RunFailed, match=f"of {library}, which predict would not see"):
+        node.start(dynamic_frames.configured, library).result(3 * PATIENCE)
 
 
 def test_a_pickled_workflow_submits_more_calls_than_can_be_open(node, tmp_path):

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 import dynamic_flows as flows
+import dynamic_globals
 import pytest
 from dynamic_runs import calls
 from harness import BIN, PATIENCE, ROOT, eventually
@@ -45,6 +46,11 @@ def failure(run):
 def test_a_run_returns_what_the_plain_call_returns(start, name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert start(name).result(PATIENCE) == flows.cases(name, tmp_path)
+
+
+def test_a_step_sees_changes_to_globals_that_it_reads_indirectly(node, tmp_path, monkeypatch):
+    monkeypatch.setattr("late_settings.TABLE", "restored after the test")
+    assert node.start(dynamic_globals.indirect, tmp_path).result(PATIENCE) == dynamic_globals.indirect(tmp_path)
 
 
 def test_calls_can_be_of_any_type_and_have_their_own_options(node, start, journal):
@@ -93,7 +99,9 @@ def test_a_stop_reaches_the_calls_and_a_restart_continues(node, start, journal, 
     ("diverging", "earlier it had other arguments"), ("returning_early", "it reaches its end"), ("threads", "Use .submit()"),
     ("not_awaited", "nothing awaits it"), ("future_as_argument", ".result()"), ("global_of_step", "reads SEEN"), ("environment", "TARGET"),
     ("secret_argument", "contains a secret"), ("environment_of_program", "PGDATABASE"), ("working_directory", "working_dir="),
-    ("context_variable", "variable tenant"), ("output_directory", "Return the Path"), ("gather_not_awaited", "Add `await`")])
+    ("context_variable", "variable tenant"), ("output_directory", "Return the Path"), ("gather_not_awaited", "Add `await`"),
+    ("output_file", "writes .rows"), ("current_directory", "writes journal"), ("seeded", "seed of random"), ("precision", "decimal context"),
+    ("library_setter", "setfirstweekday()"), ("library_variable", "mdays")])
 def test_what_would_differ_from_the_plain_call_fails_with_its_line(start, journal, name, problem):
     line = next(number for number, text in enumerate(inspect.getsourcelines(flows)[0], 1) if text.endswith(f"# fails: {name}\n"))
     message = failure(start(name))

@@ -2,13 +2,16 @@
 
 import array
 import asyncio
+import calendar
 import concurrent.futures
 import contextlib
 import contextvars
 import dataclasses
 import datetime as dt
+import decimal
 import json
 import os
+import random
 import signal
 import threading
 import time
@@ -346,6 +349,64 @@ def output_directory(directory):
     os.mkdir("out")
     with contextlib.suppress(Exception):
         work(Path("out"), "load")  # fails: output_directory
+
+
+@tutti.step
+def export(path: Path, returns: bool):
+    path.write_text("rows")
+    Path("scratch").touch()
+    return path if returns else None
+
+
+@case
+def output_file(directory):
+    assert export(Path("rows"), True).read_text() == "rows"
+    export(Path(".rows"), False)  # fails: output_file
+
+
+@case
+def current_directory(directory):
+    work(Path(), "load")  # fails: current_directory
+
+
+@case
+def seeded(directory):
+    echo(random.Random(1).random())
+    random.seed(1)
+    echo(1)  # fails: seeded
+
+
+@case
+def precision(directory):
+    with decimal.localcontext() as context:
+        context.prec = 3
+    echo(decimal.Decimal(1) / 3)
+    decimal.getcontext().prec = 3
+    passed_on("a")  # fails: precision
+
+
+@tutti.step
+def week():
+    return calendar.weekheader(2), calendar.monthrange(2021, 2)[1]
+
+
+@tutti.step
+def week_from(day):
+    calendar.setfirstweekday(day)
+    return calendar.weekheader(2)
+
+
+@case
+def library_setter(directory):
+    calendar.setfirstweekday(6)
+    echo(week_from(6))
+    week()  # fails: library_setter
+
+
+@case
+def library_variable(directory):
+    calendar.mdays[2] = 30
+    week()  # fails: library_variable
 
 
 @case

@@ -38,3 +38,16 @@ def training(directory: Path) -> list[float]:
     found += [predict(model, points), predict(model, points[:3]), predict(model.load(), points), size(frame), size(frame[frame["x"] > 9])]
     crash(directory)
     return found
+
+
+@tutti.workflow(dynamic=True)
+def configured(library: str) -> None:
+    import numpy as np
+    import sklearn
+
+    with pd.option_context("display.precision", 2):
+        str(pd.DataFrame({"x": np.random.default_rng(1).random(3)}))
+    table()
+    {"numpy.random": lambda: np.random.seed(1), "NumPy": lambda: np.seterr(all="raise"), "pandas": lambda: pd.set_option("display.precision", 2),
+     "scikit-learn": lambda: sklearn.set_config(transform_output="pandas")}[library]()
+    predict(None, [])

@@ -131,6 +131,8 @@ class Dispatcher:
         with Uncatchable(f"call {node.name}"):
             if node.kind in ("python", "workflow", "job"):
                 self._process.check(node.name, {**getattr(node.target, "params", {}), **node.options})
+            if node.kind in ("python", "workflow"):
+                self._globals.check_libraries(node.function, node.name)
             identity, state = self._identify(node, target, values)
             code = _code_digest(node.function)[:8] if node.function and not state.closure else ""
             event = Event("call", identity=identity, name=node.name[:80], location=site.location, is_cleanup=site.is_cleanup, code=code)

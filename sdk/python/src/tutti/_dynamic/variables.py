@@ -6,6 +6,7 @@ import contextlib
 import dis
 import functools
 import os
+import pickle
 import sys
 from collections import deque
 from collections.abc import Hashable, Iterable, Mapping
@@ -18,11 +19,12 @@ from tutti._api.configurable import Configurable
 from tutti._api.location import calling_frames
 from tutti._dynamic.exits import reject
 from tutti._dynamic.identity import Identity
+from tutti._dynamic.library_settings import LibrarySettings, package_of
 from tutti._dynamic.sites import is_workflow_code
 from tutti._trace.accesses import Access, accesses_of, later_accesses
-from tutti._trace.heap import MISSING, Place, Variable, is_record, walk
+from tutti._trace.heap import ATOMS, MISSING, SEARCHED_ITEMS_MAX, Place, Variable, is_record, walk
 from tutti._trace.library_state import is_library_object
-from tutti._trace.ownership import is_importable, is_own_function, is_own_module, nested_code, used_names
+from tutti._trace.ownership import is_importable, is_own_class, is_own_function, is_own_module, nested_code, used_names
 from tutti._trace.step_changes import stale_reads
 from tutti.errors import EncodingError
 
@@ -58,11 +60,44 @@ class _LibraryState(Place):
         return self.read()[1] != self.values
 
 
+def _is_table(value: Any) -> bool:
+    """Whether it is a place with items that can change, and too many for `walk` to search."""
+    return isinstance(value, Place) and len(value.values) > SEARCHED_ITEMS_MAX and not ATOMS.issuperset(map(type, value.values))
+
+
+class _TableItems(Place):
+    """Comparing one pickle is faster than comparing a place for each item."""
+
+    def __init__(self, items: list[Any]) -> None:
+        super().__init__(items)
+        self._places = [] if self.values else [part for _, part in walk(items, skip=_is_definition) if isinstance(part, Place)]
+
+    def read(self) -> tuple[list[Any], list[Any]]:
+        try:
+            return [], [pickle.dumps(self.target, protocol=5)]
+        except Exception:
+            return [], []
+
+    def has_changed(self) -> bool:
+        return self.read()[1] != self.values if self.values else any(place.has_changed() for place in self._places)
+
+
+def _own_code(values: list[Any]) -> list[CodeType]:
+    return [value.__code__ for value in values if isinstance(value, FunctionType) and is_own_function(value)]
+
+
+def _names_in(values: list[Any]) -> frozenset[str]:
+    return frozenset(name for code in _own_code(values) for name in used_names(code))
+
+
 class _Reach(NamedTuple):
     variables: list[tuple[Variable, list[Place]]]  # Each with the containers and objects in it, as they were after the import.
     strings: frozenset[str]
     accesses: list[Access]
     context_variables: list[ContextVar[Any]]
+    classes: list[type]
+    packages: set[str]
+    names: frozenset[str]
 
 
 class Globals:
@@ -73,6 +108,9 @@ class Globals:
         self._modules: dict[str, dict[str, Any]] = {}
         self._imported: dict[Hashable, Place] = {}
         self._objects: dict[int, Place] = {}
+        self._class_attributes: dict[type, set[str]] = {}
+        self._used: dict[int, Any] = {}  # By the code outside steps.
+        self._libraries = LibrarySettings()
         self._context = copy_context()
         self._environment = dict(os.environ)
         self._step_changes: dict[Hashable, tuple[str, Access]] = {}
@@ -90,9 +128,18 @@ class Globals:
         for _, place in walk(roots, skip=lambda value: isinstance(value, FunctionType)):
             if isinstance(place, Place):
                 self._imported.setdefault(place.identity, place)
+            elif isinstance(place, type) and is_own_class(place) and is_importable(place):
+                self._class_attributes.setdefault(place, set(vars(place)))
+        used = self._reachable(self._function, into_steps=False)
+        self._used = {id(value): value for value in used}
+        self._note_libraries = functools.partial(self._libraries.note, used, _names_in(used))
+        self._note_libraries()
         # A digest is costly, so objects that only steps use get none.
-        for value in self._reachable(self._function, into_steps=False):
-            if is_library_object(value) and id(value) not in self._objects and value is not os.environ:
+        for value in used:
+            if _is_table(value) and id(value.target) not in self._objects:
+                self._imported.setdefault(value.identity, value)  # Keeps the ID in use.
+                self._objects[id(value.target)] = _TableItems(value.values)
+            elif is_library_object(value) and id(value) not in self._objects and value is not os.environ:
                 with contextlib.suppress(EncodingError):
                     self._objects[id(value)] = _LibraryState(value)
         self._reach.cache_clear()
@@ -110,31 +157,42 @@ class Globals:
                 depth -= 1
             if not depth and is_own_module(module):
                 self._note_modules()
+            elif not depth:
+                self._note_libraries()
 
         SourceFileLoader.exec_module = exec_module  # type: ignore[method-assign, assignment]
 
     def _reachable(self, definition: Any, into_steps: bool) -> list[Any]:
-        """Also through the imports inside functions."""
+        """Also through the imports inside functions, and through `getattr` on a module."""
         imported: dict[tuple[str, str], Variable] = {}
         while True:
             found, count = [value for _, value in walk([definition, *imported.values()], into_steps=into_steps)], len(imported)
-            for code in (value.__code__ for value in found if isinstance(value, FunctionType) and is_own_function(value)):
+            for code in _own_code(found):
                 imported |= {(module, name): Variable(namespace, name) for module, namespace in self._modules.items()
                              if module.rpartition(".")[2] in _imported_names(code) for name in used_names(code) if name in namespace}
+            if not _names_in(found).isdisjoint(("getattr", "vars")):
+                imported |= {(module.__name__, name): Variable(vars(module), name) for module in found if type(module) is ModuleType
+                             for name, value in self._modules.get(module.__name__, {}).items() if name[0] != "_" and not _is_definition(value)}
             if len(imported) == count:
                 return found
 
     def _places_in(self, variable: Variable) -> list[Place]:
+        parts = [part for _, part in walk([variable], skip=_is_definition)]
+        # The workflow function can have an item under another name, without using its table.
+        items = [item for table in filter(_is_table, parts) for item in table.values if id(item) in self._used]
+        parts += (part for _, part in walk(items, skip=_is_definition))
         return [self._as_imported(part) if isinstance(part, Place) else self._objects[id(part)]
-                for _, part in walk([variable], skip=_is_definition) if isinstance(part, Place) or id(part) in self._objects]
+                for part in parts if isinstance(part, Place) or id(part) in self._objects]
 
     def _find_reach(self, definition: Any) -> _Reach:
         found = self._reachable(definition, into_steps=True)
         variables = [(variable, self._places_in(variable)) for variable in found if isinstance(variable, Variable) and _owner(variable)]
-        codes = [code for value in found if isinstance(value, FunctionType) and is_own_function(value) for code in nested_code(value.__code__)]
+        codes = [code for outer in _own_code(found) for code in nested_code(outer)]
         strings = frozenset(text for code in codes for text in code.co_consts if isinstance(text, str) and text.isidentifier())
         return _Reach(variables, strings, [access for access in accesses_of(definition) if access.is_global],
-                      [value for value in found if isinstance(value, ContextVar)])
+                      [value for value in found if isinstance(value, ContextVar)],
+                      [cls for value in found if isinstance(value, type) for cls in value.__mro__ if cls in self._class_attributes],
+                      set(map(package_of, found)).union(*map(_imported_names, codes)), _names_in(found))
 
     def _as_imported(self, place: Place) -> Place:
         if place.identity not in self._imported and isinstance(place, Variable) and isinstance(place.target, dict) \
@@ -145,18 +203,26 @@ class Globals:
 
     def changed(self, definitions: Iterable[Any]) -> dict[tuple[Any, str], Any]:
         """The globals and class attributes that these functions and classes can read, and that differ from a new import."""
-        changed = {}
-        for reach in map(self._reach, definitions):
-            for variable, places in reach.variables:
-                if any(place.has_changed() for place in places) and (value := variable.again().values[0]) is not MISSING:
+        changed, pending = {}, list(definitions)
+        for reach in map(self._reach, pending):
+            variables = [variable for variable, places in reach.variables if any(place.has_changed() for place in places)]
+            variables += [Variable(cls, name) for cls in reach.classes for name in vars(cls)
+                          if name not in self._class_attributes[cls] and not name.endswith("_")]
+            for variable in variables:
+                if (_owner(variable), variable.name) not in changed and (value := variable.again().values[0]) is not MISSING:
                     try:
-                        Identity(None).digest(value)
+                        (identity := Identity(None)).digest(value)
+                        pending += [definition for definition in identity.definitions if definition not in pending]
                         changed[_owner(variable), variable.name] = value
                     except EncodingError as error:
                         # A step that sets the variable itself, as for a connection, does not need the value.
                         if not any(access.kind == "set" and access.name == variable.name for access in reach.accesses):
                             raise EncodingError(f"the workflow function has changed the global {variable.name}: {error}") from None
         return changed
+
+    def check_libraries(self, function: Any, name: str) -> None:
+        reach = self._reach(function)
+        self._libraries.check(name, reach.packages, reach.names)
 
     def check(self, function: Any, name: str, options: Mapping[str, Any]) -> None:
         """Rejects the changes that do not travel: those of environment variables, which may be secret, and those that steps make to globals."""

@@ -25,7 +25,7 @@ _PART_BYTES_MAX = 4000
 
 
 class LostWriteError(EncodingError):
-    """The step has changed its copy of a Path. The caller would continue with the unchanged one, so it cannot handle this error."""
+    """The step has written to a Path that only it can see. The caller would continue without the file, so it cannot handle this error."""
 
 
 def _dumps(value: Any) -> bytes:

@@ -16,7 +16,7 @@ from tutti._api.context import set_process_context
 from tutti._api.endings import Ending, outcome_output
 from tutti._runtime.call import STATE_INPUT, LostWriteError, exception_outputs, with_state
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
-from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, work_entries
+from tutti._runtime.leftovers import changed_copy_warning, leftover_warning, lost_write, work_entries
 from tutti._runtime.plan import Evaluator, identity, is_input
 from tutti._runtime.process import show_log_records, unwinding_on_sigterm
 from tutti._runtime.server import StepServer
@@ -199,11 +199,18 @@ def _check_cached_imports(params: dict[str, Any]) -> None:
         reject_node_imports(params)
 
 
-def _run_call(run: Callable[[], dict[str, Param]], inputs: dict[str, Any], codec: Codec) -> dict[str, Param]:
+def _output_patterns(params: dict[str, Any]) -> list[str]:
+    patterns = params.get("output_files") or []
+    return [patterns] if isinstance(patterns, str) else patterns
+
+
+def _run_call(run: Callable[[], dict[str, Param]], inputs: dict[str, Any], codec: Codec, entries: set[str], patterns: list[str]) -> dict[str, Param]:
     """For a step that a dynamic workflow has called."""
+    codec.store.named_paths = set()
     try:
         outputs = with_state(inputs[STATE_INPUT], codec, run) if STATE_INPUT in inputs else run()
-        if problem := changed_copy_warning(codec.store, codec.stored_paths):
+        if problem := (changed_copy_warning(codec.store, codec.stored_paths)
+                       or lost_write(codec.store.named_paths, entries, codec.stored_paths, patterns)):
             raise LostWriteError(problem)
         return outputs
     except Exception as error:
@@ -229,9 +236,8 @@ def _explain_missing_module(error: ModuleNotFoundError) -> None:
 
 def _print_warnings(codec: Codec, plan: dict[str, Any], params: dict[str, Any], entries: set[str]) -> None:
     warnings = [] if plan.get("as_text") else [f"in the result, {loss}" for loss in sorted(codec.losses)]
-    patterns = params.get("output_files") or []
     with contextlib.suppress(OSError, ValueError):  # The step may have closed the stream, or still be removing files.
-        leftovers = leftover_warning(entries, codec.stored_paths, [patterns] if isinstance(patterns, str) else patterns)
+        leftovers = leftover_warning(entries, codec.stored_paths, _output_patterns(params))
         for warning in filter(None, [*warnings, leftovers, changed_copy_warning(codec.store, codec.stored_paths)]):
             print(f"warning: {warning}", file=sys.stderr)
 
@@ -269,7 +275,7 @@ def main(params: dict[str, Any]) -> None:
     try:
         with summaries, unwinding_on_sigterm():
             run = functools.partial(_run, params, plan, inputs, server, codec, summaries)
-            outputs = _run_call(run, inputs, codec) if "call" in plan else run()
+            outputs = _run_call(run, inputs, codec, entries, _output_patterns(params)) if "call" in plan else run()
         outcome = {"skip_downstream": context._skipped_steps} if context._skipped_steps else None
     except Ending as ending:
         _check_skip(ending.outcome, plan)

@@ -21,7 +21,7 @@ Route = tuple[Hashable, ...]
 ATOMS = frozenset({type(None), bool, int, float, complex, str, bytes, range})
 MISSING: Any = object()
 _WRAPPERS = (ChainMap, UserDict, UserList)  # They keep their data in ordinary containers.
-_SEARCHED_ITEMS_MAX = 2000  # A larger container is a table of data. Changes to it are noticed, but not those inside its items.
+SEARCHED_ITEMS_MAX = 2000  # A larger container is a table of data. Changes to it are noticed, but not those inside its items.
 
 
 class Place:
@@ -177,7 +177,7 @@ def _parts(value: Any, into_steps: bool) -> Iterator[tuple[Hashable, Any]]:
     """Places, and other objects that lead to places."""
     if isinstance(value, Place):
         keys = [key if type(key) in ATOMS else index for index, key in enumerate(value.keys)] or range(len(value.values))
-        yield from () if isinstance(value.target, set) or len(keys) > _SEARCHED_ITEMS_MAX else zip(keys, value.values, strict=True)
+        yield from () if isinstance(value.target, set) or len(keys) > SEARCHED_ITEMS_MAX else zip(keys, value.values, strict=True)
         yield from ((("key", index), key) for index, key in enumerate(value.keys) if type(key) is Spread)
     elif isinstance(value, Placeholder):
         yield from (("entries", value._entries), ("group", value._group)) if isinstance(value, Spread) else (("value", Variable(value, "_expr")),)

@@ -178,6 +178,8 @@ class Codec:
 
             from tutti._values.paths import read_path
 
+            if isinstance(tree, str) and self._store and self._store.named_paths is not None:
+                self._store.named_paths.add(tree)
             return pathlib.Path(tree if isinstance(tree, str) else read_path(tree, self.store))
         if kind == "bytes" and isinstance(tree, str):
             import base64
