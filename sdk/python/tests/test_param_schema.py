@@ -139,6 +139,14 @@ def test_an_upload_reaches_a_shell_step(node, tmp_path):
     assert node.start("file_script", data=node.upload_file("file_script", path)).result(PATIENCE) is None
 
 
+@pytest.mark.parametrize(("workflow", "step", "name"), [(typed_values.computed_argument, "shell", "country"), (typed_values.unchecked, "echo", "bundle")])
+def test_other_overrides_that_would_be_ignored_are_rejected(node, workflow, step, name):
+    (run := node.start(workflow, "de")).result(PATIENCE)
+    with pytest.raises(InvalidParameter, match=f"cannot change the .*{name}"):
+        node.request("POST", f"/workflows/{run.workflow_id}/instances/{run.instance_id}/steps/{step}/actions/restart",
+                     {"restart_policy": "RESTART_FROM_INCOMPLETE", "step_run_params": {name: {"type": "STRING", "value": "fr"}}})
+
+
 def test_a_shell_step_does_not_run_without_its_file(node, tmp_path):
     (path := tmp_path / "data.csv").write_text("a,b")
     node.start(typed_values.file_as_string, path).result(PATIENCE)

@@ -84,6 +84,11 @@ def file_script(data: Path) -> None:
 
 
 @tutti.workflow
+def computed_argument(country: str) -> None:
+    tutti.shell('echo "$code"')(code=country.upper())
+
+
+@tutti.workflow
 def file_count(data: Path, other: Path | None = None) -> None:
     tutti.shell("cat *.csv | wc -c", retries=0)(input_files={"in.csv": data, "other.csv": other})
 
