@@ -79,7 +79,7 @@ TEST_CASE("members that a step kind does not have are refused by path with the k
   CHECK(again<workflow_create_request>(with_step(R"(,"dependencies":[])"))
         == "workflow.steps[0].step.dependencies: unknown field, expected one of id, name, "
            "description, transition, type, sub_type, sub_type_version, failure_mode, retry_policy, "
-           "tags, timeout, runs_on, hook_for, secrets, signal_dependencies, signal_outputs, "
+           "tags, timeout, runs_on, hook_for, secrets, cache, signal_dependencies, signal_outputs, "
            "params");
   CHECK(!parse_json<step>(R"({"foreach":{"id":"a","retry_policy":{}}})"));
   CHECK(!parse_json<step>(R"({"step":{"id":"a","type":"NoOp","sync":true}})"));
