@@ -139,7 +139,8 @@ def test_an_upload_reaches_a_shell_step(node, tmp_path):
     assert node.start("file_script", data=node.upload_file("file_script", path)).result(PATIENCE) is None
 
 
-@pytest.mark.parametrize(("workflow", "step", "name"), [(typed_values.computed_argument, "shell", "country"), (typed_values.unchecked, "echo", "bundle")])
+@pytest.mark.parametrize(("workflow", "step", "name"),
+                         [(typed_values.computed_argument, "shell", "country"), (typed_values.unchecked, "echo", "bundle")])
 def test_other_overrides_that_would_be_ignored_are_rejected(node, workflow, step, name):
     (run := node.start(workflow, "de")).result(PATIENCE)
     with pytest.raises(InvalidParameter, match=f"cannot change the .*{name}"):
