@@ -25,7 +25,8 @@ class ClockReads:
         """The methods of `datetime` cannot be replaced, so this looks for their names in the code that runs."""
         def on_call(frame: FrameType, event: str, arg: object) -> None:
             code = frame.f_code
-            if not _NAMES.isdisjoint(code.co_names):
+            # The SDK exports `tutti.now` without calling it.
+            if not _NAMES.isdisjoint(code.co_names) and frame.f_globals.get("__name__") != "tutti":
                 defined = {constant.co_name for constant in code.co_consts if type(constant) is CodeType}
                 self._was_read |= bool(_NAMES.intersection(code.co_names) - defined)
 
