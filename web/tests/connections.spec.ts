@@ -162,8 +162,8 @@ test('controls that the role forbids are disabled and name the missing role', as
     await expect(button(page, 'Edit shop/db')).toBeEnabled();
 
     await link(page, 'Move data').click();
-    await expect(button(page, 'Schedule')).toBeDisabled();
-    await expect(region(page, 'When')).toContainText(
+    await expect(button(page, 'Start now')).toBeDisabled();
+    await expect(region(page, 'Workflow')).toContainText(
       'Requires the edit role on workflow:copy_data.',
     );
 

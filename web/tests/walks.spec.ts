@@ -66,6 +66,8 @@ test.describe('somebody who knows only the interface', () => {
       await page.keyboard.insertText(text);
       await button(page, 'Push').click();
     };
+    // An empty server has another home page.
+    await node.push(loop('earlier', 'true'));
     await page.goto('/');
     await link(page, 'New workflow').click();
     await link(page, 'Write YAML').click();

@@ -21,7 +21,11 @@ export function useGrid(signal: string, to?: string) {
   const query = useInfiniteQuery({
     queryKey: ['/partitions/grid', signal, to],
     queryFn: ({ pageParam: cursor, signal: abort }) =>
-      get('/partitions/grid', { signal, to, cursor, first: cursor ? LATER_COLUMNS : FIRST_COLUMNS }, abort),
+      get(
+        '/partitions/grid',
+        { signal, to, cursor, first: cursor ? LATER_COLUMNS : FIRST_COLUMNS },
+        abort,
+      ),
     initialPageParam: '',
     getNextPageParam: (last, pages) => (cellCount(pages) < CELLS_MAX ? last.next_cursor : null),
     refetchInterval: ({ state }) =>
