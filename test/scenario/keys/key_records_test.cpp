@@ -191,14 +191,11 @@ TEST_CASE("a daily backfill of an hourly schedule covers whole days") {
   CHECK(stored_interval(w, 1) == "2023-01-01T23:00Z 2023-01-02T23:00Z");
 }
 
-TEST_CASE("times that the schedule has left out are a gap until a backfill covers them") {
+namespace {
+
+void check_backfill_fills_gap(const std::string& schedule) {
   keyed_world w;
-  SUBCASE("by run time") {
-    w.push(keyed_past_job + "schedule: 0 6 * * *");
-  }
-  SUBCASE("by interval start") {
-    w.push(keyed_past_job + "schedule: {cron: 0 6 * * *, backfill_by_interval_start: true}");
-  }
+  w.push(keyed_past_job + "schedule: " + schedule);
   w.finish_jobs();
   w.pass(keyed_day_s);
   w.activate("wf", "");
@@ -218,6 +215,16 @@ TEST_CASE("times that the schedule has left out are a gap until a backfill cover
       .value());
   CHECK(w.runs(5) == "SUCCEEDED SUCCEEDED SUCCEEDED SUCCEEDED NC");
   CHECK(w.attention().empty());
+}
+
+} // namespace
+
+TEST_CASE("times that the schedule has left out are a gap until a backfill covers them") {
+  check_backfill_fills_gap("0 6 * * *");
+}
+
+TEST_CASE("the remedy for a gap also fits a schedule that selects by interval start") {
+  check_backfill_fills_gap("{cron: 0 6 * * *, backfill_by_interval_start: true}");
 }
 
 TEST_CASE("a step starts as soon as its previous date is complete, also after a resume") {
