@@ -112,11 +112,13 @@ private:
     const auto page = engine::views::completions_json(reader(), driver, 0, 1000);
     if (!page)
       return finished;
+    auto& seen = completions_[{driver.state.first_run_id, driver.state.first_attempt}];
     for (const auto& entry : page->at("completions").as_array()) {
       const std::string key{entry.at("key").as_string()};
       const auto content = boost::json::serialize(entry);
-      if (completions_.emplace(entry.at("seq").as_int64(), content).first->second != content)
-        violation("a completion has changed: " + content);
+      const auto& first = seen.emplace(entry.at("seq").as_int64(), content).first->second;
+      if (first != content)
+        violation(fmt::format("a completion has changed from {} to {}", first, content));
       if (!finished.insert(key).second)
         violation(key + " has run twice");
     }
@@ -208,8 +210,10 @@ private:
     }
   }
 
-  std::map<std::string, dynamic_job> jobs_;         ///< by UUID
-  std::map<std::int64_t, std::string> completions_; ///< as first seen, by sequence number
+  std::map<std::string, dynamic_job> jobs_; ///< by UUID
+  /// As first seen, by history and sequence number. Other clients restart from the beginning, which
+  /// opens a new history.
+  std::map<std::pair<std::int64_t, std::int64_t>, std::map<std::int64_t, std::string>> completions_;
   engine::entity_id driver_;
   std::string driver_uuid_;
   std::vector<std::string> outdated_uuids_;
