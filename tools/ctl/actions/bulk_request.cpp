@@ -4,6 +4,7 @@
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/bulk_actions.hpp"
+#include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/api/plans.hpp"
 #include "tools/ctl/output/bulk_pages.hpp"
 
@@ -52,30 +53,24 @@ status resolve_latest_runs(const server_link& link, boost::json::array& runs) {
 
 /// The runs that `tutti failed` or `tutti ps` would list with the same filters.
 result<boost::json::array> list_bulk_runs(const invocation& call, bool unfinished) {
-  std::string target = "/api/v3/runs?first=200&status=";
+  std::string target = "/api/v3/runs?status=";
   target += unfinished ? "running,queued" : "failed,timed_out";
   if (!unfinished && !call.given.has("since") && !call.given.has("until"))
     target += "&since=24h";
   if (call.given.has("workflow"))
     target += "&workflow=" + client::percent_encode(call.given.text("workflow"));
   target = with_filters(call, target);
-  const auto link = call.link();
   boost::json::array runs;
-  std::string cursor;
-  do {
-    const auto page
-      = link.get(cursor.empty() ? target : target + "&cursor=" + client::percent_encode(cursor));
-    if (!page)
-      return page.error();
-    for (const auto& run : elements_of(*page, "elements"))
-      if (text_of(run, "restarted") != "true")
-        runs.emplace_back(bulk_run_entry(run));
+  const auto listed = for_each_element(call.link(), target, [&](const json_value& run) -> status {
+    if (text_of(run, "restarted") != "true")
+      runs.emplace_back(bulk_run_entry(run));
     if (runs.size() > bulk_entries_max)
       return bad_request("more than " + std::to_string(bulk_entries_max)
                          + " runs match, which is the limit; narrow the filters");
-    const auto& info = member(*page, "page_info");
-    cursor = text_of(info, "has_next_page") == "true" ? text_of(info, "end_cursor") : "";
-  } while (!cursor.empty());
+    return unit{};
+  });
+  if (!listed)
+    return listed.error();
   return runs;
 }
 

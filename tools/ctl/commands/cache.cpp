@@ -1,4 +1,5 @@
 #include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -13,28 +14,17 @@ std::string cache_target(const invocation& call) {
 }
 
 exit_code list_cached_results(const invocation& call) {
-  const auto target = cache_target(call) + (call.given.words.size() > 1 ? "&" : "?")
-                      + "first=1000&cursor=";
-  const auto link = call.link();
-  boost::json::object document;
-  auto& all = document["elements"].emplace_array();
+  const auto all = read_all_pages(call.link(), cache_target(call));
+  if (!all)
+    return report(call, all.error());
   table shown{{"NAME", "KEY", "INSTANCE", "COMPUTED", "EXPIRES"}, {}};
-  for (std::string cursor;;) {
-    const auto page = link.get(target + client::percent_encode(cursor));
-    if (!page)
-      return report(call, page.error());
-    for (const auto& entry : elements_of(*page, "elements")) {
-      all.push_back(entry);
-      shown.rows.push_back({one_line(text_of(entry, "name")), text_of(entry, "key").substr(0, 12),
-                            text_of(member(entry, "source"), "outer_instance_id"),
-                            time_text(number_of(entry, "create_time")),
-                            time_text(number_of(entry, "expire_time"))});
-    }
-    if (text_of(member(*page, "page_info"), "has_next_page") != "true")
-      break;
-    cursor = text_of(member(*page, "page_info"), "end_cursor");
-  }
-  print(call, document, all.empty() ? "No cached results\n" : render(shown, call.how));
+  for (const auto& entry : *all)
+    shown.rows.push_back({one_line(text_of(entry, "name")), text_of(entry, "key").substr(0, 12),
+                          text_of(member(entry, "source"), "outer_instance_id"),
+                          time_text(number_of(entry, "create_time")),
+                          time_text(number_of(entry, "expire_time"))});
+  print(call, boost::json::object{{"elements", *all}},
+        all->empty() ? "No cached results\n" : render(shown, call.how));
   return exit_code::ok;
 }
 
