@@ -124,6 +124,7 @@ private:
   void change_peers(const std::vector<member_address>& wanted);
   void refuse_older(std::uint64_t protocol);
   void dial(node_no to);
+  void dial_back(session& incoming);
   void connect(node_no to, std::uint64_t generation, const tcp::resolver::results_type& found);
   void dialled(node_no to);
   void redial(node_no to, const std::string& why);
@@ -288,6 +289,7 @@ bool hub::impl::on_ready(session& of, std::string& why) {
   }
   if (of.as() == session::role::accepts) {
     follow({node, of.peer().address});
+    dial_back(of);
     return true;
   }
   at->second.next_pause = options_.redial_min;
@@ -300,6 +302,9 @@ bool hub::impl::on_ready(session& of, std::string& why) {
   }
   log::info("link_up", {{"node", std::to_string(node)}, {"address", at->second.address}});
   listener_.on_up(of.peer().node);
+  for (const auto& incoming : accepted_)
+    if (incoming->peer().node == node)
+      incoming->resume_reading();
   return true;
 }
 
@@ -421,6 +426,17 @@ void hub::impl::dial(node_no to) {
         return redial(to, "its address is unknown: " + why.message());
       connect(to, generation, found);
     });
+}
+
+/// Each direction has its own connection. A request that is read before the other direction is up
+/// would lose its response, and its sender would wait for the whole timeout.
+void hub::impl::dial_back(session& incoming) {
+  const auto node = incoming.peer().node;
+  const auto& out = peers_.at(node).out;
+  if (!out || !out->ready())
+    incoming.pause_reading();
+  if (!out)
+    dial(node);
 }
 
 void hub::impl::connect(node_no to, std::uint64_t generation,

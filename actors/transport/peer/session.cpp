@@ -211,7 +211,12 @@ void session::on_read(std::size_t size) {
   // The peer's pings may be stuck behind a long frame, so bytes that arrive are answered as well.
   if (ready_ && role_ == role::accepts && heard() - pong_sent_ >= limits_.ping_every)
     send_pong();
-  if (socket_.is_open())
+  if (socket_.is_open() && !reading_paused_)
+    read();
+}
+
+void session::resume_reading() {
+  if (std::exchange(reading_paused_, false) && socket_.is_open())
     read();
 }
 
@@ -331,6 +336,7 @@ void session::watch() {
       return self->close("its certificate has ended");
     if (self->ready_ && self->role_ == role::dials)
       self->send(lane::urgent, static_cast<frame_kind>(word::ping), {});
+    self->resume_reading();
     self->watch();
   });
 }

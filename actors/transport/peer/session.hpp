@@ -71,6 +71,12 @@ public:
   /// `deferral_max`, so on a busy link it costs no packet.
   bool send_deferred(lane on, frame_kind kind, std::string_view payload);
 
+  /// From `on_ready`: reads nothing more until `resume_reading`, or for `ping_every` at most.
+  void pause_reading() { reading_paused_ = true; }
+
+  /// Not from a callback of this session.
+  void resume_reading();
+
   /// Before a refusal: the other end is no member any more, and never will be.
   void say_removed();
 
@@ -148,6 +154,7 @@ private:
   hello peer_;
   std::uint64_t protocol_ = 0;
   bool ready_ = false;
+  bool reading_paused_ = false;
   bool asked_to_join_ = false;
   bool removed_ = false;
   std::string closing_; ///< why it closes once all is written

@@ -336,6 +336,38 @@ TEST_CASE("a node that comes back at another place is found there") {
   CHECK(elsewhere.wait([&] { return elsewhere.frames.size() == 2; }));
 }
 
+TEST_CASE("the first request over a restored link gets its response") {
+  const auto authority = new_authority();
+  node a{1, member(authority, 1)};
+  node b{2, member(authority, 2)};
+  b.options.redial_min = b.options.redial_max = b.options.ping_every = 60s;
+  b.before_frame = [&] { b.at().send(1, lane::normal, kind, "response"); };
+  a.start();
+  b.start();
+  // Node 1 does not know node 2 yet and rejects it, so node 2 backs off.
+  b.at().set_peers({a.address()}, 0);
+  REQUIRE_FALSE(b.wait_error().empty());
+  a.at().set_peers({b.address()}, 0);
+  REQUIRE(a.wait_up());
+  REQUIRE(a.at().send(2, lane::normal, kind, "request"));
+  CHECK(a.wait([&] { return a.frames == std::vector<std::string>{"response"}; }));
+}
+
+TEST_CASE("frames arrive from a peer that cannot be dialled") {
+  node a{1};
+  node b{2};
+  boost::asio::io_context context;
+  const boost::asio::ip::tcp::acceptor silent{context,
+                                              {boost::asio::ip::address_v4::loopback(), 0}};
+  a.start();
+  b.start();
+  b.at().set_peers({{1, "127.0.0.1:" + std::to_string(silent.local_endpoint().port())}}, 0);
+  a.at().set_peers({b.address()}, 0);
+  REQUIRE(a.wait_up());
+  REQUIRE(a.at().send(2, lane::normal, kind, "one way"));
+  CHECK(b.wait([&] { return b.frames.size() == 1 && b.ups == 0; }));
+}
+
 TEST_CASE("another node than the one expected at an address is not taken for it") {
   const auto authority = new_authority();
   node a{1, member(authority, 1)};
