@@ -97,7 +97,7 @@ tutti_pytest(airflow airflow sdk/airflow/tests SLOTS 3 COST 100)
 tutti_pytest(jupyter jupyter sdk/jupyter/tests SLOTS 3 COST 100)
 add_executable(tutti-test-service e2e/service/main.cpp)
 target_link_libraries(tutti-test-service PRIVATE tutti_client)
-tutti_label(e2e tutti-test-service tuttid tutti tutti-step)
+tutti_label(e2e tutti-test-service tuttid tuttid-earlier tutti tutti-step)
 
 if(TUTTI_WEB)
   tutti_add_test(web_check web COMPUTES COST 600 DIRECTORY ${PROJECT_SOURCE_DIR}/web COMMAND ${NPM} run check)
