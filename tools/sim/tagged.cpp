@@ -121,8 +121,10 @@ public:
       out_(out) {
     each<engine::tag_use>('u', [&](auto key, auto& x) { tags_.emplace(rows::first_text(key), x); });
     auto row = view_.get(shard_, rows::permits());
-    if (auto state = row && *row ? model::decode<engine::permits_state>(**row) : error{})
+    if (auto state = row && *row ? model::decode<engine::permits_state>(**row) : error{}) {
       open_ = state->open;
+      wakes_ = state->wakes;
+    }
   }
 
   void always() {
@@ -183,12 +185,24 @@ private:
     return ok ? n : -1;
   }
 
+  /// Held and reserved permits may stay unused, but only while a timer will release them.
+  std::int64_t withheld(const std::string& tag, const engine::tag_use& use) {
+    if (std::ranges::count(wakes_, tag, &engine::tag_wake::tag) == 0)
+      return 0;
+    std::int64_t permits = std::ssize(use.usage.holds);
+    if (use.reserved_for)
+      each<engine::tag_request>('a', [&](auto key, auto& request) {
+        permits += key == rows::tag_request(*use.reserved_for) ? request.weight(tag) : 0;
+      });
+    return permits;
+  }
+
   void check_request(const engine::tag_request& x) {
     auto can_be_had = [&](const std::string& tag) {
       auto use = tags_.find(tag);
       // Nobody overtakes a heavy request that waits for holders.
       return (use == tags_.end()
-              || (use->second.has_room(x.weight(tag))
+              || (use->second.has_room(x.weight(tag), withheld(tag, use->second))
                   && (use->second.heavy_waiting == 0 || use->second.used == 0)))
              && std::find(open_.begin(), open_.end(), tag) == open_.end();
     };
@@ -202,6 +216,7 @@ private:
   std::vector<std::string>& out_;
   std::map<std::string, engine::tag_use> tags_;
   std::vector<std::string> open_;
+  std::vector<engine::tag_wake> wakes_;
 };
 
 } // namespace
