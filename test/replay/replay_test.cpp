@@ -1,5 +1,5 @@
-#include "actors/transport/http_client/http_client.hpp"
 #include "actors/admin/service.hpp"
+#include "actors/transport/http_client/http_client.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/model/json.hpp"
 #include "test/replay/conversation.hpp"
@@ -27,6 +27,7 @@ namespace {
 namespace fs = std::filesystem;
 
 const fs::path recordings = test::in_sources("../shared/fixtures/golden");
+const std::string sample_pushes = "000-samples-create-all";
 
 std::string replaced(std::string text, const std::string& from, const std::string& to) {
   for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size()))
@@ -119,13 +120,25 @@ bool is_known(const std::string& name, const difference& x) {
 
 /// The recorded push of one of the samples, which other conversations are about.
 std::vector<exchange> push_of(const std::string& workflow) {
-  auto all = read_conversation((recordings / "000-samples-create-all").string());
+  auto all = read_conversation((recordings / sample_pushes).string());
   std::erase_if(all, [&](const exchange& x) {
     return x.request.at("method") != "POST"
            || x.request.at("body").at("workflow").at("id").as_string() != workflow;
   });
   REQUIRE(all.size() == 1);
   return all;
+}
+
+/// Conversation 007 was recorded at the same time as 003, on the same server. It sent this signal
+/// event while the first step of 003 was waiting for it.
+exchange concurrent_signal() {
+  auto all = read_conversation((recordings / "007-sample-dag-test-5").string());
+  std::erase_if(all, [](const exchange& x) {
+    return x.request.at("path") != "/api/v3/signals"
+           || x.request.at("body").at("name") != "signal_b";
+  });
+  REQUIRE(all.size() == 1);
+  return all.front();
 }
 
 /// Waits until no time trigger will start a run for a while: it would be one too many.
@@ -158,6 +171,21 @@ std::optional<time_window> window_of(const std::string& name) {
   return std::nullopt;
 }
 
+/// Fails on each difference that is not known for the conversation `name`.
+replay_outcome check_exchanges(replay_node& node, const std::string& name,
+                               const std::vector<exchange>& exchanges) {
+  const replay_rules rules{.send = [&](auto&... x) { return node.send(x...); },
+                           .settle = [&] { node.settle(); },
+                           .excused = [&](const difference& x) { return is_known(name, x); },
+                           .window = window_of(name)};
+  auto found = replay(exchanges, rules);
+  for (auto& x : found.differences)
+    if (!is_known(name, x))
+      FAIL_CHECK("request " << x.seq << " " << x.place << ": recorded " << x.recorded << ", found "
+                            << x.live);
+  return found;
+}
+
 void check(const std::string& name, const std::vector<std::string>& samples = {}) {
   INFO("conversation " << name);
   if (!fs::exists(recordings)) {
@@ -167,23 +195,17 @@ void check(const std::string& name, const std::vector<std::string>& samples = {}
   auto folder = recordings / name;
   auto conversation = read_conversation(folder.string());
   REQUIRE(!conversation.empty());
+  if (name.starts_with("003")) // The first request starts the run.
+    conversation.insert(conversation.begin() + 1, concurrent_signal());
   tutti::test::repeat_until_conclusive([&] {
     replay_node node;
-    replay_rules rules{.send = [&](auto&... x) { return node.send(x...); },
-                       .settle = [&] { node.settle(); },
-                       .excused = [&](const difference& x) { return is_known(name, x); }};
     for (const auto& sample : samples) {
+      INFO("push of " << sample << " from " << sample_pushes);
       auto push = push_of(sample);
       wait_for_silence(push.front());
-      CHECK(replay(push, rules).differences.empty());
+      check_exchanges(node, sample_pushes, push);
     }
-    rules.window = window_of(name);
-    const auto found = replay(conversation, rules);
-    for (auto& x : found.differences)
-      if (!is_known(name, x))
-        FAIL_CHECK("request " << x.seq << " " << x.place << ": recorded " << x.recorded
-                              << ", found " << x.live);
-    return !found.too_late;
+    return !check_exchanges(node, name, conversation).too_late;
   });
 }
 
@@ -192,7 +214,7 @@ void check(const std::string& name, const std::vector<std::string>& samples = {}
 TEST_CASE("000 creation of all samples") {
   if (fs::exists(recordings))
     wait_for_silence(push_of("sample-time-trigger-wf").front());
-  check("000-samples-create-all");
+  check(sample_pushes);
 }
 
 TEST_CASE("001 to 020 samples of conditions, graphs and loops") {
