@@ -103,6 +103,7 @@ private:
     std::chrono::milliseconds next_pause{0};
     std::shared_ptr<session> out;
     std::uint64_t generation = 0; ///< callbacks of an earlier try are stale
+    bool resolving = false;
     std::size_t attempts = 0;     ///< picks among the addresses of a name
   };
 
@@ -418,10 +419,13 @@ void hub::impl::dial(node_no to) {
   auto& x = peers_.at(to);
   const auto generation = ++x.generation;
   auto [host, port] = split_address(x.address);
+  x.resolving = true;
   x.resolver.async_resolve(
     host, port, [this, to, generation](error_code why, tcp::resolver::results_type found) {
-      if (!find(to, generation))
+      auto* here = find(to, generation);
+      if (!here)
         return;
+      here->resolving = false;
       if (why)
         return redial(to, "its address is unknown: " + why.message());
       connect(to, generation, found);
@@ -432,10 +436,13 @@ void hub::impl::dial(node_no to) {
 /// would lose its response, and its sender would wait for the whole timeout.
 void hub::impl::dial_back(session& incoming) {
   const auto node = incoming.peer().node;
-  const auto& out = peers_.at(node).out;
-  if (!out || !out->ready())
-    incoming.pause_reading();
-  if (!out)
+  auto& x = peers_.at(node);
+  if (x.out && x.out->ready())
+    return;
+  incoming.pause_reading();
+  x.next_pause = options_.redial_min;
+  // Probes of seeds also arrive here, and must not keep interrupting a slow lookup.
+  if (!x.out && !x.resolving)
     dial(node);
 }
 
