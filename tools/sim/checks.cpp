@@ -363,17 +363,16 @@ private:
       }
       if (run->at("workflow_run_id").as_int64() > std::max(loop.inline_run, loop.last_run))
         return; // A later restart has gone on with it.
-      if (run->at("status").as_string() != "SUCCEEDED")
-        say("foreach row " + printable(key) + " succeeded, its iteration " + std::to_string(i)
-            + " is " + model::to_text(run->at("status")));
       // A restart that keeps a successful iteration may record a run without launching it.
       for (auto id = run->at("workflow_run_id").as_int64() - 1;
            id > 0 && run->at("status") == "SUCCEEDED"
            && !run->as_object().contains("runtime_overview");
            --id)
-        if (auto earlier = engine::views::instance(reader, {loop.inline_id, i, id}, {true, true});
-            earlier && earlier->at("status") == "SUCCEEDED")
+        if (auto earlier = engine::views::instance(reader, {loop.inline_id, i, id}, {true, true}))
           run = std::move(earlier);
+      if (run->at("status").as_string() != "SUCCEEDED")
+        say("foreach row " + printable(key) + " succeeded, its iteration " + std::to_string(i)
+            + " is " + model::to_text(run->at("status")));
       if (auto* overview = run->as_object().if_contains("runtime_overview"))
         leaves += overview->at("rollup_overview").at("total_leaf_count").as_int64();
       else

@@ -186,13 +186,15 @@ private:
   }
 
   /// Held and reserved permits may stay unused, but only while a timer will release them.
-  std::int64_t withheld(const std::string& tag, const engine::tag_use& use) {
+  std::int64_t withheld(const std::string& tag, const engine::tag_use& use,
+                        const engine::tag_request& waiter) {
     if (std::ranges::count(wakes_, tag, &engine::tag_wake::tag) == 0)
       return 0;
     std::int64_t permits = std::ssize(use.usage.holds);
     if (use.reserved_for)
       each<engine::tag_request>('a', [&](auto key, auto& request) {
-        permits += key == rows::tag_request(*use.reserved_for) ? request.weight(tag) : 0;
+        if (key == rows::tag_request(*use.reserved_for))
+          permits = request.number == waiter.number ? 0 : permits + request.weight(tag);
       });
     return permits;
   }
@@ -202,7 +204,7 @@ private:
       auto use = tags_.find(tag);
       // Nobody overtakes a heavy request that waits for holders.
       return (use == tags_.end()
-              || (use->second.has_room(x.weight(tag), withheld(tag, use->second))
+              || (use->second.has_room(x.weight(tag), withheld(tag, use->second, x))
                   && (use->second.heavy_waiting == 0 || use->second.used == 0)))
              && std::find(open_.begin(), open_.end(), tag) == open_.end();
     };
