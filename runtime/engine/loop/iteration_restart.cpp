@@ -118,10 +118,24 @@ std::int64_t last_of_chunk(std::int64_t iteration) {
   return ((iteration - 1) / chunk_size + 1) * chunk_size;
 }
 
+/// A run that only records a kept success has no leaves itself, but the loop still counts them.
+result<leaf_counts> counted_earlier_leaves(const earlier_run& before, const row_reader& reader) {
+  if (before.state.launched || before.state.status != model::run_status::succeeded)
+    return leaves_before(before.run, reader);
+  leaf_counts out;
+  for (const auto& step : before.run->spec.carried) {
+    const auto leaves = leaves_of_carried(before.run, step, reader);
+    if (!leaves)
+      return leaves.error();
+    out.add(*leaves);
+  }
+  return out;
+}
+
 /// What the loop has counted of the iteration, but for steps that the next run does not touch.
 result<leaf_counts> leaves_taken_back(const loop_ptr& loop, const earlier_run& before,
                                       const iteration_restart& what, const row_reader& reader) {
-  auto out = leaves_before(before.run, reader);
+  auto out = counted_earlier_leaves(before, reader);
   if (!out)
     return out.error();
   out->add(before.state.leaves);
