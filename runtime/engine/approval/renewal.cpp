@@ -164,6 +164,8 @@ private:
     if (cause.empty())
       cause = change_to_step(*run_, std::nullopt,
                              restart_in_force(run_of_result(before), std::nullopt), loop.at);
+    if (cause.empty() && !has_same_basis(run_of_result(before), *run_, id_of(loop.at)))
+      cause = "a later step gets other params";
     if (!cause.empty())
       warnings_[loop.at] = fmt::format("Approvals in the loop [{}] may ask again, because {}.",
                                        id_of(loop.at), cause);

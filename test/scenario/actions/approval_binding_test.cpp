@@ -622,6 +622,56 @@ TEST_CASE("a step after a loop needs new answers in all iterations, which keep t
   CHECK_FALSE(w.has_job("close"));
 }
 
+TEST_CASE("an incomplete loop asks again when a later step loses its approved override") {
+  binding_world w;
+  w.begin(bound_chain(bound_loop(bound_gate()) + bound_shell("close")));
+  const std::vector items{w.item(1), w.item(2)};
+  for (const auto& item : items)
+    w.approve(item);
+  w.kill_step("close");
+  REQUIRE(w.restart_step("close", {}, as_retry, other_amount) == "CREATED");
+  w.approve(items[0]);
+  w.reject(items[1]);
+  REQUIRE(w.restart() == "CREATED");
+  w.approve(items[1]);
+  CHECK(w.asks(items[0]) == "Pay 100");
+  CHECK_FALSE(w.has_job("close"));
+}
+
+TEST_CASE("an incomplete loop asks again when a later step gets an override") {
+  binding_world w;
+  w.begin(bound_chain(bound_loop(bound_gate() + bound_plain("pay")) + bound_shell("close")));
+  const std::vector items{w.item(1), w.item(2)};
+  for (const auto& item : items)
+    w.approve(item);
+  w.done("pay", items[0]);
+  w.kill_step("pay", items[1]);
+  model::restart_config config;
+  config.restart_path.push_back({"wf", 1, {}});
+  config.restart_policy = as_retry;
+  config.step_restart_params.emplace().set(
+    "close", model::parse_json<model::param_map>(other_amount).value());
+  REQUIRE(w.restart_with(views::find_restart_point(w.reader(), config).value().order));
+  for (const auto& item : items) {
+    REQUIRE(w.asks(item) == "Pay 100");
+    CHECK(w.shown("overrides", item) == R"({"close.amount":"999"})");
+  }
+}
+
+TEST_CASE("an iteration that a retry has kept is counted once when it runs again") {
+  binding_world w;
+  w.begin(bound_chain(bound_loop(bound_plain("pay"))));
+  const auto first = w.item(1);
+  w.done("pay", first);
+  w.done("pay", w.item(2));
+  REQUIRE(w.retry_iterations(1, false) == "CREATED");
+  CHECK_FALSE(w.has_job("pay", first));
+  CHECK(w.leaf_count() == 2);
+  REQUIRE(w.retry_iterations(1, true) == "CREATED");
+  w.done("pay", first);
+  CHECK(w.leaf_count() == 2);
+}
+
 // -- who answers, and to which request ------------------------------------------------------------
 
 TEST_CASE("the starter and whoever changes the values are excluded, but not who retries") {
