@@ -186,8 +186,8 @@ private:
     if (!latest && dimensions.empty())
       return false;
     param_ = query_.key;
-    if (param_.empty() && !dimensions.empty())
-      param_ = (scheme_.time_dimension() ? *scheme_.time_dimension() : dimensions.front()).param;
+    if (const auto* time = scheme_.time_dimension(); param_.empty() && !dimensions.empty())
+      param_ = (time ? *time : dimensions.front()).param;
     if (param_.empty() && !latest->params.empty()) {
       const auto date = std::ranges::find_if(latest->params, [](const auto& param) {
         return model::day_of_key(model::key_text(param.second)).has_value();
