@@ -76,7 +76,10 @@ private:
 
   /// A report may be lost, so it is repeated until the rows show it.
   void act() override {
-    is_finished_ = is_finished_ || (!jobs_.empty() && is_idle(limited_workflow));
+    // A replica that lags behind shows the workflow as idle, because it lacks the starts.
+    const auto state = workflow(limited_workflow);
+    is_finished_ = is_finished_
+                   || (state && state->latest_instance_id == 2 && is_idle(limited_workflow));
     if (is_finished_)
       return;
     for (auto& [uuid, job] : jobs_) {
