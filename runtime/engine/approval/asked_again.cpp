@@ -75,6 +75,10 @@ void bind_approvals(loop_spec& spec, const step_memory& loop, const surroundings
   if (!all_speak(protocol_5, around))
     return;
   spec.upstream_digest = upstream_digest_of(*loop.run, loop.id.step_id);
+  // An iteration that is incomplete, or starts in a later run, must not keep an older answer
+  // either.
+  if (const auto& state = loop.state.loop; state && state->renewal_run_id != 0)
+    spec.upstream_digest += "/" + std::to_string(state->renewal_run_id);
   spec.guards_later_steps = loop_guards_later_steps(loop);
 }
 

@@ -1,6 +1,5 @@
 #include "runtime/engine/approval/basis.hpp"
 
-#include "runtime/engine/approval/gates.hpp"
 #include "runtime/engine/run/changed_params.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/restart_path.hpp"
@@ -36,22 +35,6 @@ void add_newly_given(params::reference_set& out, const model::param_map& lacking
   for (const auto& [name, param] : having)
     if (was_given(&param) && !lacking.contains(name))
       out.insert(name);
-}
-
-/// What the restart gives to the steps that rely on the approvals in a loop. Its iterations cannot
-/// see those steps, and an incomplete loop has answers from several runs.
-std::string overrides_after_loop(const run_context& run, std::size_t loop) {
-  const auto& steps = run.workflow->workflow.steps;
-  const auto* restart = restart_in_force(run, std::nullopt);
-  if (restart == nullptr || !steps[loop].steps)
-    return {};
-  std::string text;
-  for (const auto& gate : approval_gates(steps))
-    for (std::size_t at = 0; gate.at == loop && at < steps.size(); ++at)
-      if (gate.covered[at] && at != loop)
-        for (const auto& [name, value] : overrides_for(restart, steps[at]))
-          text += fmt::format(" {}={}:{}", name, value.size(), value);
-  return text;
 }
 
 } // namespace
@@ -108,7 +91,7 @@ std::string changed_basis(const run_context& then, const run_context& now) {
     return fmt::format("the version has changed from {} to {}", then.version_id(),
                        now.version_id());
   if (then.upstream_digest() != now.upstream_digest())
-    return now.loop ? "a step upstream of its loop has run again, or a later step gets other params"
+    return now.loop ? "a restart has repeated or changed a step outside its loop"
                     : "a step upstream of its subworkflow has run again";
   return {};
 }
@@ -128,7 +111,6 @@ std::string upstream_digest_of(const run_context& run, std::string_view step_id)
         text += fmt::format(" {}:{}", id, run_id);
     }
   }
-  text += overrides_after_loop(run, run.workflow->position(step_id));
   return text.empty() ? text : model::name_uuid(text);
 }
 

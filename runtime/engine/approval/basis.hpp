@@ -30,8 +30,7 @@ params::reference_set changed_inputs(const run_context& then, const run_context&
 std::string changed_basis(const run_context& then, const run_context& now);
 
 /// Names the runs in which the steps upstream of a step have completed, in this run and in those
-/// above it, and for a loop the overrides of the steps that its approvals cover. Empty if all are
-/// first runs.
+/// above it. Empty if all are first runs.
 std::string upstream_digest_of(const run_context& run, std::string_view step_id);
 
 /// Whether a step that is about to start has the same basis and upstream results in both runs.

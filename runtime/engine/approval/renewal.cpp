@@ -8,11 +8,13 @@
 #include "runtime/engine/approval/hook_values.hpp"
 #include "runtime/engine/approval/kept_results.hpp"
 #include "runtime/engine/approval/nested.hpp"
+#include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/changed_params.hpp"
 #include "runtime/engine/run/earlier_runs.hpp"
 #include "runtime/engine/run/restart_path.hpp"
 #include "runtime/engine/run/state.hpp"
+#include "runtime/engine/step/start_over.hpp"
 
 #include <fmt/format.h>
 
@@ -45,9 +47,8 @@ std::string renewal_warning(const model::step& gate, step_status earlier,
   if (is_approval(gate))
     return fmt::format("The approval [{}] asks again, because {}.", id, cause);
   return fmt::format("The approvals in the loop [{}] ask again, because {}.{}", id, cause,
-                     gate.type == model::step_type::while_ && was_executed(earlier)
-                       ? " The loop runs from the beginning."
-                       : "");
+                     gate.type == model::step_type::while_ ? " The loop runs from the beginning."
+                                                           : "");
 }
 
 class approval_review {
@@ -75,9 +76,12 @@ public:
       for (const auto& gate : gates)
         review(gate);
     }
-    for (const auto& gate : gates)
+    for (const auto& gate : gates) {
       if (auto ok = check_deciders(gate); !ok)
         return ok.error();
+      if (auto ok = check_restart_in_while(gate); !ok)
+        return ok.error();
+    }
     const result_run_finder finder = [this](const carried_step& step) -> const run_context& {
       return run_of_result(step);
     };
@@ -107,6 +111,11 @@ private:
 
   const carried_step* earlier(std::size_t at) const { return find_carried(next_, steps_[at].id); }
 
+  bool was_complete(std::size_t at) const {
+    const auto* before = earlier(at);
+    return before && model::is_complete(before->status);
+  }
+
   std::string id_of(std::size_t at) const { return steps_[at].id; }
 
   bool guards_outer_steps() const {
@@ -128,8 +137,10 @@ private:
 
   void review(const approval_gate& gate) {
     const auto* before = earlier(gate.at);
-    if (!before || before->status == step_status::unsatisfied || asks_again(next_, id_of(gate.at)))
+    if ((before && before->status == step_status::unsatisfied) || asks_again(next_, id_of(gate.at)))
       return;
+    if (!before)
+      return review_unreached(gate);
     if (!model::is_complete(before->status))
       return review_incomplete(gate, *before);
     const auto& step = steps_[gate.at];
@@ -153,8 +164,33 @@ private:
     if (named_ != compiled_workflow::npos && gate.downstream[named_])
       return ask_again(gate, renewal_warning(step, before.status,
                                              fmt::format("step [{}] follows it", id_of(named_))));
-    if (step.steps)
-      warn_of_iterations(gate, before);
+    if (!step.steps)
+      return;
+    warn_of_iterations(gate, before);
+    review_partial_answers(gate, before);
+  }
+
+  /// A loop that the last run did not reach may still continue an earlier attempt.
+  void review_unreached(const approval_gate& gate) {
+    if (!steps_[gate.at].steps)
+      return;
+    // Until its workflow admits it, the spec of an instance has the number of the last run.
+    const auto loop = step_entity(next_.workflow_id, next_.instance_id,
+                                  next_.run_id + (in_.loop ? 0 : 1), id_of(gate.at));
+    const auto run_id = run_to_continue(loop, next_, *in_.rows);
+    if (!run_id)
+      failure_ = run_id.error();
+    else if (*run_id != 0)
+      review_partial_answers(gate, {.step_id = loop.step_id, .run_id = *run_id});
+  }
+
+  /// Some iterations of an incomplete loop may have answers.
+  void review_partial_answers(const approval_gate& loop, const carried_step& before) {
+    // New upstream results replace them in any case.
+    if (overlaps(loop.upstream, in_dag_))
+      return;
+    if (const auto cause = change_after(loop, before); !cause.empty())
+      ask_again(loop, renewal_warning(steps_[loop.at], before.status, cause));
   }
 
   void warn_of_iterations(const approval_gate& loop, const carried_step& before) {
@@ -164,8 +200,6 @@ private:
     if (cause.empty())
       cause = change_to_step(*run_, std::nullopt,
                              restart_in_force(run_of_result(before), std::nullopt), loop.at);
-    if (cause.empty() && !has_same_basis(run_of_result(before), *run_, id_of(loop.at)))
-      cause = "a later step gets other params";
     if (!cause.empty())
       warnings_[loop.at] = fmt::format("Approvals in the loop [{}] may ask again, because {}.",
                                        id_of(loop.at), cause);
@@ -186,17 +220,27 @@ private:
   /// What the restart does to the covered steps, other than continuing them.
   std::string change_after(const approval_gate& gate, const carried_step& answer) {
     const auto* approved = restart_in_force(run_of_result(answer), std::nullopt);
+    const auto* restart = restart_in_force(*run_, std::nullopt);
+    const auto is_partial = !model::is_complete(answer.status);
+    // A retry also repeats cleanup steps, for which a `while` must not lose its progress.
+    const auto counts_repeats = !is_partial
+                                || (named_ != compiled_workflow::npos && was_complete(named_));
     for (std::size_t at = 0; at < steps_.size(); ++at) {
       const auto& step = steps_[at];
-      if (!gate.covered[at] || !in_dag_[at] || asks_again(next_, step.id))
+      // If the loop runs, later restarts are compared with this one, also for steps that it omits.
+      const auto is_pending = in_dag_[at] || (in_dag_[gate.at] && !was_complete(at));
+      if (!gate.covered[at] || !is_pending || asks_again(next_, step.id))
         continue;
       // A step that is not requested runs only after a restart of its own, which is checked then.
-      if (!requested_[at] && overrides_for(approved, step).empty())
+      // One that follows an incomplete loop has not yet used its answers.
+      const auto is_waiting = !in_dag_[at] || !requested_[at]
+                              || (gate.downstream[at] && is_partial);
+      if (is_waiting && overrides_for(approved, step) == overrides_for(restart, step))
         continue;
       if (auto change = change_to_step(*run_, std::nullopt, approved, at); !change.empty())
         return change;
       const auto* before = earlier(at);
-      if (before && is_repeated(step, before->status))
+      if (before && counts_repeats && is_repeated(step, before->status))
         return fmt::format("step [{}] was complete and runs again", id_of(at));
       if (before && run_->versions() == version_history::changed_now && starts_subworkflows(step))
         return fmt::format("the subworkflow of step [{}] may get another version", id_of(at));
@@ -251,6 +295,19 @@ private:
       bad_request(fmt::format("Cannot restart step [{}] by name: that would override the condition "
                               "for the approval step [{}]. Restart the instance or that step.",
                               id_of(named_), id_of(gate.at))),
+      error_reason::invalid_state);
+  }
+
+  status check_restart_in_while(const approval_gate& gate) const {
+    const auto id = id_of(gate.at);
+    if (steps_[gate.at].type != model::step_type::while_ || !asks_again(next_, id)
+        || !changes_run_below(*run_, std::nullopt, id))
+      return unit{};
+    return with_reason(
+      bad_request(
+        fmt::format("Cannot skip a step or set params inside the loop [{}]: it runs from "
+                    "the beginning, because its approvals must ask again. Restart without those.",
+                    id)),
       error_reason::invalid_state);
   }
 

@@ -8,6 +8,7 @@
 #include "runtime/engine/loop/seed.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/interval_algebra.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/run/carried_leaves.hpp"
 #include "runtime/engine/run/param_rules.hpp"
 #include "runtime/engine/run/rules/step_outcomes.hpp"
@@ -116,7 +117,8 @@ status keep_ended(foreach_state& loop, foreach_state before, std::int64_t target
 
 /// Takes over what an earlier attempt has done with the same inputs.
 status continue_foreach(foreach_state& loop, const step_memory& mem, const model::value_map& values,
-                        const row_reader& reader, std::string& note) {
+                        const surroundings& ctx, std::string& note) {
+  const auto& reader = *ctx.rows;
   auto before = loop_before(mem, reader, [](auto& x) { return x.loop.has_value(); });
   if (!before)
     return before.error();
@@ -144,6 +146,8 @@ status continue_foreach(foreach_state& loop, const step_memory& mem, const model
   const auto renews = loop_asks_again(mem, (*before)->run_id, reader);
   if (!renews)
     return renews.error();
+  loop.renewal_run_id = *renews && all_speak(protocol_5, ctx) ? mem.id.run_id
+                                                              : earlier.renewal_run_id;
   if (*renews) {
     *changed = set_union(*changed, std::exchange(earlier.succeeded, {}));
     earlier.with_errors = {};
@@ -250,7 +254,7 @@ result<foreach_state> begin_loop(const step_memory& mem, const surroundings& ctx
   loop.limit = concurrency_limit(definition, run, *ctx.options);
   if (definition.max_failures)
     loop.failures_max = model::failure_limit(*definition.max_failures, loop.total).value_or(1);
-  if (auto ok = continue_foreach(loop, mem, *values, *ctx.rows, note); !ok)
+  if (auto ok = continue_foreach(loop, mem, *values, ctx, note); !ok)
     return ok.error();
   return loop;
 }

@@ -27,8 +27,8 @@ std::int64_t plain_instance_id(const step_memory& mem) {
   return mem.id.instance_id;
 }
 
-/// The run whose attempt of a step the restart `own` continues, or 0. A restart of what is
-/// incomplete sets nothing back, so one that ended before the step began is passed over.
+} // namespace
+
 result<std::int64_t> run_to_continue(entity_id step, const run_spec& own,
                                      const row_reader& reader) {
   std::optional<run_spec> earlier;
@@ -48,8 +48,6 @@ result<std::int64_t> run_to_continue(entity_id step, const run_spec& own,
   }
   return std::int64_t{0};
 }
-
-} // namespace
 
 model::loop_place place_of_loop(const step_memory& mem) {
   return {mem.run->internal_id(), plain_instance_id(mem), mem.id.step_id, mem.id.instance_id,

@@ -97,14 +97,14 @@ result<while_state> begin_repeat(const step_memory& mem, const surroundings& aro
     return error{ec::bad_request, "the restart asks for an iteration of a loop that never started"};
   if (!*before)
     return loop;
-  auto reason = reason_to_start_over(mem, **before, *around.rows);
-  if (!reason)
-    return reason.error();
   const auto renews = loop_asks_again(mem, (*before)->run_id, *around.rows);
   if (!renews)
     return renews.error();
-  note = *renews ? "The step runs from the beginning, because its approvals must ask again."
-                 : std::move(*reason);
+  auto reason = *renews ? start_over_because(mem, "its approvals must ask again")
+                        : reason_to_start_over(mem, **before, *around.rows);
+  if (!reason)
+    return reason.error();
+  note = std::move(*reason);
   if (!note.empty())
     return loop;
   const auto& earlier = (*before)->state;

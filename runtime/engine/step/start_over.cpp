@@ -180,27 +180,31 @@ bool targets_runs_below(const step_memory& mem) {
          || chosen_iterations(*mem.run, mem.state.again, mem.id.step_id) != nullptr;
 }
 
-/// A start from the beginning would drop what the restart changes in one run below the step.
-result<std::string> start_over_because(const step_memory& mem, const std::string& cause) {
-  auto reason = "The step runs from the beginning, because " + cause + ".";
-  const auto below = restart_below_step(*mem.run, mem.state.again, mem.id.step_id).restart;
-  if (!below || below->restart_path.empty())
-    return reason;
-  const auto has_params = [](const auto& step) { return !step.second.empty(); };
-  if (below->skip_steps || (below->restart_params && !below->restart_params->empty())
-      || (below->step_restart_params
-          && std::ranges::any_of(*below->step_restart_params, has_params)))
-    return bad_request(
-      reason + " A step inside it cannot be skipped or get params; restart without those.");
-  return reason;
-}
-
 bool has_nothing_left(const step_state& attempt) {
   return attempt.state.status == model::step_status::succeeded
          || (attempt.child && attempt.child->ended == model::run_status::succeeded);
 }
 
 } // namespace
+
+bool changes_run_below(const run_context& run, const std::optional<step_again>& own,
+                       std::string_view step_id) {
+  const auto below = restart_below_step(run, own, step_id).restart;
+  if (!below || below->restart_path.empty())
+    return false;
+  const auto has_params = [](const auto& step) { return !step.second.empty(); };
+  return below->skip_steps || (below->restart_params && !below->restart_params->empty())
+         || (below->step_restart_params
+             && std::ranges::any_of(*below->step_restart_params, has_params));
+}
+
+result<std::string> start_over_because(const step_memory& mem, const std::string& cause) {
+  auto reason = "The step runs from the beginning, because " + cause + ".";
+  if (changes_run_below(*mem.run, mem.state.again, mem.id.step_id))
+    return bad_request(
+      reason + " A step inside it cannot be skipped or get params; restart without those.");
+  return reason;
+}
 
 result<model::param_map> load_attempt_params(entity_id step, const earlier_attempt& attempt,
                                              const row_reader& reader) {

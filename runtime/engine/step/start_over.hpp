@@ -18,6 +18,13 @@ struct earlier_attempt {
 result<model::param_map> load_attempt_params(entity_id step, const earlier_attempt& attempt,
                                              const row_reader& reader);
 
+/// Whether the restart skips a step, or sets params, in one run below the step.
+bool changes_run_below(const run_context& run, const std::optional<step_again>& own,
+                       std::string_view step_id);
+
+/// The sentence for the step's timeline, or an error if starting over would drop such a change.
+result<std::string> start_over_because(const step_memory& mem, const std::string& cause);
+
 /// Why the step must not continue the attempt `before`, as a sentence for its timeline. Empty if it
 /// may. The values of a foreach are no reason: they are compared position by position.
 result<std::string> reason_to_start_over(const step_memory& mem, const earlier_attempt& before,

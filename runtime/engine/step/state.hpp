@@ -81,6 +81,8 @@ struct foreach_state {
   bool dropping = false;
   /// Of the iterations that have reported them. For the others, the status is the outcome.
   std::vector<outcome_group> outcomes{};
+  /// The latest run in which the approvals of all iterations had to ask again; 0 = none.
+  std::int64_t renewal_run_id = 0;
 
   bool operator==(const foreach_state&) const = default;
 
@@ -99,7 +101,8 @@ struct foreach_state {
       field(15, "target", &self::target), field(30, "again", &self::again),
       field(31, "last_run", &self::last_run), field(70, "with_errors", &self::with_errors),
       field(71, "failures_max", &self::failures_max), field(760, "outcomes", &self::outcomes),
-      field(60, "retries", &self::retries), field(72, "dropping", &self::dropping));
+      field(60, "retries", &self::retries), field(72, "dropping", &self::dropping),
+      field(520, "renewal_run_id", &self::renewal_run_id));
   }
 };
 

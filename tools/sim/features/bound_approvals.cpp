@@ -21,8 +21,8 @@ namespace {
 
 constexpr auto bound_workflow = "bound-approvals";
 constexpr auto bound_child = "bound-child";
-constexpr std::array bound_steps{"quote", "gate", "bound_pay",  "each",
-                                 "call",  "own",  "bound_close"};
+constexpr std::array bound_steps{"quote", "gate", "bound_pay",   "each",
+                                 "call",  "own",  "bound_close", "bound_side"};
 
 std::string bound_job(std::string_view id, std::string_view seen, std::string_view keys = {}) {
   return fmt::format("{{job: {{id: {}, type: shell, command: work, seen: '{}', target: none, "
@@ -98,11 +98,13 @@ private:
         {{subworkflow: {{id: call, workflow_id: {4}, ticket: '{5}'}}}},
         {{foreach: {{id: own, loop_params: {{i: [1, 2]}}, transition: [bound_close],
                     jobs: [{{job: {{id: inner, {1}, transition: [bound_inner]}}}}, {6}]}}}},
-        {7}]}})",
+        {7},
+        {9}]}})",
       bound_workflow, approval, bound_job("bound_pay", seen, "transition: [each]"),
       bound_job("bound_item", seen), bound_child, seen, bound_job("bound_inner", seen),
       bound_job("bound_close", seen),
-      bound_job("bound_relayed", fmt::format("v{} ${{copy@relay}} ${{stamp@quote}}", versions_))));
+      bound_job("bound_relayed", fmt::format("v{} ${{copy@relay}} ${{stamp@quote}}", versions_)),
+      bound_job("bound_side", "nothing", "transition: [bound_close]")));
   }
 
   bool is_complete() const override { return actions_left_ == 0 && is_idle(bound_workflow); }
@@ -210,6 +212,8 @@ private:
 
   void check_job(const engine::entity_id& job, const engine::step_state& attempt,
                  const engine::run_context& run) {
+    if (job.step_id == "bound_side")
+      return;
     count("jobs");
     const auto root_run = root_run_of(run);
     const auto check_latest = [&](const auto& is_before) {
@@ -238,6 +242,18 @@ private:
       });
   }
 
+  /// The latest run, up to that of `job`, in which the side branch succeeded with an override.
+  std::int64_t last_side_change(const engine::entity_id& job) {
+    for (auto run_id = job.run_id; run_id > 1; --run_id) {
+      const auto side = engine::step_entity(bound_workflow, 1, run_id, "bound_side");
+      for (const auto& attempt : attempts(side))
+        if (attempt.state.status == model::step_status::succeeded
+            && param(side, attempt.attempt, "target") != R"("none")")
+          return run_id;
+    }
+    return 0;
+  }
+
   void check_against(const engine::entity_id& job, const engine::step_state& attempt,
                      const std::string& request_name, const shown_request& request) {
     const auto name = fmt::format("attempt {} of {}", attempt.attempt, to_string(job));
@@ -254,6 +270,9 @@ private:
       violation(fmt::format("{} ran on {} and {}, which the approver did not see: {} showed {} and "
                             "{}",
                             name, seen, target, request_name, request.prompt, request.overrides));
+    if (job.step_id == "bound_close" && request.root_run < last_side_change(job))
+      violation(
+        fmt::format("{} follows a side branch that was changed after {}", name, request_name));
     if (attempt.state.status == model::step_status::succeeded
         && !used_.emplace(request_name, job.step_id, job.instance_id).second)
       violation(fmt::format("{} repeats work on the same answer, that to {}", name, request_name));

@@ -177,6 +177,22 @@ bool has_answer(const step_state& attempt) {
          || (attempt.failure && attempt.failure->reason == failure_reason::approval_rejected);
 }
 
+/// Whether two runs, and the runs of the loops around them, have the same overrides.
+result<bool> has_same_overrides(const shard_reader& from, run_ptr then, run_ptr now) {
+  while (overrides_of_run(*then) == overrides_of_run(*now)) {
+    if (!now->loop)
+      return true;
+    for (auto* run : {&then, &now}) {
+      const auto parent = run_of((*run)->loop->spec.parent);
+      auto loaded = load_run(parent, from.of(parent));
+      if (!loaded)
+        return loaded.error();
+      *run = std::move(*loaded);
+    }
+  }
+  return false;
+}
+
 } // namespace
 
 result<json::object> approved_values(const shard_reader& from, const open_approval& approval,
@@ -241,10 +257,14 @@ result<std::int64_t> replaced_request(const shard_reader& from, const open_appro
       return asked.error();
     if (*asked && has_answer(**asked))
       return std::int64_t{0};
-    if (++runs > unanswered_runs_max
-        || (*asked
-            && (!has_same_basis(**then, **now, step.step_id)
-                || overrides_of_run(**then) != overrides_of_run(**now))))
+    if (++runs > unanswered_runs_max)
+      return step.run_id;
+    if (!*asked)
+      continue;
+    const auto same_overrides = has_same_overrides(from, *then, *now);
+    if (!same_overrides)
+      return same_overrides.error();
+    if (!*same_overrides || !has_same_basis(**then, **now, step.step_id))
       return step.run_id;
   }
   return then ? result<std::int64_t>{std::int64_t{0}} : then.error();
