@@ -20,6 +20,16 @@ bool has_unread_event(const run_inputs& inputs, const run_signals& signals) {
   });
 }
 
+/// Such an event is newer than the first `start_on`, whatever the clocks say.
+bool fills_gap_between_offers(const key_record& record, const run_signals& signals) {
+  return std::ranges::any_of(record.event_gaps, [&](const event_gap& gap) {
+    return gap.after != 0 && std::ranges::any_of(signals.events, [&](const auto& event) {
+             return event.name == gap.signal && gap.after < event.seq_id
+                    && event.seq_id < gap.before;
+           });
+  });
+}
+
 bool has_trigger_on(const model::workflow& definition, const std::string& signal) {
   return definition.signal_triggers
          && std::ranges::any_of(*definition.signal_triggers, [&](const auto& trigger) {
@@ -119,10 +129,12 @@ void workflow_processor::add_late_events(const work_key& key, const offer_key& o
   auto* record = keys_.find(key.id());
   if (!record || record->event_gaps.empty())
     return;
+  const auto is_historic = offer.event_time != 0
+                           && offer.event_time < mem_.state.keys.listening_since
+                           && !fills_gap_between_offers(*record, *offer.start.signals);
   run_signals late;
   late.events = fill_event_gaps(*record, offer);
-  if (late.events.empty()
-      || (offer.event_time != 0 && offer.event_time < mem_.state.keys.listening_since))
+  if (late.events.empty() || is_historic)
     return;
   record->update_time = ctx_.now;
   const auto row = key_row_of(key_row::offer, *record);
@@ -143,6 +155,7 @@ void workflow_processor::add_late_events(const work_key& key, const offer_key& o
 }
 
 /// Whether the key's run lacks an event of its inputs, because the trigger was off when it started.
+/// @pre `record.offered` does not include a new event of the offer yet
 bool workflow_processor::has_run_without(const key_record& record, const offer_key& offer) {
   const auto since = mem_.state.keys.listening_since;
   const auto* run = record.current_run();
@@ -154,15 +167,17 @@ bool workflow_processor::has_run_without(const key_record& record, const offer_k
   if (offer.event_time >= since)
     return has_unread_event(read, *offer.start.signals);
   // A clock that was set back makes a new event look older than the records. Its sequence number
-  // still shows that it came after the event that has started the run.
+  // still shows that it came after the event that has started the run. The run may look older
+  // too, but an earlier offer proves that the trigger existed.
+  const auto is_recent_run = run->run_id == 1 && record.launch_time >= since;
   const auto has_later_event = [&](const auto& input) {
     return input.is_trigger && input.read_seq_id != 0
+           && (is_recent_run || record.offered.contains(input.signal))
            && std::ranges::any_of(offer.start.signals->events, [&](const auto& event) {
                 return event.name == input.signal && event.seq_id > input.read_seq_id;
               });
   };
-  return run->run_id == 1 && record.launch_time >= since
-         && std::ranges::any_of(read.all, has_later_event);
+  return std::ranges::any_of(read.all, has_later_event);
 }
 
 } // namespace tutti::engine

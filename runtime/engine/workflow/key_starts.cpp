@@ -90,17 +90,17 @@ status workflow_processor::on(const offer_key& offer) {
   const auto is_historic = listening_since == 0 || offer.event_time < listening_since;
   // The records do not know what has run for the events before them.
   const auto is_missed = offer.is_missed || (offer.event_time != 0 && is_historic);
-  const auto kind = !is_missed    ? pending_kind::live
-                    : is_historic ? pending_kind::historic
-                                  : pending_kind::missed;
+  const auto is_unread = is_missed && has_run_without(record, offer);
+  const auto kind = !is_missed                  ? pending_kind::live
+                    : is_historic && !is_unread ? pending_kind::historic
+                                                : pending_kind::missed;
   if (kind != pending_kind::historic) {
     follow_producers(record, events, kind == pending_kind::live);
     open_event_gaps(record, offer);
   }
   for (const auto& event : events)
     record.offered[event.name] = std::max(record.offered[event.name], event.seq_id);
-  if (is_missed && !record.pending && offer.event_time < record.launch_time
-      && !has_run_without(record, offer))
+  if (is_missed && !record.pending && offer.event_time < record.launch_time && !is_unread)
     return unit{};
   store_offer(record, offer.start, kind);
   return start_key(record);

@@ -406,6 +406,43 @@ TEST_CASE("a missed event is kept although the clock was set back to before the 
   CHECK(listed_events(w, 2) == "2 3");
 }
 
+TEST_CASE("missed events make a key stale although its run also seems to precede the start_on") {
+  for (const auto is_restarted : {false, true}) {
+    CAPTURE(is_restarted);
+    keyed_world w;
+    w.finish_jobs();
+    w.push_consumer("wf", {"raw"});
+    w.now -= 300'000;
+    w.send_day("raw", 1);
+    if (is_restarted)
+      w.restart(run_policy::restart_from_beginning, 1);
+    w.now -= 300'000;
+    w.activate("wf", "");
+    w.send_day("raw", 1);
+    w.send_day("raw", 1);
+    w.activate("wf", "latest");
+    CHECK(w.instances() == 1);
+    CHECK(announced_states(w) == "stale");
+    w.now += 1'200'000;
+    CHECK(listed_events(w, w.start_day(1)) == "2 3");
+    CHECK(announced_states(w) == "present");
+  }
+}
+
+TEST_CASE("a missed event that is read late is kept although the clock was set back") {
+  keyed_world w;
+  w.finish_jobs();
+  w.push_consumer("wf", {"raw"});
+  w.now -= 600'000;
+  w.send_day("raw", 1);
+  slow_history history{w};
+  miss_first_day(w);
+  w.send_day("raw", 1);
+  history.read();
+  CHECK(announced_states(w) == "stale");
+  CHECK(listed_events(w, w.start_day(1)) == "2 3");
+}
+
 TEST_CASE("a rollup that was started manually shows that it lacks partitions") {
   keyed_world w;
   declare(w, "name: raw, partitions: {hour: hourly}");
