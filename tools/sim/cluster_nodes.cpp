@@ -159,6 +159,7 @@ void cluster_world::begin_process(sim_node& n) {
 }
 
 void cluster_world::end_process(sim_node& n) {
+  record_applied(n);
   dying_ = true;
   n.jobs->daemon_ends();
   n.part->stop();
@@ -181,6 +182,8 @@ void cluster_world::end_process(sim_node& n) {
 
 void cluster_world::crash(sim_node& n, bool power) {
   log::debug("sim-crash", {{"node", std::to_string(n.number)}, {"power", power ? "1" : "0"}});
+  // The crash of the disk discards unsynced writes, so `end_process` would be too late.
+  record_applied(n);
   n.disk->crash(random_());
   end_process(n);
   if (power)

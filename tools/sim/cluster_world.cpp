@@ -68,6 +68,22 @@ const storage::node_store* cluster_world::newest(storage::shard_id shard) const 
   return best;
 }
 
+void cluster_world::record_applied(sim_node& n) {
+  for (shard_no shard = 0; shard < options_.shards; ++shard)
+    if (const auto at = n.now->store().position(shard))
+      awaited_indexes_[shard] = std::max(awaited_indexes_[shard], at->applied);
+}
+
+/// Stands in for the read barrier of a real node. Without it, a feature could read rows that are
+/// older than a response that it has received.
+bool cluster_world::have_rows_caught_up() {
+  std::erase_if(awaited_indexes_, [this](const auto& awaited) {
+    const auto at = rows_.position(awaited.first);
+    return at && at->applied >= awaited.second;
+  });
+  return awaited_indexes_.empty();
+}
+
 std::vector<sim_node*> cluster_world::nodes_up() {
   std::vector<sim_node*> out;
   out.reserve(nodes_.size());
@@ -105,7 +121,7 @@ void cluster_world::act() {
   if (clients_ && dice(150) == 0)
     read_one();
   workers_.act();
-  if (clients_ && !ending_)
+  if (clients_ && !ending_ && have_rows_caught_up())
     features_.act();
   auto busy = nodes_up();
   std::erase_if(busy, [](const sim_node* n) { return !n->now->busy(); });

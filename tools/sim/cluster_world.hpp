@@ -170,6 +170,8 @@ private:
   }
 
   const storage::node_store* newest(storage::shard_id shard) const;
+  void record_applied(sim_node& n);
+  bool have_rows_caught_up();
   std::vector<sim_node*> nodes_up();
   sim_node* any_up();
   std::vector<node_broker*> brokers();
@@ -268,6 +270,8 @@ private:
   std::set<std::string> begun_;     ///< jobs that ever had a process
   std::set<std::string> forgotten_; ///< jobs whose end is recorded
   std::map<storage::shard_id, storage::log_index> read_floor_;
+  /// What stopped nodes had applied, until a running node has applied it too.
+  std::map<storage::shard_id, storage::log_index> awaited_indexes_;
   std::map<std::pair<node_no, shard_no>, time_ms> last_read_times_; ///< of `probe_reads`
   bool dying_ = false;
   bool ending_ = false; ///< nobody wants anything any more
