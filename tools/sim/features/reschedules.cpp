@@ -14,6 +14,8 @@ namespace {
 constexpr auto reschedules_workflow = "reschedules";
 constexpr auto reschedules_tag = "sensor_pool";
 constexpr std::int32_t reschedules_permits = 3;
+/// A call may wait for minutes after a clock jump. Its further reports are sent with a backoff.
+constexpr int rapid_call_reports_max = 50;
 constexpr std::array rescheduling_jobs{"heavy", "light", "impatient"};
 
 struct simulated_call {
@@ -23,6 +25,8 @@ struct simulated_call {
   std::string next_state{}; ///< that it has reported; empty unless it has asked for another call
   time_ms due_time = 0;
   std::optional<engine::job_update> result{};
+  int report_count = 0;
+  time_ms next_report_time = 0;
   bool is_settled = false; ///< the rows show that its step has moved on
 };
 
@@ -165,6 +169,8 @@ private:
     engine::job_update started;
     started.step_uuid = uuid;
     server().tell(call.step, engine::make_message(call.result.value_or(started)));
+    if (++call.report_count >= rapid_call_reports_max)
+      call.next_report_time = server().now() + pause_ms;
     call.is_settled = latest_calls_.at(to_string(call.step)) != uuid;
     for (const auto& attempt : attempts(call.step))
       if (attempt.attempt == call.attempt && is_terminal(attempt.state.status))
@@ -207,7 +213,7 @@ private:
     if (std::exchange(last_act_time_, server().now()) == server().now())
       return;
     for (auto& [uuid, call] : calls_)
-      if (!call.is_settled)
+      if (!call.is_settled && server().now() >= call.next_report_time)
         advance(uuid, call);
     if (increments_left_ > 0 && !is_complete())
       increment_counter();
