@@ -227,15 +227,17 @@ private:
                                 || (named_ != compiled_workflow::npos && was_complete(named_));
     for (std::size_t at = 0; at < steps_.size(); ++at) {
       const auto& step = steps_[at];
+      if (!gate.covered[at])
+        continue;
+      const auto overrides = overrides_for(restart, step);
       // If the loop runs, later restarts are compared with this one, also for steps that it omits.
-      const auto is_pending = in_dag_[at] || (in_dag_[gate.at] && !was_complete(at));
-      if (!gate.covered[at] || !is_pending || asks_again(next_, step.id))
+      if (!in_dag_[at] && (!in_dag_[gate.at] || (was_complete(at) && overrides.empty())))
         continue;
       // A step that is not requested runs only after a restart of its own, which is checked then.
       // One that follows an incomplete loop has not yet used its answers.
       const auto is_waiting = !in_dag_[at] || !requested_[at]
                               || (gate.downstream[at] && is_partial);
-      if (is_waiting && overrides_for(approved, step) == overrides_for(restart, step))
+      if ((is_waiting || asks_again(next_, step.id)) && overrides_for(approved, step) == overrides)
         continue;
       if (auto change = change_to_step(*run_, std::nullopt, approved, at); !change.empty())
         return change;

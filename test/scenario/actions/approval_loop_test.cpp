@@ -29,6 +29,16 @@ void fail_second_payment(binding_world& w) {
   w.kill_step("pay", w.item(2));
 }
 
+/// Restarts the instance, with an override for one step.
+void retry_with_other_amount(binding_world& w, const std::string& step) {
+  model::restart_config config;
+  config.restart_path.push_back({"wf", 1, {}});
+  config.restart_policy = as_retry;
+  config.step_restart_params.emplace().set(
+    step, model::parse_json<model::param_map>(other_amount).value());
+  REQUIRE(w.restart_with(views::find_restart_point(w.reader(), config).value().order));
+}
+
 } // namespace
 
 TEST_CASE("an approval in an iteration asks again, and other iterations keep theirs") {
@@ -103,12 +113,7 @@ TEST_CASE("an incomplete loop asks again when a later step gets an override") {
     w.approve(item);
   w.done("pay", items[0]);
   w.kill_step("pay", items[1]);
-  model::restart_config config;
-  config.restart_path.push_back({"wf", 1, {}});
-  config.restart_policy = as_retry;
-  config.step_restart_params.emplace().set(
-    "close", model::parse_json<model::param_map>(other_amount).value());
-  REQUIRE(w.restart_with(views::find_restart_point(w.reader(), config).value().order));
+  retry_with_other_amount(w, "close");
   for (const auto& item : items) {
     REQUIRE(w.asks(item) == "Pay 100");
     CHECK(w.shown("overrides", item) == R"({"close.amount":"999"})");
@@ -230,4 +235,13 @@ TEST_CASE("an override outside a loop replaces the unanswered requests in it") {
     REQUIRE(w.restart_step("prep", {}, as_retry, other_amount) == "CREATED");
     CHECK(views::replaced_request(w.reader(), w.request(w.item(1)).value()).value() == 1);
   }
+}
+
+TEST_CASE("an override that no step uses yet does not pass for approved later") {
+  binding_world w;
+  w.begin(loop_beside_prep(approving_foreach));
+  w.done("prep");
+  fail_second_payment(w);
+  retry_with_other_amount(w, "prep");
+  CHECK(w.asks(w.item(1)) == "Pay 100");
 }
