@@ -171,10 +171,11 @@ bool workflow_processor::has_run_without(const key_record& record, const offer_k
   // too, but an earlier offer proves that the trigger existed.
   const auto is_recent_run = run->run_id == 1 && record.launch_time >= since;
   const auto has_later_event = [&](const auto& input) {
+    const auto* offered = record.offered.find(input.signal);
     return input.is_trigger && input.read_seq_id != 0
-           && (is_recent_run || record.offered.contains(input.signal))
            && std::ranges::any_of(offer.start.signals->events, [&](const auto& event) {
-                return event.name == input.signal && event.seq_id > input.read_seq_id;
+                return event.name == input.signal && event.seq_id > input.read_seq_id
+                       && (is_recent_run || (offered && *offered < event.seq_id));
               });
   };
   return std::ranges::any_of(read.all, has_later_event);
