@@ -11,6 +11,7 @@ from supplier import Supplier
 from warehouse import Warehouse
 
 FIRST_DAY = date(2026, 1, 31)
+ROSTER_TIMEOUT_S = 4
 TIMEOUT_S = 600
 # `start_on` can hold a key back for a minute.
 IDLE_MAX_S = 75
@@ -79,6 +80,8 @@ class Company:
         with self.warehouse.blocking_writes(table):
             self.correct(day)
             self.wait_for(f"write to {table}", lambda: self.warehouse.blocked_sessions(table), approve)
+            # Until the next roster, another member may still show the executor of the previous step as busy.
+            time.sleep(ROSTER_TIMEOUT_S)
             yield self.wait_for("busy executor", only_busy_executor, approve)
 
     def training(self, instance="latest"):
