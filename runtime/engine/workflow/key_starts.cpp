@@ -91,9 +91,9 @@ status workflow_processor::on(const offer_key& offer) {
   // The records do not know what has run for the events before them.
   const auto is_missed = offer.is_missed || (offer.event_time != 0 && is_historic);
   const auto is_unread = is_missed && has_run_without(record, offer);
-  const auto kind = !is_missed                  ? pending_kind::live
-                    : is_historic && !is_unread ? pending_kind::historic
-                                                : pending_kind::missed;
+  const auto missed_kind = is_historic && !is_unread ? pending_kind::historic
+                                                     : pending_kind::missed;
+  const auto kind = is_missed ? missed_kind : pending_kind::live;
   if (kind != pending_kind::historic) {
     follow_producers(record, events, kind == pending_kind::live);
     open_event_gaps(record, offer);
