@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import time
 
 import hypothesis
 import pytest
@@ -126,6 +127,7 @@ def test_a_stream_ends_when_its_token_is_revoked(node):
         stream = link.getresponse()
         assert stream.status == 200
         node.ok("DELETE", f"/tokens/{id_of(token)}")
+        time.sleep(2)  # The documented delay for open streams.
         node.run(NOOP.replace("one", "unseen"))
         for line in stream:
             assert b"unseen" not in line
