@@ -22,3 +22,10 @@ TEST_CASE("a permit that is held for the next step of a run is no violation") {
   options.seed = 2'693'575'201;
   CHECK(sim::simulate(options).violations.empty());
 }
+
+TEST_CASE("a trial may wait for a deletion that a wrong clock delays") {
+  sim::world_options options;
+  options.seed = 9758;
+  options.nodes = 3;
+  CHECK(sim::simulate(options).violations.empty());
+}

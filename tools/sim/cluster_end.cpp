@@ -162,10 +162,15 @@ void cluster_world::finish() {
   found_.runs = clients_->check();
   features_.finish();
   workers_.laws().check_rows(rows_, options_.shards, clients_->deleted_any());
-  for (auto& [number, n] : nodes_)
-    if (n->now && n->now->failures() != 0)
-      say("node " + std::to_string(number) + " could not handle "
-          + std::to_string(n->now->failures()) + " messages");
+  for (auto& [number, n] : nodes_) {
+    if (!n->now)
+      continue;
+    // A wrong clock delays timers by minutes, and with them the messages that wait for a deletion.
+    const auto failures = has_clock_jumped_ ? n->now->permanent_failures() : n->now->failures();
+    if (failures != 0)
+      say("node " + std::to_string(number) + " could not handle " + std::to_string(failures)
+          + " messages");
+  }
 }
 
 verdict cluster_world::run() {

@@ -129,6 +129,11 @@ public:
     return counters_->failures - (a_read_failed_ ? counters_->transient_failures.load() : 0);
   }
 
+  /// Failures other than a long wait or a failed read.
+  std::uint64_t permanent_failures() const {
+    return counters_->failures - counters_->transient_failures;
+  }
+
   const storage::node_store& store() const { return *store_; }
 
   node_broker& broker() { return *broker_; }
