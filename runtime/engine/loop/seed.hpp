@@ -24,8 +24,8 @@ result<restart_below> restart_of_loop(const step_memory& memory, const std::stri
 /// The iteration that the restart asks for; 0 = none.
 std::int64_t target_of(const restart_below& below);
 
-/// The run whose attempt of a step the restart `own` continues, or 0. A restart of what is
-/// incomplete sets nothing back, so one that ended before the step began is passed over.
+/// The run whose attempt of a step the restart `own` continues, or 0. A restart from the
+/// incomplete steps resets nothing, so it is skipped if it ended before the step started.
 result<std::int64_t> run_to_continue(entity_id step, const run_spec& own, const row_reader& reader);
 
 /// The attempt in which the runs before left the loop, if this attempt goes on with it: the latest
