@@ -119,7 +119,7 @@ BODIES = {
     "add_breakpoint": {"workflow_id": "shop.orders", "step_id": "load"},
     "upload_outputs": {"workflow_id": "shop.orders", "external_job_id": "pod"},
     "push_connection": {"connection": {"name": "shop.key", "url": "sqlite:///shop.db"}},
-    "push_source": {"source": {"signal": "shop.key", "type": "tickets"}},
+    "push_source": {"source": {"signal": "shop.key", "files": {"path": "/nonexistent"}}},
     "test_source_document": {"source": {"signal": "shop.key", "files": {"path": "/nonexistent"}}},
     "push_signal_declaration": {"signal": {"name": "shop.key", "freshness": "1d"}},
     "announce_signal": {"name": "shop.key"},
