@@ -1,7 +1,5 @@
 """Fixtures that start real nodes. TUTTI_BIN names the folder of the programs."""
 
-import fcntl
-import os
 import subprocess
 
 import pytest
@@ -75,12 +73,6 @@ def packages(tmp_path_factory):
     cache = BIN.parent / "CMakeCache.txt"
     if not cache.exists() or "TUTTI_SANITIZE:STRING=\n" not in cache.read_text():
         unsupported("needs a build tree without sanitizers")
-    # Parallel workers share the parent of their base directories, so only the first one packs.
-    base = tmp_path_factory.getbasetemp()
-    shared = base.parent if "PYTEST_XDIST_WORKER" in os.environ else base
-    with open(shared / "packages.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (shared / "packages").exists():
-            subprocess.run([ROOT / "tools/package", "--from", BIN.parent, "--out", shared / "packing"], check=True)
-            (shared / "packing").rename(shared / "packages")
-    return shared / "packages"
+    directory = tmp_path_factory.mktemp("packages")
+    subprocess.run([ROOT / "tools/package", "--from", BIN.parent, "--out", directory], check=True)
+    return directory
