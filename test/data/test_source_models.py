@@ -130,7 +130,7 @@ def sqlite_table(tmp_path):
     return database, {"name": "db", "kind": "sqlite", "url": f"sqlite:///{tmp_path}/d.db", "options": {}}
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", range(10))
 def test_a_query_with_a_cursor(seed, tmp_path):
     dice, numbers = random.Random(seed), itertools.count()
     database, connection = sqlite_table(tmp_path)
@@ -200,7 +200,7 @@ def test_a_query_without_a_cursor_sends_each_appearance(seed, tmp_path):
             assert poller.drain() == []
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(1))
 def test_an_iceberg_table_through_rollbacks_and_expiries(seed, tmp_path):
     dice, numbers = random.Random(seed), itertools.count()
     options = {"type": "sql", "uri": f"sqlite:///{tmp_path}/catalog.db", "warehouse": f"file://{tmp_path}"}

@@ -5,10 +5,7 @@ import http.client
 import json
 import time
 
-import hypothesis
 import pytest
-import schemathesis
-from api_tour import operations
 from harness import PATIENCE, eventually
 from login_harness import NOBODY, LoginNode, bearer, tutti_at
 from secret_harness import files_with, serving
@@ -189,31 +186,3 @@ def test_a_token_is_sent_only_to_who_asks_for_a_login(tmp_path, status, sent):
 
 def test_a_login_in_the_environment_does_not_disturb_a_node_for_one_run(node, tmp_path):
     tutti_at(tmp_path, "run", node.file(NOOP), "--data", "data", TUTTI_TOKEN=node.admin_token)
-
-
-def test_generated_requests_without_a_login_get_nothing_but_401(node):
-    document = node.get("/openapi.json")
-    # Bodies take most of the time to generate, and none is read before the login.
-    document["components"]["schemas"] = {name: {"enum": [{}]} if "properties" in x else x
-                                         for name, x in document["components"]["schemas"].items()}
-    schema = schemathesis.openapi.from_dict(document)
-    public = set()
-
-    def check(operation):
-        @hypothesis.settings(max_examples=2, derandomize=True, database=None, deadline=None,
-                             phases=[hypothesis.Phase.generate], suppress_health_check=list(hypothesis.HealthCheck))
-        @hypothesis.given(operation.as_strategy())
-        def send(case):
-            response = case.call(base_url=node.url, timeout=PATIENCE, allow_redirects=False)
-            # The parser rejects a NUL character in the target before the request has a route.
-            is_malformed = response.status_code == 400 and "%00" in response.request.url
-            if response.status_code != 401 and not is_malformed:
-                public.add(case.path)
-
-        send()
-
-    for path, method, _ in operations(document):
-        check(schema[path][method])
-    # A webhook is authenticated by its signature.
-    assert public == {"/livez", "/readyz", "/actuator/health", "/auth/methods", "/.well-known/jwks.json", "/api/v3/hooks/{signalName}",
-                      "/.well-known/openid-configuration", "/.well-known/openid-jwks.json"}

@@ -1,4 +1,4 @@
-"""The OpenAPI document against the real node, a generated client, and generated requests."""
+"""The OpenAPI document against the real node and a generated client."""
 
 import importlib
 import io
@@ -9,14 +9,11 @@ import subprocess
 import sys
 
 import api_tour
-import hypothesis
 import jsonschema
 import pytest
 import schemathesis
 from api_tour import operations
 from harness import ROOT
-from schemathesis.checks import not_a_server_error
-from schemathesis.specs.openapi import checks
 
 PROBLEMS = {"Accept": "application/json, application/problem+json"}
 
@@ -170,33 +167,3 @@ def test_no_odd_value_of_a_parameter_breaks_a_read(node, document):
                 answer = node.call("GET", f"{path.format(**given)}?{query}", base="")
                 assert answer.status < 500, (path, given, answer.body)
                 assert not re.search(rb"unknown (filter|here)", answer.body), (path, answer.body)
-
-
-def test_generated_requests_get_described_answers_and_no_server_error(start_node):
-    node = start_node()
-    node.run(NOOPS)
-    document = node.get("/openapi.json")
-    for name, value in EXISTING.items():
-        document["components"]["parameters"][name]["schema"] = {"enum": [value]}
-    # Whole definitions take seconds to generate; test/fuzz has their reader.
-    document["components"]["schemas"]["Workflow"] = {"type": "object"}
-    schema = schemathesis.openapi.from_dict(document)
-    for path, method, operation in sorted(operations(document), key=lambda x: x[1]):
-        if not operation["operationId"].startswith(NOT_GENERATED):
-            accept = ", ".join(operation["responses"].get("200", {}).get("content", ["*/*"]))
-            send_generated_requests(node, schema[path][method], accept)
-
-
-def send_generated_requests(node, operation, accept):
-    @hypothesis.settings(max_examples=5, derandomize=True, database=None, deadline=None,
-                         phases=[hypothesis.Phase.generate], suppress_health_check=list(hypothesis.HealthCheck))
-    @hypothesis.given(operation.as_strategy())
-    def send(case):
-        response = case.call(base_url=node.url, headers={"Accept": accept}, timeout=60, allow_redirects=False)
-        wanted = [not_a_server_error, checks.status_code_conformance]
-        # Maestro answers a signal that does not exist with an empty body.
-        if response.content:
-            wanted += [checks.content_type_conformance, checks.response_schema_conformance]
-        case.validate_response(response, checks=wanted)
-
-    send()

@@ -63,7 +63,8 @@ bool is_caught(const sim::feature_info& feature, int nodes) {
 
 } // namespace
 
-TEST_CASE("the invariants of each feature catch its deliberate bug") {
+// tools/nightly runs this.
+TEST_CASE("the invariants of each feature catch its deliberate bug" * doctest::skip()) {
   for (const auto& feature : sim::all_features())
     for (const auto nodes : {1, 3})
       if (!feature.break_mode.empty())
