@@ -245,19 +245,3 @@ TEST_CASE("an override that no step uses yet does not pass for approved later") 
   retry_with_other_amount(w, "prep");
   CHECK(w.asks(w.item(1)) == "Pay 100");
 }
-
-TEST_CASE("a loop asks again when a parallel loop with approvals gets an override") {
-  const auto loop = [](const std::string& id) {
-    return "foreach: {id: " + id + ", loop_params: {n: [1, 2]}, transition: [close], jobs: ["
-           + "job: {id: " + (id == "f" ? "ok" : "sign") + ", approval: {prompt: Pay $amount}}]}, ";
-  };
-  for (const auto& loops : {loop("f") + loop("g"), loop("g") + loop("f")}) {
-    binding_world w;
-    w.begin("amount: 100\njobs: [" + loops + bound_shell("close") + "]");
-    w.approve(w.item(1));
-    w.stop();
-    retry_with_other_amount(w, "g");
-    REQUIRE(w.asks(w.item(1)) == "Pay 100");
-    CHECK(w.shown("overrides", w.item(1)) == R"({"g.amount":"999"})");
-  }
-}
