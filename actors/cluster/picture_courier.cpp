@@ -144,6 +144,15 @@ bool picture_courier::wait(std::set<link::node_no>& downs, std::optional<frame>&
 }
 
 void picture_courier::drop_node(link::node_no node) {
+  // A report can cause a retry, so reports follow the removal, and are made without the lock.
+  std::deque<waiting> gone;
+  {
+    const std::lock_guard guard{mutex_};
+    std::deque<waiting> kept;
+    for (auto& x : waiting_)
+      (x.mail.to == node ? gone : kept).push_back(std::move(x));
+    waiting_.swap(kept);
+  }
   for (auto at = out_.begin(); at != out_.end();) {
     auto next = std::next(at);
     if (at->second.picture.mail().to == node)
@@ -152,13 +161,6 @@ void picture_courier::drop_node(link::node_no node) {
   }
   std::erase_if(in_, [&](const auto& x) { return x.first.first == node; });
   std::erase_if(unsaid_, [&](const auto& x) { return x.to == node; });
-  // Their reports may call back, so they end without the lock.
-  std::deque<waiting> gone;
-  const std::lock_guard guard{mutex_};
-  std::deque<waiting> kept;
-  for (auto& x : waiting_)
-    (x.mail.to == node ? gone : kept).push_back(std::move(x));
-  waiting_.swap(kept);
 }
 
 /// Repeats what could not be sent, and ends what waited too long.

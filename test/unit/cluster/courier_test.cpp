@@ -222,6 +222,22 @@ TEST_CASE("a link that goes down ends what is on it") {
   carries_again(all);
 }
 
+TEST_CASE("a lost link does not end the retry that its report causes") {
+  courier_world all;
+  all.start_all();
+  all.set_weather([](link::node_no, peer_word, std::string&) { return fate::is_lost; });
+  all.heard[1].on_report = [&] {
+    all.set_weather({});
+    all.at(1).carry(picture_mail(3, picture()));
+  };
+  all.at(1).carry(picture_mail(3, picture()));
+  REQUIRE(all.wait_sent(1, peer_word::picture_begin, 1));
+  all.at(1).on_down(2);
+  REQUIRE(all.heard[1].wait_reports(2));
+  CHECK_FALSE(all.heard[1].reports[0].delivered);
+  CHECK(all.heard[1].reports[1].delivered);
+}
+
 TEST_CASE("a node that cannot be reached is reported at once") {
   courier_world all;
   all.start(1);

@@ -86,6 +86,8 @@ struct told {
   std::condition_variable changed;
   std::vector<wire::picture_sent> reports;
   std::vector<wire::raft_mail> mails;
+  /// Called once, within the next report.
+  std::function<void()> on_report;
 };
 
 /// Keeps what a courier delivers and reports.
@@ -102,6 +104,8 @@ public:
   void report(wire::picture_sent x) override {
     const std::lock_guard guard{heard_.mutex};
     heard_.reports.push_back(x);
+    if (heard_.on_report)
+      std::exchange(heard_.on_report, {})();
     heard_.changed.notify_all();
   }
 
