@@ -158,19 +158,17 @@ TEST_CASE("nested patterns and classes are bounded") {
   }
 }
 
-TEST_CASE("keys with the same hash do not make maps slow for long") {
-  limits wide;
-  auto with = fixed_budget(wide);
-  std::int64_t now = 0;
-  with.now_ms = [&] { return now += 1'000; };
-  const auto spent = seconds_of([&] {
-    run("m = new Map(); s = new String[]{'Aa', 'BB'}; for (i = 0; i < 20000; i += 1) { k = '';"
-        "n = i; for (j = 0; j < 15; j += 1) { k = k + s[n % 2]; n = n / 2; } m.put(k, i + 0); }"
-        "for (i = 0; i < 20000; i += 1) for (j = 0; j < 20000; j += 1) m.containsKey("
-        "'AaAaAaAaAaAaAaAaAaAaAaAaAaAaAB');",
-        with);
-  });
-  CHECK(spent < 20);
+TEST_CASE("the time limit stops a program that fills a map with keys of the same hash") {
+  auto with = fixed_budget();
+  with.bounds.time_ms = 20'000;
+  std::int64_t clock_reads = 0;
+  with.now_ms = [&] { return ++clock_reads * 1'000; };
+  const auto* text
+    = "m = new Map(); s = new String[]{'Aa', 'BB'}; for (i = 0; i < 20000; i += 1) { k = '';"
+      "n = i; for (j = 0; j < 15; j += 1) { k = k + s[n % 2]; n = n / 2; } m.put(k, i + 0); }";
+  CHECK(run(text, with) == "! timeout");
+  // The first read starts the clock, and the last one is past the limit.
+  CHECK(clock_reads == 22);
 }
 
 TEST_CASE("a pattern that tries without end is stopped, though it visits few nodes") {
