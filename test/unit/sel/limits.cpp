@@ -158,17 +158,22 @@ TEST_CASE("nested patterns and classes are bounded") {
   }
 }
 
-TEST_CASE("the time limit stops a program that fills a map with keys of the same hash") {
-  auto with = fixed_budget();
-  with.bounds.time_ms = 20'000;
-  std::int64_t clock_reads = 0;
-  with.now_ms = [&] { return ++clock_reads * 1'000; };
-  const auto* text
-    = "m = new Map(); s = new String[]{'Aa', 'BB'}; for (i = 0; i < 20000; i += 1) { k = '';"
-      "n = i; for (j = 0; j < 15; j += 1) { k = k + s[n % 2]; n = n / 2; } m.put(k, i + 0); }";
-  CHECK(run(text, with) == "! timeout");
-  // The first read starts the clock, and the last one is past the limit.
-  CHECK(clock_reads == 22);
+TEST_CASE("comparisons of keys with the same hash count against the work limit") {
+  limits bounds;
+  bounds.visits = bounds.work = 3'000'000;
+  // "Aa" and "BB" have the same hash, and so have all sequences of them of one length.
+  const auto fill = [](const std::string& second) {
+    return "m = new Map(); s = new String[]{'Aa', '" + second
+           + "'}; for (i = 0; i < 500; i += 1) { k = ''; n = i;"
+             "for (j = 0; j < 9; j += 1) { k = k + s[n % 2]; n = n / 2; } m.put(k, i + 0); }";
+  };
+  CHECK(run(fill("BB") + "1;", bounds) == run("1;"));
+  for (const std::string call : {"m.containsKey(k)", "m.put(k, 1)"}) {
+    INFO(call);
+    const auto calls = "for (i = 0; i < 20000; i += 1) " + call + "; 1;";
+    CHECK(run(fill("Bb") + calls, bounds) == run("1;"));
+    CHECK(run(fill("BB") + calls, bounds) == "! IllegalStateException");
+  }
 }
 
 TEST_CASE("a pattern that tries without end is stopped, though it visits few nodes") {
