@@ -146,13 +146,17 @@ std::vector<message_traits> all_traits(const std::variant<Message...>*) {
 
 } // namespace
 
-TEST_CASE("a message or step type that is new since 0.3.0 does not claim a released protocol") {
-  auto is_new = false;
-  for (const auto& traits : all_traits(static_cast<const message*>(nullptr))) {
-    CHECK_MESSAGE((traits.protocol > protocol_4) == is_new, traits.name);
-    is_new = is_new || traits.name == deadlines_checked::traits.name;
-  }
-  constexpr model::step_type last_released_type{19};
-  for (const auto& type : model::step_types::all())
-    CHECK_MESSAGE((type.min_protocol > protocol_4) == (type.id > last_released_type), type.name);
+TEST_CASE("a new message or step type does not claim the protocol of an earlier release") {
+  const auto check_release = [](auto protocol, std::string_view last_message,
+                                model::step_type last_type) {
+    auto is_new = false;
+    for (const auto& traits : all_traits(static_cast<const message*>(nullptr))) {
+      CHECK_MESSAGE((traits.protocol > protocol) == is_new, traits.name);
+      is_new = is_new || traits.name == last_message;
+    }
+    for (const auto& type : model::step_types::all())
+      CHECK_MESSAGE((type.min_protocol > protocol) == (type.id > last_type), type.name);
+  };
+  check_release(protocol_4, deadlines_checked::traits.name, model::step_type{19});
+  check_release(protocol_5, approvals_looked_up::traits.name, model::step_type{19});
 }
