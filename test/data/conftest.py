@@ -9,6 +9,7 @@ from mariadb_harness import Mariadb
 from minio_harness import Minio
 from postgres_harness import Postgres
 from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
+from spark_harness import Standalone
 
 
 @pytest.fixture(scope="module")
@@ -43,6 +44,13 @@ def postgres():
 @pytest.fixture(scope="module")
 def mariadb():
     started = Mariadb()
+    yield started
+    started.stop()
+
+
+@pytest.fixture(scope="module")
+def spark(tmp_path_factory):
+    started = Standalone(tmp_path_factory.mktemp("spark"))
     yield started
     started.stop()
 

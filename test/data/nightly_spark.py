@@ -10,17 +10,10 @@ import signal
 import pytest
 from harness import PATIENCE, ROOT, eventually
 from host_harness import Host
-from spark_harness import CONF, ENV, PYTHON, SPARK_SUBMIT, ConnectServer, Servers, Standalone
+from spark_harness import CONF, ENV, PYTHON, SPARK_SUBMIT, ConnectServer, Servers
 
 ENTRY = "tutti._data.spark.step:main"
 SLOW_QUERY = "select reflect('java.lang.Thread', 'sleep', cast(100 as long)) as n from range(0, 9000, 1, 1)"
-
-
-@pytest.fixture(scope="module")
-def spark(tmp_path_factory):
-    started = Standalone(tmp_path_factory.mktemp("spark"))
-    yield started
-    started.stop()
 
 
 @pytest.fixture(scope="module")

@@ -3,15 +3,8 @@
 import pytest
 from harness import free_address
 from host_harness import Host
-from spark_harness import ENV, SPARK_SUBMIT, Standalone
+from spark_harness import ENV, SPARK_SUBMIT
 from test_spark import ENTRY
-
-
-@pytest.fixture
-def spark(tmp_path_factory):
-    started = Standalone(tmp_path_factory.mktemp("spark"))
-    yield started
-    started.stop()
 
 
 def test_a_query_binds_params_and_returns_typed_outputs(spark, tmp_path):

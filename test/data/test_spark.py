@@ -5,7 +5,6 @@ import json
 import pytest
 from harness import free_address
 from host_harness import Host
-from spark_harness import Standalone
 
 from tutti._data.connection import Connection
 from tutti._data.errors import DataError
@@ -20,13 +19,6 @@ json.dump({"argv": sys.argv[3:], "properties": open(sys.argv[2]).read()}, open("
 print("Submitted application application_17_42\\nValueError: no such day")
 sys.exit(3)
 """
-
-
-@pytest.fixture(scope="module")
-def spark(tmp_path_factory):
-    started = Standalone(tmp_path_factory.mktemp("spark"))
-    yield started
-    started.stop()
 
 
 def test_a_failed_driver_in_cluster_mode_fails_the_step(spark, node, tmp_path):
