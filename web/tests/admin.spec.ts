@@ -114,7 +114,7 @@ test('an administrator sets up a team, whose member sees what the role forbids',
   }
 });
 
-test('limits, breakpoints, sources, sinks, templates and backups can be managed', async ({
+test('limits, breakpoints, sources, sinks, templates and backups can be managed @nightly', async ({
   page,
 }) => {
   test.slow();

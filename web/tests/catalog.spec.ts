@@ -26,7 +26,10 @@ const test = base.extend({
   ],
 });
 
-test('an on-call engineer goes from a late table to its repair', async ({ page, node }) => {
+test('an on-call engineer goes from a late table to its repair @nightly', async ({
+  page,
+  node,
+}) => {
   const correctInput = await pushLateTable(node);
   const cell = (days: number, state: string) =>
     page.getByRole('gridcell', { name: `${daysAgo(days)} us: ${state}` });

@@ -12,7 +12,7 @@ import {
 } from './support';
 import { manySteps } from './support/workflows';
 
-test('a large graph opens on its failure, and can be searched, focused and zoomed', async ({
+test('a large graph opens on its failure, and can be searched, focused and zoomed @nightly', async ({
   page,
   node,
 }) => {

@@ -25,7 +25,7 @@ workflow:
           echo "ERROR: 2 rows rejected" >&2
 `;
 
-test('a run has one log, its steps have trends, and versions keep their source', async ({
+test('a run has one log, its steps have trends, and versions keep their source @nightly', async ({
   page,
   node,
 }) => {

@@ -61,7 +61,10 @@ const drawn = (page: Page) =>
       .join(' '),
   );
 
-test('a cause shows in mosaic and table, and keys lead to its step', async ({ page, node }) => {
+test('a cause shows in mosaic and table, and keys lead to its step @nightly', async ({
+  page,
+  node,
+}) => {
   await openForecast(page, node, 'loop-seen');
   await expect(rows(page)).toHaveCount(4);
   await expect.poll(() => drawn(page)).toBe('... FFF ..F');

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { button, expect, expectAccessible, expectFitsPhone, link, region, test } from './support';
 
-test('a file is previewed, loaded into a table and exported on a schedule', async ({
+test('a file is previewed, loaded into a table and exported on a schedule @nightly', async ({
   page,
   node,
 }) => {

@@ -142,7 +142,7 @@ test('approvals are answered with typed values', async ({ page, node }) => {
   expect(await node.ended('release', 1)).toBe('FAILED');
 });
 
-test('a workflow is retried, restarted with other params, deactivated and deleted', async ({
+test('a workflow is retried, restarted with other params, deactivated and deleted @nightly', async ({
   page,
   node,
 }) => {

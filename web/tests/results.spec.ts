@@ -117,7 +117,7 @@ test('a run shows reports, images, links and files, and runs none of their scrip
   await expect(page).toHaveTitle('reporting/1/report · Tutti');
 });
 
-test('a failed notebook is shown up to its error', async ({ page, node }) => {
+test('a failed notebook is shown up to its error @nightly', async ({ page, node }) => {
   const code = (source: string) => ({
     cell_type: 'code',
     source,
@@ -168,7 +168,7 @@ test('a failed notebook is shown up to its error', async ({ page, node }) => {
   await expect(page).toHaveTitle('weekly/1/analyze · Tutti');
 });
 
-test('data steps show their rows and models, and a Python step its traceback', async ({
+test('data steps show their rows and models, and a Python step its traceback @nightly', async ({
   page,
   node,
 }) => {

@@ -26,7 +26,10 @@ async function expectReason(page: Page, id: string) {
   await expect(link(page, 'Go to the workflow')).toHaveAttribute('href', `/w/${id}`);
 }
 
-test('each page of a removed run gives the reason and a way on', async ({ page, node }) => {
+test('each page of a removed run gives the reason and a way on @nightly', async ({
+  page,
+  node,
+}) => {
   const { inlineId } = await runLoop(node, 'expired');
   await expire(node, 'expired');
   for (const below of ['', '.1', '/each', '/each/n=1', '/each/n=1/say']) {

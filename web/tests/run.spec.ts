@@ -52,7 +52,7 @@ test('a run says why it waits, its buttons end each wait, and a stop asks first'
   expect(await node.ended('waits', 1)).toBe('SUCCEEDED');
 });
 
-test('a step shows its attempts, finds a line in a long log, and is retried by a key', async ({
+test('a step shows its attempts, finds a line in a long log, and is retried by a key @nightly', async ({
   page,
   node,
 }) => {

@@ -51,7 +51,7 @@ test('runs are found by parameter, error, date, trigger and time', async ({ page
   await expectFitsPhone(page);
 });
 
-test('an empty server gets a sample project, with a timeline, a tree and an environment', async ({
+test('an empty server gets a sample project, with a timeline, a tree and an environment @nightly', async ({
   page,
 }) => {
   const node = await Node.launch('--shards', '2');

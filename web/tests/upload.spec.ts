@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { button, expect, expectAccessible, expectFitsPhone, region, test } from './support';
 
-test('an analyst uploads a notebook, schedules it and reads its result', async ({ page, node }) => {
+test('an analyst uploads a notebook, schedules it and reads its result @nightly', async ({
+  page,
+  node,
+}) => {
   const cell = { cell_type: 'code', metadata: {}, execution_count: null, outputs: [] };
   const notebook = {
     nbformat: 4,

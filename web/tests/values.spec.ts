@@ -90,7 +90,7 @@ test('a Python developer goes from a typed form and a failure to the argument va
   await expect(link(page, 'Download Q1__ales.csv')).toBeVisible();
 });
 
-test('an uploaded file reaches a Copy step', async ({ page, node }) => {
+test('an uploaded file reaches a Copy step @nightly', async ({ page, node }) => {
   await node.push(`{tutti: 1, workflow: {id: budget, owner: ana, params: {sheet: ''}, param_schema: {sheet: {format: file}},
     jobs: [job: {id: load, input_files: {budget.csv: $sheet}, copy: {from: {path: budget.csv}, to: {path: budget.parquet}}}]}}`);
   await page.goto('/w/budget');
