@@ -25,7 +25,10 @@ jobs:
         with:
           persist-credentials: false
       - name: Check the tag
-        run: mkdir build && tools/dev/release_notes.py "$GITHUB_REF_NAME" >build/notes.md
+        run: |
+          mkdir build
+          tools/dev/release_notes.py "$GITHUB_REF_NAME" >build/notes.md
+          sed -i "s|](docs/|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/|g" build/notes.md
       - uses: actions/setup-node@v4
         with:
           node-version: 22
