@@ -43,7 +43,7 @@ test.beforeAll(async ({ node }) => {
   });
 });
 
-test('mistakes are marked and mended in place, and the workflow is pushed and run @nightly', async ({
+test('mistakes are marked and corrected in place, and the workflow is pushed and run @nightly', async ({
   page,
   node,
 }) => {
