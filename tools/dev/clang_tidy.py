@@ -32,6 +32,7 @@ class Mode:
     checks: str
     crosses_files: bool = False  # a finding may depend on the other files of the unit
     unit_depth: int = 1  # how many levels of directories have units of their own
+    large_directories: tuple[str, ...] = ()  # these have one more level, because a unit uses only one core
 
 
 LINT = Mode("lint_", "-clang-analyzer-*")
@@ -42,7 +43,7 @@ ANALYSIS = Mode("UnifiedSource_", ",".join([
     "-clang-analyzer-core.uninitialized.Assign",  # takes the error in a result's std::variant for uninitialized
     "-clang-analyzer-optin.core.EnumCastOutOfRange",  # stored and sent enums have values without names
     "-clang-analyzer-optin.performance.Padding",  # fields are ordered for reading
-]), crosses_files=True, unit_depth=2)
+]), crosses_files=True, unit_depth=2, large_directories=("runtime/engine/",))
 
 
 def grouped(files: list[str], key: Callable[[str], str]) -> dict[str, list[str]]:
@@ -53,12 +54,13 @@ def grouped(files: list[str], key: Callable[[str], str]) -> dict[str, list[str]]
     return dict(sorted(groups.items(), key=lambda x: -len(x[1])))
 
 
-def unit_of(name: str, depth: int) -> str:
+def unit_of(name: str, mode: Mode) -> str:
     """The directory whose files are read together with this one. Their names must not clash, even the private ones."""
     directories = name.split("/")[:-1]
     if name.endswith("/main.cpp"):
         return "/".join(directories)
-    return "/".join(directories[:2 if name.startswith("test/") else depth])
+    depth = 2 if name.startswith("test/") else mode.unit_depth
+    return "/".join(directories[:depth + 1 if name.startswith(mode.large_directories) else depth])
 
 
 def compiler_flags(build: pathlib.Path) -> list[str]:
@@ -131,6 +133,6 @@ def check(files: list[str], only: str, build: pathlib.Path, mode: Mode) -> str:
         return found
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        found = "".join(pool.map(lambda x: check_unit(*x), grouped(files, lambda x: unit_of(x, mode.unit_depth)).items()))
+        found = "".join(pool.map(lambda x: check_unit(*x), grouped(files, lambda x: unit_of(x, mode)).items()))
     remove_unused_entries()
     return found
