@@ -66,7 +66,7 @@ void add_chunk_bits(interval_set& to, std::int64_t chunk, std::uint64_t bits) {
     const auto first = std::countr_zero(bits);
     const auto end = first + std::countr_one(bits >> first);
     to.add(base + first, base + end - 1);
-    bits = end == chunk_size ? 0 : bits & ~0ULL << end;
+    bits = end >= chunk_size ? 0 : bits & ~0ULL << end;
   }
 }
 
