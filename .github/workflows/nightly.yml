@@ -27,7 +27,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { cache: release, parts: build-release }
+          - { cache: release, parts: build-programs build-release }
           - { cache: asan, parts: build-asan build-asan-tests }
     uses: ./.github/workflows/nightly-parts.yml
     with:
