@@ -29,7 +29,6 @@ markdown_extensions:
       # Generate the same anchors as GitHub.
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
 
-exclude_docs: /plan.md
 not_in_nav: /develop/decisions/0*.md
 
 nav:
