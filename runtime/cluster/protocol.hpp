@@ -18,6 +18,6 @@ struct protocol_range {
 };
 
 /// What this program speaks: all that the release before it did, too.
-inline constexpr protocol_range spoken{1, 5};
+inline constexpr protocol_range spoken{1, 6};
 
 } // namespace tutti::cluster

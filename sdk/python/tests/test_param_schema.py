@@ -116,7 +116,8 @@ def test_a_value_that_is_too_large_to_check_is_accepted(node):
     assert not accepts(node, "[4000]")
 
 
-def test_a_push_during_a_rolling_upgrade_drops_only_inferred_schemas(tmp_path, request, capsys):
+def test_a_push_during_a_rolling_upgrade_drops_only_inferred_schemas(tmp_path, request, capsys, monkeypatch):
+    monkeypatch.setenv("TUTTI_TEST_PROTOCOL", "4")
     member = EarlierNode(tmp_path, "--shards", 1, "--listen", free_address(), "--python", sys.executable)
     request.addfinalizer(member.stop)
     eventually(lambda: member.call("GET", "/readyz", base="").status == 200)
