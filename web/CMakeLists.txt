@@ -20,13 +20,22 @@ if(NOT NPM OR NOT node_version VERSION_GREATER_EQUAL node_min)
                       "Run tools/dev/setup to install them, or configure with -DTUTTI_WEB=OFF.")
 endif()
 
-set(packages ${CMAKE_CURRENT_SOURCE_DIR}/node_modules/.package-lock.json)
-add_custom_command(OUTPUT ${packages}
-  COMMAND ${NPM} ci --no-audit --no-fund --loglevel=error
-  DEPENDS package-lock.json
-  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
-  COMMENT "Installing the packages of the web interface"
-  VERBATIM)
+# All build directories share node_modules, so an installation takes a lock and keeps what is up to date.
+function(tutti_npm_target name stamp)
+  list(JOIN ARGN " " arguments)
+  set(stamp node_modules/${stamp})
+  set(install "'${NPM}' ${arguments} --no-audit --no-fund --loglevel=error && touch ${stamp}")
+  add_custom_target(${name}
+    COMMAND flock . sh -c "test ${stamp} -nt package-lock.json || (${install})"
+    WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+    COMMENT "Updating the npm packages (${name})"
+    VERBATIM)
+endfunction()
+
+tutti_npm_target(tutti_web_packages .package-lock.json ci --omit=dev)
+# Unlike `npm ci`, this only adds packages, so it can run while Vite reads the others.
+tutti_npm_target(tutti_web_test_packages .test-packages install --no-save --include=dev)
+add_dependencies(tutti_web_test_packages tutti_web_packages)
 
 set(dist ${CMAKE_CURRENT_BINARY_DIR}/dist)
 file(GLOB_RECURSE web_sources CONFIGURE_DEPENDS src/* public/*)
@@ -35,7 +44,8 @@ file(GLOB manual CONFIGURE_DEPENDS ../docs/*.md ../docs/*.svg
 add_custom_command(OUTPUT ${dist}/index.html.gz
   COMMAND ${NPM} run --silent build -- --outDir ${dist} --emptyOutDir --logLevel warn
   COMMAND gzip --best --keep --no-name --recursive ${dist}
-  DEPENDS ${packages} ${web_sources} ${manual} index.html vite.config.ts ../config/bundle_exclusions.json
+  DEPENDS tutti_web_packages ${web_sources} ${manual}
+    package-lock.json index.html vite.config.ts ../config/bundle_exclusions.json
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
   COMMENT "Building the web interface"
   VERBATIM)
