@@ -22,7 +22,7 @@ class Mariadb:
     password = "my-s3cret/+'wörd"
     database = "shop"
 
-    def __init__(self):
+    def __init__(self, *server_options):
         if not (BASE / "sbin/mariadbd").exists():
             pytest.skip("MariaDB is not installed; run tools/dev/setup --tests")
         # The path of a socket must be short.
@@ -34,6 +34,7 @@ class Mariadb:
                          "--innodb-use-native-aio=0", "--debug-no-sync", "--skip-name-resolve"]
         subprocess.run([BASE / "bin/mariadb-install-db", *self._options, "--auth-root-authentication-method=normal", "--skip-test-db"],
                        env=ENV, capture_output=True, check=True)
+        self._options += server_options
         self.start()
         quoted = self.password.replace("'", "''")
         self.client(f"create database {self.database}; create user {self.user}@'127.0.0.1' identified by '{quoted}';"

@@ -11,6 +11,8 @@ _INTEGERS = frozenset({"port", "connect_timeout", "read_timeout", "write_timeout
 _BOOLEANS = frozenset({"compress", "local_infile", "use_unicode", "autocommit", "binary_prefix", "ssl_check_hostname", "ssl_disabled",
                        "ssl_verify_identity"})
 _TLS_KEYS = ("ssl_ca", "ssl_key", "ssl_cert", "ssl_capath", "ssl_cipher", "ssl_check_hostname")
+_TLS_FIELDS = {**{name: name.removeprefix("ssl_") for name in _TLS_KEYS},
+               "ssl_key_password": "password", "ssl_verify_cert": "verify_mode", "ssl_verify_identity": "check_hostname"}
 _TRUTH = {**dict.fromkeys(("true", "yes", "on", "y", "t", "1"), True), **dict.fromkeys(("false", "no", "off", "n", "f", "0"), False)}
 _FOUND_ROWS = 2  # UPDATE counts the rows that match, as in other databases.
 
@@ -26,7 +28,12 @@ def arguments_of(connection: Connection) -> dict[str, Any]:
         raise connection.error(f"invalid URL: {error}") from None
     if tls := {name.removeprefix("ssl_"): arguments.pop(name) for name in _TLS_KEYS if name in arguments}:
         arguments["ssl"] = tls
-    arguments |= connection.options
+    try:
+        arguments |= {name: _typed(name, value) if name.startswith("ssl_") and value and isinstance(value, str) else value
+                      for name, value in connection.options.items()}
+    except ValueError as error:
+        raise connection.error(str(error)) from None
+    arguments = _with_verification(arguments, tls)
     if "username" in arguments:
         arguments["user"] = str(arguments.pop("username"))
     if "password" in arguments:
@@ -35,6 +42,19 @@ def arguments_of(connection: Connection) -> dict[str, Any]:
     if not isinstance(flags, int):
         raise connection.error("client_flag must be a number")
     return {"connect_timeout": 30, "program_name": "tutti", **arguments, "client_flag": flags | _FOUND_ROWS, "autocommit": True}
+
+
+def _with_verification(arguments: dict[str, Any], url_tls: dict[str, Any]) -> dict[str, Any]:
+    """With an argument such as `ssl_ca` or `ssl_cert`, PyMySQL would discard `ssl`, and by default accept any certificate."""
+    rest = dict(arguments)
+    tls = url_tls | (rest["ssl"] if isinstance(rest.get("ssl"), dict) else {})
+    tls |= {key: value for name, key in _TLS_FIELDS.items() if (value := rest.pop(name, None)) not in (None, "")}
+    if not tls.get("ca") and not tls.get("capath"):
+        return arguments
+    if tls.get("check_hostname"):
+        tls["verify_mode"] = True
+    # As in PyMySQL, `ssl_verify_cert` alone does not check the host name.
+    return rest | {"ssl": {"check_hostname": arguments.get("ssl_verify_cert") in (None, ""), **tls}}
 
 
 def _typed(name: str, text: str) -> Any:
