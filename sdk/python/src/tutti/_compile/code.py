@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import dataclass, field
 from typing import Any
 
+from tutti._project.archive import entry_name
 from tutti._values.params import escape
 
 # `BUNDLE/DIGEST` of the code that a step uses, in workflows with checkpoints. Without it, any change of the bundle discards a checkpoint.
@@ -45,4 +45,4 @@ class CodeReferences:
             if modules and "warm" not in settings:
                 settings["preload"] = {"type": "STRING_ARRAY", "value": modules}
         for param, path in self.file_params:
-            param["value"] = escape(os.path.relpath(path, root))
+            param["value"] = escape(entry_name(path, root))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import os
 import struct
 import zlib
 from collections.abc import Iterable
@@ -18,6 +19,11 @@ class Entry(NamedTuple):
     name: str
     record: bytes  # The local header and the data.
     central_header: bytes  # Up to the offset of the record.
+
+
+def entry_name(path: str, root: str) -> str:
+    """Has slashes on every system."""
+    return os.path.relpath(path, root).replace(os.path.sep, "/")
 
 
 def compress(name: str, content: bytes, is_executable: bool = False) -> Entry:

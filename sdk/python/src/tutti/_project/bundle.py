@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 import tutti
-from tutti._project.archive import ArchiveStart, Entry, compress
+from tutti._project.archive import ArchiveStart, Entry, compress, entry_name
 from tutti._project.layout import ProjectFiles, list_files
 from tutti._project.lock import LOCK_NAME
 from tutti.errors import TuttiError
@@ -66,7 +66,7 @@ def precompress(files: Iterable[tuple[str, str]]) -> Precompressed:
         with contextlib.suppress(OSError, UnicodeError):  # Only a bundle that has the file fails.
             if (size := size + os.path.getsize(path)) > _PRECOMPRESSED_BYTES_MAX:
                 break
-            key = os.path.relpath(path, root), pathlib.Path(path).read_bytes(), _is_executable(path)
+            key = entry_name(path, root), pathlib.Path(path).read_bytes(), _is_executable(path)
             entries[key] = compress(*key)
     return entries
 
@@ -75,7 +75,7 @@ def precompress(files: Iterable[tuple[str, str]]) -> Precompressed:
 def _package_entries() -> dict[str, Entry]:
     package = os.path.dirname(tutti.__file__)
     paths = [os.path.join(directory, name) for directory, _, names in os.walk(package) for name in names if not name.endswith(".pyc")]
-    names = sorted(os.path.relpath(path, package) for path in paths)
+    names = sorted(entry_name(path, package) for path in paths)
     return {name: compress(f"{LIBRARY_DIRECTORY}/tutti/{name}", pathlib.Path(package, name).read_bytes()) for name in names}
 
 
@@ -107,7 +107,7 @@ def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, byt
     `left_out` is what the caller's own listings have left out. `listed` is `list_files(root)`, if the caller has it."""
     listed = (listed or list_files(root)) if whole_project else ProjectFiles()
     included = [path for path in listed.included if path not in omitted]
-    project = {os.path.relpath(path, root): path for path in (*included, *required)} | dict(outside or {})
+    project = {entry_name(path, root): path for path in (*included, *required)} | dict(outside or {})
     for name in (LOCK_NAME, "uv.lock"):  # Only the exported lock decides about the environment.
         project.pop(name, None)
     if len(project) > _FILES_MAX - 1000 or len(generated) > _FILES_MAX or sum(map(os.path.getsize, project.values())) > _UNPACKED_BYTES_MAX:
@@ -124,5 +124,5 @@ def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, byt
     if len(data) > _BYTES_MAX:
         raise _too_large(root, project, f"exceed {_BYTES_MAX >> 20} MiB when compressed")
     missing = {*listed.left_out, *left_out} - {*project.values()}
-    return Bundle(data, sha256, len(project), sorted(os.path.relpath(path, root) for path in missing),
-                  [os.path.relpath(path, root) for path in listed.reported])
+    return Bundle(data, sha256, len(project), sorted(entry_name(path, root) for path in missing),
+                  [entry_name(path, root) for path in listed.reported])

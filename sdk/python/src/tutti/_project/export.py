@@ -18,6 +18,7 @@ from tutti._api.workflow import Workflow
 from tutti._compile.definition import Compiled, compile_workflow
 from tutti._compile.entry_module import EntryModule
 from tutti._compile.plan import plan_text
+from tutti._project.archive import entry_name
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, Precompressed, build_bundle, has_data_step_code, package_archive, precompress
 from tutti._project.environment import describe_environment, without_step_packages
 from tutti._project.imports import Imports, scan_imports
@@ -89,7 +90,7 @@ def _import_paths(root: str, path: str | None, files: set[str]) -> str:
     added = [directory for directory in map(os.path.abspath, sys.path) if directory.startswith(os.path.join(root, ""))
              and any(module_of_file(file)[0] == directory for file in files)]
     directories = dict.fromkeys([*(import_directories(root, path) if path else [root]), *sorted(added)])
-    return "\n".join(os.path.relpath(directory, root) for directory in directories)
+    return "\n".join(entry_name(directory, root) for directory in directories)
 
 
 def _files_at(path: str, left_out: list[str]) -> list[str]:

@@ -5,10 +5,12 @@ from __future__ import annotations
 import glob
 import importlib
 import os
+import posixpath
 import re
 import sys
 from typing import Any, NamedTuple
 
+from tutti._project.archive import entry_name
 from tutti.errors import TuttiError
 
 # Where a bundle has what the project needs from the rest of its workspace.
@@ -23,7 +25,7 @@ class Workspace(NamedTuple):
     siblings: list[str]
 
     def bundled_name(self, path: str) -> str:
-        return os.path.normpath(os.path.join(WORKSPACE_DIRECTORY, os.path.relpath(path, self.root)))
+        return posixpath.normpath(f"{WORKSPACE_DIRECTORY}/{entry_name(path, self.root)}")
 
 
 def normalized(name: str) -> str:
