@@ -23,7 +23,6 @@ jobs:
     env:
       CCACHE_DIR: /var/cache/ccache
       TUTTI_LINT_CACHE: /var/cache/tutti-lint
-      TUTTI_STRICT_SKIPS: "1"
     steps:
       - name: Install Git
         run: |
@@ -32,10 +31,10 @@ jobs:
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
+          # Some tests read the sources of earlier releases.
+          fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 22
+      - uses: ./.github/actions/prepare-tests
       - uses: actions/cache@v4
         with:
           path: |
@@ -44,4 +43,4 @@ jobs:
           key: ccache-${{ github.sha }}
           restore-keys: ccache-
       - name: Build and test
-        run: tools/check
+        run: .ci/run

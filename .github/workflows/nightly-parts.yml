@@ -18,7 +18,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: 100
+    timeout-minutes: 145
     container:
       image: debian:12
       # The tests create namespaces, cgroups and root file systems. --init reaps orphaned step processes.
@@ -38,9 +38,7 @@ jobs:
           # Some tests read the sources of earlier releases.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 22
+      - uses: ./.github/actions/prepare-tests
       - uses: actions/cache@v4
         with:
           path: /var/cache/ccache

@@ -18,8 +18,7 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        # The part `upgrade` needs the history checker, which is not in the repository.
-        run: echo "parts=$(tools/nightly --list | grep -vE '^(build-|upgrade$)' | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "parts=$(tools/nightly --list | grep -v '^build-' | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
 
   # These jobs fill the compiler caches that the other parts build from.
   build:
@@ -27,8 +26,9 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { cache: release, parts: build-programs build-release }
+          - { cache: release, parts: build-programs build-release build-previous }
           - { cache: asan, parts: build-asan build-asan-tests }
+          - { cache: tsan, parts: build-tsan build-tsan-tests }
     uses: ./.github/workflows/nightly-parts.yml
     with:
       cache: ${{ matrix.cache }}
@@ -43,5 +43,5 @@ jobs:
         part: ${{ fromJSON(needs.list.outputs.parts) }}
     uses: ./.github/workflows/nightly-parts.yml
     with:
-      cache: ${{ startsWith(matrix.part, 'asan-') && 'asan' || 'release' }}
+      cache: ${{ startsWith(matrix.part, 'asan-') && 'asan' || startsWith(matrix.part, 'tsan-') && 'tsan' || 'release' }}
       parts: ${{ matrix.part }}

@@ -6,7 +6,7 @@ import pytest
 from harness import BIN, ROOT, Cluster, Node
 from minio_harness import Minio
 from service_harness import build_example
-from skips import pytest_make_collect_report, pytest_runtest_makereport, unsupported  # noqa: F401
+from skips import not_applicable, pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
 
 
 @pytest.fixture(scope="module")
@@ -72,7 +72,7 @@ def packages(tmp_path_factory):
     """The directory in which tools/package has packed the build tree."""
     cache = BIN.parent / "CMakeCache.txt"
     if not cache.exists() or "TUTTI_SANITIZE:STRING=\n" not in cache.read_text():
-        unsupported("needs a build tree without sanitizers")
+        not_applicable("needs a build tree without sanitizers")
     directory = tmp_path_factory.mktemp("packages")
     subprocess.run([ROOT / "tools/package", "--from", BIN.parent, "--out", directory], check=True)
     return directory

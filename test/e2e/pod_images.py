@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 import pytest
 from harness import BIN
 from isolation_harness import need_namespaces
-from skips import unsupported
+from skips import not_applicable
 
 TUTTI_IMAGE = "localhost/tutti"
 SHELL_IMAGE = "localhost/shell"
@@ -84,7 +84,7 @@ def local_images(programs: Iterable[str]) -> Iterator[Images]:
     need_namespaces()
     cache = BIN.parent / "CMakeCache.txt"
     if cache.exists() and "TUTTI_SANITIZE:STRING=\n" not in cache.read_text():
-        unsupported("pods need a static tutti-step, which the sanitizers do not allow")
+        not_applicable("pods need a static tutti-step, which the sanitizers do not allow")
     if not all(map(shutil.which, ("podman", "runc"))):
         pytest.skip("podman or runc is not installed; run tools/dev/setup --tests")
     # Podman wants a short path.

@@ -1,4 +1,5 @@
 """Reports skipped tests. With TUTTI_STRICT_SKIPS set, as in CI, a skip that the machine does not force is a failure.
+On GitHub Actions, our workflows set up the machine, so only `not_applicable` may skip there.
 
 A conftest.py activates this by importing `pytest_runtest_makereport` and `pytest_make_collect_report`.
 """
@@ -9,6 +10,12 @@ import shutil
 import pytest
 
 FORCED = "not supported on this machine: "
+NOT_APPLICABLE = "not applicable: "
+
+
+def not_applicable(reason):
+    """Skips for a reason that no setup can remove: ../shared is absent, or the build has a sanitizer."""
+    pytest.skip(NOT_APPLICABLE + reason)
 
 
 def unsupported(reason):
@@ -26,7 +33,8 @@ def missing_from_conda(program):
 def review(report):
     if report.skipped and not hasattr(report, "wasxfail"):
         reason = report.longrepr[2].removeprefix("Skipped: ")
-        if os.environ.get("TUTTI_STRICT_SKIPS") and not reason.startswith(FORCED):
+        accepted = NOT_APPLICABLE if os.environ.get("GITHUB_ACTIONS") else (NOT_APPLICABLE, FORCED)
+        if os.environ.get("TUTTI_STRICT_SKIPS") and not reason.startswith(accepted):
             report.outcome = "failed"
             report.longrepr = f"this machine could run the test, so CI must not skip it: {reason}"
         elif path := os.environ.get("TUTTI_SKIP_REPORT"):

@@ -11,7 +11,7 @@ import tempfile
 import pytest
 from harness import BIN, Node
 from isolation_harness import RULES, Step, StrictStep, definition, job, need_cgroup, need_namespaces
-from skips import unsupported
+from skips import not_applicable
 
 IMAGE = {"image": "localhost/tiny"}
 
@@ -21,7 +21,7 @@ def podman():
     need_namespaces()
     cache = BIN.parent / "CMakeCache.txt"
     if cache.exists() and "TUTTI_SANITIZE:STRING=\n" not in cache.read_text():
-        unsupported("containers need a static tutti-step, which the sanitizers do not allow")
+        not_applicable("containers need a static tutti-step, which the sanitizers do not allow")
     if not all(map(shutil.which, ("podman", "runc"))):
         pytest.skip("podman or runc is not installed; run tools/dev/setup --tests")
     # Podman wants a short path.

@@ -13,7 +13,7 @@ EXAMPLES = "share/doc/tutti/examples"
 CACHE = BIN.parent / "CMakeCache.txt"
 
 pytestmark = pytest.mark.skipif(not CACHE.exists() or "TUTTI_SANITIZE:STRING=\n" not in CACHE.read_text(),
-                                reason=skips.FORCED + "needs a build tree without sanitizers")
+                                reason=skips.NOT_APPLICABLE + "needs a build tree without sanitizers")
 
 
 def run(*words, **more):

@@ -7,6 +7,7 @@ import sys
 
 SUITE = """
 import pytest, skips
+def test_impossible(): skips.not_applicable("no recordings")
 def test_forced(): skips.unsupported("no namespaces")
 def test_avoidable(): pytest.skip("not installed")
 """
@@ -14,7 +15,7 @@ def test_avoidable(): pytest.skip("not installed")
 
 def run_suite(directory, **variables):
     (directory / "test_example.py").write_text(SUITE)
-    environment = {name: value for name, value in os.environ.items() if name != "TUTTI_STRICT_SKIPS"}
+    environment = {name: value for name, value in os.environ.items() if name not in ("TUTTI_STRICT_SKIPS", "GITHUB_ACTIONS")}
     environment |= {"PYTHONPATH": str(pathlib.Path(__file__).parent), "TUTTI_SKIP_REPORT": str(directory / "skips"),
                     "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", **variables}
     return subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "skips"], cwd=directory, env=environment,
@@ -24,11 +25,18 @@ def run_suite(directory, **variables):
 def test_skips_are_reported_with_their_reasons(tmp_path):
     assert run_suite(tmp_path).returncode == 0
     assert (tmp_path / "skips").read_text().splitlines() == [
+        "test_example.py::test_impossible: not applicable: no recordings",
         "test_example.py::test_forced: not supported on this machine: no namespaces",
         "test_example.py::test_avoidable: not installed"]
 
 
 def test_strict_mode_fails_only_the_avoidable_skip(tmp_path):
     result = run_suite(tmp_path, TUTTI_STRICT_SKIPS="1")
-    assert "1 failed, 1 skipped" in result.stdout
+    assert "1 failed, 2 skipped" in result.stdout
     assert "FAILED test_example.py::test_avoidable" in result.stdout
+
+
+def test_hosted_ci_also_fails_a_skip_that_the_machine_forces(tmp_path):
+    result = run_suite(tmp_path, TUTTI_STRICT_SKIPS="1", GITHUB_ACTIONS="true")
+    assert "2 failed, 1 skipped" in result.stdout
+    assert (tmp_path / "skips").read_text().startswith("test_example.py::test_impossible")

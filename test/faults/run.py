@@ -28,8 +28,8 @@ import history  # noqa: E402
 import nodes  # noqa: E402
 from faults import Faults, Machines, NoNetwork  # noqa: E402
 
-# As CTest is told.
-SKIPPED = 77
+# As CTest is told. Hosted CI provides namespaces, so a skip there is a failure.
+SKIPPED = 1 if os.environ.get("TUTTI_STRICT_SKIPS") and os.environ.get("GITHUB_ACTIONS") else 77
 
 CHAIN = """workflow:
   id: chain

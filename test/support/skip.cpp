@@ -31,7 +31,11 @@ void record_skip(const std::string& reason) {
 } // namespace
 
 void skip_unsupported(const std::string& reason) {
-  record_skip(reason);
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no test changes this variable.
+  if (std::getenv("GITHUB_ACTIONS") != nullptr)
+    skip_not_installed(reason);
+  else
+    record_skip(reason);
 }
 
 void skip_not_installed(const std::string& reason) {
@@ -46,7 +50,7 @@ void skip_without_recording(const std::string& name) {
   if (std::filesystem::exists(in_sources("../shared")))
     skip_not_installed("the recordings do not include " + name);
   else
-    skip_unsupported("Maestro's recordings are not beside the sources");
+    record_skip("Maestro's recordings are not beside the sources");
 }
 
 bool report_skips() {

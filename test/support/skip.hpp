@@ -9,6 +9,7 @@
 namespace tutti::test {
 
 /// The machine lacks something that our scripts cannot install, such as a kernel feature.
+/// On GitHub Actions, our workflows set up the machine, so the skip counts as avoidable.
 void skip_unsupported(const std::string& reason);
 
 /// Something is missing that `tools/dev/setup --tests` installs.
