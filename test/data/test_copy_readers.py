@@ -96,6 +96,43 @@ def test_an_index_column_without_a_name_is_kept(copy):
     assert copy.records(copy.file(",a,b\n0,x,1.5\n1,y,2.5\n"))[0] == {"column_1": 0, "a": "x", "b": 1.5}
 
 
+def save_table(copy, lines, form):
+    """`lines` are separated by slashes. `form` is a delimiter or `xlsx`."""
+    if form != "xlsx":
+        return copy.file(lines.replace("/", "\n").replace(",", form))
+    workbook = openpyxl.Workbook()
+    for line in lines.split("/"):
+        workbook.active.append([int(cell) if cell.isdigit() else cell or None for cell in line.split(",")])
+    workbook.save(copy.directory / "in.xlsx")
+    return {"path": "in.xlsx"}
+
+
+@pytest.mark.parametrize("form", [",", ";", "\t", "xlsx"])
+@pytest.mark.parametrize(("lines", "column"), [
+    ("sku,city,/K1,Oslo,new/K2,Rome,4/K3,Bern,5", 3),
+    ("Name,City/Ana,Oslo,new/Bo,Rome,4", 3),
+    ("name,,city/Ana,new,Oslo/Bo,4,Rome", 2),
+    (",name,city/new,Ana,Oslo/4,Bo,Rome", 1),
+    ("name,year,/Ana,2024,new/Bo,2025,4", 3),
+    ("name,city,/Cy,Bern,/Ana,Oslo,new/Bo,Rome,4", 3),
+    ("Stock//name,city,/Ana,Oslo,new/Bo,Rome,4", 3),
+    ("sku,/K1,new/K2,4", 2),
+    ("sku,city,,//K9,Oslo,new,old/K10,Rome,4,5", 3),
+])
+def test_a_row_of_data_does_not_replace_a_header_that_lacks_a_name(copy, lines, column, form):
+    assert f"column {column} has no name" in copy.error(save_table(copy, lines, form), preview=True)
+
+
+@pytest.mark.parametrize("form", [",", "xlsx"])
+@pytest.mark.parametrize("lines", [
+    "Author,Ana,/SKU,City,Count/K1,Oslo,4", "Author,Ana,/name,city,count/Bo,Oslo,4", "Author:,Ana,/Name,City,Count/Bo,Oslo,4",
+    "Author,Ana,//Name,City,Count/Bo,Oslo,4", "Customer,,Order/Name,City,Count/Bo,Oslo,4", "Customer,,Order,/Name,Age,Item,Count/Bo,30,Tea,4",
+    ",Plan,Sales/Region,2024,2025/North,1500,4", "Stock,/Name,Count/Bo,4"])
+def test_details_and_group_names_above_a_narrow_table_are_skipped(copy, lines, form):
+    [record] = copy.records(save_table(copy, lines, form))
+    assert list(record) == lines.split("/")[-2].split(",")
+
+
 def test_late_rows_decide_types_and_conventions(copy, monkeypatch):
     monkeypatch.setattr(csv_parser, "BATCH_BYTES", 256)
     records = copy.records(copy.file("code;total;day\n" + "12;1.234;03/04/2026\n" * 300 + "012;0,5;13/04/2026\n"))

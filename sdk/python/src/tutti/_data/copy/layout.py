@@ -102,6 +102,7 @@ def _header(grid: Rows, sample: list[_Row]) -> _Row:
                         "Set from.header_row to the row with the names, or to 0 if there is none")
     if position:
         _check_preamble(grid, sample[:position], header, below)
+        _check_incomplete_header(grid, sample[:position], header, sample[position + 1:])
         print(f"{grid.name}: the header is row {header.number}; the rows above it are skipped")
     return header
 
@@ -128,6 +129,31 @@ def _check_preamble(grid: Rows, above: list[_Row], header: _Row, below: list[_Ro
             and not any(row.has_values for row in below)):
         raise DataError(f"{grid.name}: it is ambiguous whether row {above[0].number} is a title or the name of the only column. Set "
                         f'from.header_row to {header.number} for a title, or to {above[0].number} for one column')
+
+
+def _check_incomplete_header(grid: Rows, above: list[_Row], header: _Row, body: list[_Row]) -> None:
+    """A header that lacks a name is narrower than its first row of data, like a title. In the named columns, that row resembles the others."""
+    for row in above:
+        named = [index for index, cell in enumerate(row.cells) if cell]
+        if row.has_values or row.cells[named[0]].startswith("#") or row.cells[named[0]].endswith(":"):
+            continue
+        columns = [(header.cell(index), cells) for index in named if (cells := [other.cell(index) for other in body if other.cell(index)])]
+        could_be_header = row.filled > max(1, header.filled // 2) and header.number == above[-1].number + 1
+        if any(_is_same_series(cell, cells[0]) for cell, cells in columns) or (could_be_header and all(
+                cell in ("", *grid.location.null_values) or _shape(cell) in map(_shape, cells) for cell, cells in columns)):
+            unnamed = next((index for index, cell in enumerate(header.cells) if cell and not row.cell(index)), None)
+            if unnamed is not None:
+                raise DataError(f"{grid.name}: it is ambiguous whether row {row.number} or row {header.number} has the column names, because "
+                                f"column {unnamed + 1} has no name in row {row.number}. Name the column, or set from.header_row")
+
+
+def _is_same_series(first: str, second: str) -> bool:
+    """Codes such as `K1` and `K2`."""
+    return first != second and bool(re.search(r"[^\W\d]", first)) and re.sub(r"\d+", "0", first) == re.sub(r"\d+", "0", second)
+
+
+def _shape(cell: str) -> tuple[bool, bool, bool]:
+    return _Row(0, [cell]).has_values, any(map(str.isdigit, cell)), cell[0].isupper()
 
 
 def _header_position(grid: Rows, sample: list[_Row]) -> int:
