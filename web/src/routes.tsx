@@ -4,6 +4,7 @@ import {
   createRouter,
   type RouteComponent,
 } from '@tanstack/react-router';
+import { withEnvironmentGuard } from './frame/environmentGuard';
 import { Frame } from './frame/Frame';
 import { lazyPage } from './frame/lazyPage';
 import { queryString } from './lib/links';
@@ -36,7 +37,7 @@ function page(path: string, component: RouteComponent, readAhead?: typeof readRu
   return createRoute({
     getParentRoute: () => root,
     path,
-    component,
+    component: withEnvironmentGuard(component),
     beforeLoad: ({ search }) => {
       // Most pages lead to a run. Only the first screen leaves that code out, to stay small.
       if (path !== '/' && !readLoadedRunAhead) loadRunRoute().catch(() => undefined);

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { useLocation } from '@tanstack/react-router';
 import { readPages } from '../api/pages';
-import { environmentOf } from '../lib/filters';
-import { setQuery, useUrlQuery } from '../lib/url';
+import { selectedEnvironment } from '../lib/environment';
+import { selectEnvironment, useUrlQuery } from '../lib/url';
 
 const useEnvironments = () =>
   useQuery({
@@ -14,10 +14,7 @@ const useEnvironments = () =>
 
 /** The selected environment, or that of the object on the page. */
 export const useCurrentEnvironment = () =>
-  useLocation({
-    select: ({ pathname, searchStr }) =>
-      new URLSearchParams(searchStr).get('env') ?? environmentOf(pathname.split('/')[2] ?? ''),
-  });
+  useLocation({ select: ({ href }) => selectedEnvironment(href) || undefined });
 
 /** The query that restricts a list to the selected environment, or to production. */
 export function useEnvironmentFilter() {
@@ -27,10 +24,6 @@ export function useEnvironmentFilter() {
   return { env, production: (hasEnvironments && !env) || undefined };
 }
 
-/**
- * Selects what a list shows. Its links have the stored IDs, so no other page depends on the
- * selection, and no change can reach another environment than the one that its page names.
- */
 export function EnvironmentSwitch() {
   const { env = '' } = useUrlQuery();
   const names = new Set([...useEnvironments().map(({ name }) => name), env].filter(Boolean));
@@ -41,7 +34,7 @@ export function EnvironmentSwitch() {
       aria-label="Environment"
       value={env}
       onChange={(event) =>
-        setQuery({ env: event.target.value, after: '', prefix: '', workflow: '' })
+        selectEnvironment(event.target.value, { after: '', prefix: '', workflow: '' })
       }
     >
       <option value="">Production</option>

@@ -4,7 +4,7 @@ import { useLiveUpdates } from '../api/live';
 import { handleKey } from '../lib/commands';
 import { timeZone } from '../lib/settings';
 import { useStore } from '../lib/store';
-import { followLink } from '../lib/url';
+import { followLink, LINK_EVENTS } from '../lib/url';
 import { Account } from './Account';
 import { Feedback } from './Feedback';
 import { Palette, paletteOpen } from './Palette';
@@ -18,7 +18,7 @@ export function Frame() {
   useLayoutEffect(() => {
     const listening = new AbortController();
     const { signal } = listening;
-    addEventListener('click', followLink, { signal });
+    for (const type of LINK_EVENTS) addEventListener(type, followLink, { signal });
     addEventListener('keydown', (event) => handleKey(event, () => paletteOpen.set(true)), {
       signal,
     });

@@ -22,7 +22,7 @@ interface Props {
   help?: string;
   className?: string;
   live?: boolean;
-  /** The page lists the environment that `env` in its URL selects. */
+  /** Shows the environment switch. */
   hasEnvironments?: boolean;
   children: ReactNode;
 }

@@ -22,9 +22,6 @@ const PARENTS: Record<string, string> = {
   s: 'catalog',
 };
 
-/** The entries that have the environment switch. */
-const LISTS = ['', 'w', 'runs', 'catalog', 'connections'];
-
 export function Sidebar() {
   const section = useLocation({ select: ({ pathname }) => pathname.split('/')[1] });
   const env = useCurrentEnvironment();
@@ -43,7 +40,7 @@ export function Sidebar() {
   }).data?.total_count;
   const item = (root: string) => ({
     className: 'i',
-    href: pageHref(`/${root}`, LISTS.includes(root) ? { env } : {}),
+    href: pageHref(`/${root}`, { env }),
     'aria-current': root === (PARENTS[section ?? ''] ?? section) ? ('page' as const) : undefined,
   });
   return (

@@ -6,7 +6,6 @@ import { currentCommands, type PageCommand } from '../lib/commands';
 import { useDebounced } from '../lib/hooks';
 import {
   below,
-  pageHref,
   parsePlace,
   placeHref,
   placeName,
@@ -38,20 +37,20 @@ const link = (label: string, href: string, hint: string, status?: string): Item 
   run: () => navigate(href),
 });
 
-const everywhere = (env?: string): Item[] => [
-  link('Home', pageHref('/', { env }), 'page'),
-  link('Workflows', pageHref('/w', { env }), 'page'),
-  link('Runs', pageHref('/runs', { env }), 'page'),
-  link('Catalog', pageHref('/catalog', { env }), 'page'),
-  link('Signals', pageHref('/s', { env }), 'page'),
+const everywhere = (): Item[] => [
+  link('Home', '/', 'page'),
+  link('Workflows', '/w', 'page'),
+  link('Runs', '/runs', 'page'),
+  link('Catalog', '/catalog', 'page'),
+  link('Signals', '/s', 'page'),
   link('Editor', '/edit', 'page'),
   link('Cluster and nodes', '/cluster', 'page'),
   link('Run a query', '/new/Sql', 'page'),
   link('Run a notebook', '/new', 'page'),
   link('New workflow from a template', '/new?templates=all', 'page'),
   link('Move data', '/move', 'page'),
-  link('Connections', pageHref('/connections', { env }), 'page'),
-  link('Secrets', pageHref('/secrets', { env }), 'page'),
+  link('Connections', '/connections', 'page'),
+  link('Secrets', '/secrets', 'page'),
   ...Object.entries(ADMIN_TABS).map(([tab, label]) => link(label, `/admin/${tab}`, 'page')),
   link('Documentation', '/docs', 'page'),
   timeZone.get()
@@ -128,7 +127,7 @@ function useFound(q: string, env?: string): Item[] {
       link(`${run.workflow_id}/${run.workflow_instance_id}`, runHref(run), 'run', run.status),
     ),
     ...(iterations
-      ? [...iterations, link(`Runs with ${q}`, runsHref({ param: q, env }), 'search')]
+      ? [...iterations, link(`Runs with ${q}`, runsHref({ param: q }), 'search')]
       : []),
   ];
 }
@@ -143,7 +142,7 @@ export function usePaletteItems(text: string): Item[] {
   return [
     ...(place ? [link(text, placeHref(place), 'run')] : []),
     ...(node ? [link(`Node ${node}`, `/cluster?node=${node}`, 'node')] : []),
-    ...[...everywhere(env), ...currentCommands()].filter(({ label }) =>
+    ...[...everywhere(), ...currentCommands()].filter(({ label }) =>
       words.every((word) => ` ${label.toLowerCase()}`.includes(` ${word}`)),
     ),
     ...(settled === text ? found : []),

@@ -4,6 +4,7 @@ import {
   useSearch,
   type RouterHistory,
 } from '@tanstack/react-router';
+import { keepEnvironment } from './environment';
 import { queryString, type Query } from './links';
 import { withoutPrefix, withPrefix } from './prefix/paths';
 
@@ -20,9 +21,15 @@ function parseLocation(): RouterHistory['location'] {
 export const browserHistory = () =>
   (history ??= createBrowserHistory({ parseLocation, createHref: withPrefix }));
 
-export function navigate(href: string, { replace = false } = {}) {
-  if (href !== browserHistory().location.href) browserHistory()[replace ? 'replace' : 'push'](href);
+/** Keeps the selected environment. Only `selectEnvironment` returns to production. */
+export function navigate(target: string, { replace = false } = {}) {
+  const current = browserHistory().location.href;
+  const href = keepEnvironment(target, current);
+  if (href !== current) browserHistory()[replace ? 'replace' : 'push'](href);
 }
+
+export const selectEnvironment = (env: string, changes?: Query) =>
+  browserHistory().push(hrefWith({ ...changes, env }));
 
 export type UrlQuery = Record<string, string | undefined>;
 
@@ -53,19 +60,22 @@ export function useSegments() {
   return segmentsOf(rawPath);
 }
 
+/** The events with which a user opens or copies a link. */
+export const LINK_EVENTS = ['click', 'auxclick', 'contextmenu'] as const;
+
 /** Lets the router follow plain `<a href>` elements, which cost nothing in lists of thousands. */
 export function followLink(event: MouseEvent) {
-  const link = (event.target as Element).closest('a');
-  const href = withoutPrefix(link?.getAttribute('href') ?? '');
+  const link = (event.target as Element).closest('a:not([download])');
+  const original = link?.getAttribute('href') ?? '';
+  const href = withoutPrefix(original);
+  if (!link || !/^\/(?!\/|api\/)/.test(href) || event.defaultPrevented) return;
   const modified = event.metaKey || event.ctrlKey || event.shiftKey || event.altKey;
-  if (
-    !href ||
-    !/^\/(?!\/|api\/)/.test(href) ||
-    modified ||
-    event.defaultPrevented ||
-    link?.matches('[target],[download]')
-  )
-    return;
-  event.preventDefault();
-  navigate(href);
+  if (event.type === 'click' && !modified && !link.matches('[target]')) {
+    event.preventDefault();
+    return navigate(href);
+  }
+  // The browser reads the URL for a new tab right after the event. The link can outlive the selection.
+  const kept = withPrefix(keepEnvironment(href, browserHistory().location.href));
+  link.setAttribute('href', kept);
+  setTimeout(() => link.getAttribute('href') === kept && link.setAttribute('href', original));
 }

@@ -65,6 +65,7 @@ export default function EditorPage() {
       crumbs={crumbs}
       cli={pushCommand(id ?? 'my_workflow')}
       live={false}
+      hasEnvironments={!id}
     >
       {(!stored.data || stored.data.readOnly) && <h1>{id ?? 'New workflow'}</h1>}
       <Loaded query={stored}>

@@ -83,6 +83,7 @@ export function CreatePage({ type }: Props) {
       crumbs={[{ label: 'Workflows', href: '/w' }, { label: 'New' }]}
       cli="tutti push workflow.yaml"
       live={false}
+      hasEnvironments
     >
       <div className="title">
         <h1>{chosen === TEMPLATES && type ? `Run ${type}` : chosen.title}</h1>
