@@ -94,6 +94,25 @@ def test_a_definition_can_be_paused_started_and_deleted(lab, node, root):
     assert node.call("GET", active).status == 404
 
 
+@pytest.mark.parametrize(("created_from", "sent", "hour", "is_replaced"), [
+    ("sales/daily.ipynb", "daily.ipynb", 7, False), ("sales/daily.ipynb", "daily.ipynb", 6, False), ("sales/only.ipynb", "only.ipynb", 7, False),
+    ("daily.ipynb", "daily.ipynb", 7, False), ("daily.ipynb", "daily.ipynb", 6, True), ("sales/daily.ipynb", "sales/daily.ipynb", 7, True),
+    ("sales/only.ipynb", "daily.ipynb", 7, True)])
+def test_an_edit_keeps_the_stored_notebook_unless_one_is_chosen(lab, node, root, created_from, sent, hour, is_replaced):
+    (root / "sales").mkdir(exist_ok=True)
+    write_notebook(root / created_from, "pass", "print('scheduled')")
+    key = lab.ok("POST", "job_definitions", FORM | {"input_uri": created_from, "schedule": "0 6 29 2 *", "timezone": "UTC"})["job_definition_id"]
+    try:
+        before = stored_steps(node, f"jupyter.bob.{key}")
+        for path in (created_from, "daily.ipynb"):
+            write_notebook(root / path, "pass", "print('draft')")
+        lab.ok("PATCH", f"job_definitions/{key}", {"input_uri": sent, "schedule": f"0 {hour} 29 2 *", "timezone": "UTC"})
+        assert lab.ok("GET", f"job_definitions/{key}")["schedule"] == f"0 {hour} 29 2 *"
+        assert (stored_steps(node, f"jupyter.bob.{key}") != before) == is_replaced
+    finally:
+        lab.ok("DELETE", f"job_definitions/{key}")
+
+
 @pytest.mark.parametrize("schedule", ["* * * * *", "5 * * * *", "0 9 * * *", "0 9 * * 0", "0 9 * * MON-FRI", "0 9 31 * *"])
 def test_each_interval_of_the_form_is_accepted(lab, schedule):
     key = lab.ok("POST", "job_definitions", FORM | {"schedule": schedule, "timezone": "UTC"})["job_definition_id"]

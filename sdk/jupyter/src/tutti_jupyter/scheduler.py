@@ -89,8 +89,17 @@ class TuttiScheduler(BaseScheduler):  # type: ignore[misc]
             bundle = pack(path, form)
             for notice in bundle.notices():
                 self.log.warning("%s: %s", input_uri, notice)
-            archive, form = bundle.data, form | {"bundle": bundle.sha256, "input_filename": os.path.basename(path)}
+            archive, form = bundle.data, form | {"bundle": bundle.sha256, "input_filename": os.path.basename(path),
+                                                 "input_uri": os.path.relpath(path, self.root_dir)}
         self._client.push_definition(definition(self._prefix + key, {"create_time": round(time.time() * 1000)} | form), archive)
+
+    def _keeps_notebook(self, form: Form, changes: Form, input_uri: str | None) -> bool:
+        """Unless the user chooses a notebook, the edit form sends the stored file name, which looks like a path in the root directory."""
+        time_fields = changes.keys() & {"schedule", "timezone"}
+        if input_uri != form["input_filename"] or not time_fields:
+            return False
+        is_in_root = form.get("input_uri", input_uri) == input_uri and self.file_exists(input_uri)  # 0.4.0 did not store the path.
+        return not is_in_root or any(changes[name] != form.get(name) for name in time_fields)
 
     def _start(self, key: str, request_id: uuid.UUID, parameters: dict[str, str] | None) -> str:
         body = {"initiator": {"type": "manual"}, "request_id": str(request_id), "run_params": workflow_params(parameters)}
@@ -195,9 +204,11 @@ class TuttiScheduler(BaseScheduler):  # type: ignore[misc]
     @_in_thread
     def update_job_definition(self, job_definition_id: str, model: models.UpdateJobDefinition) -> None:
         form, changes = self._form(job_definition_id), model.dict(exclude_none=True, exclude_unset=True, exclude={"input_uri"})
-        if not model.input_uri and changes.get("runtime_environment_name", form["runtime_environment_name"]) != form["runtime_environment_name"]:
+        changes_environment = changes.get("runtime_environment_name", form["runtime_environment_name"]) != form["runtime_environment_name"]
+        if changes_environment and not model.input_uri:
             raise SchedulerError("To change the environment, also choose the notebook again.")
-        self._push(job_definition_id, form | changes, model.input_uri)
+        keeps_notebook = not changes_environment and self._keeps_notebook(form, changes, model.input_uri)
+        self._push(job_definition_id, form | changes, None if keeps_notebook else model.input_uri)
 
     @_in_thread
     def get_job_definition(self, job_definition_id: str) -> models.DescribeJobDefinition:
