@@ -5,7 +5,6 @@ import os
 import pathlib
 import signal
 import tempfile
-import time
 
 import pytest
 from executor_harness import Executor, executor_port, make_token
@@ -127,8 +126,10 @@ def test_a_terminated_step_is_a_platform_failure(request, jobs, place, kind, rec
 def test_the_step_may_exit_before_the_supervisor_reads_its_signal(node, jobs, kind):
     step = Sleeper(node, jobs[kind])
     send([step.supervisor], signal.SIGSTOP)
+    eventually(lambda: "T (stopped)" in pathlib.Path(f"/proc/{step.supervisor}/status").read_text())
     send(step.others)
-    time.sleep(0.3)
+    process = step.others[1 if kind == "polite python" else 0]  # The first process of a Python step is its warm parent.
+    eventually(lambda: not link(process, "exe"))
     send([step.supervisor], signal.SIGTERM, signal.SIGCONT)
     assert step.end() == "PLATFORM_FAILED"
 
