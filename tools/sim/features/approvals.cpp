@@ -19,7 +19,8 @@ constexpr auto approvals_workflow = "approvals";
 /// An attempt takes at most one answer. An acknowledged answer decides its status and outputs, and
 /// a rejected one decides nothing. The next step runs only after an approval, and gets its value.
 ///
-/// `lost-answers` acknowledges some answers without delivering them.
+/// `lost-answers` makes the engine read an answered attempt as open, so that it takes a late
+/// answer.
 class approvals_feature final : public feature {
 public:
   explicit approvals_feature(feature_context context)
@@ -38,6 +39,15 @@ public:
                              approvals_workflow, settings));
     enqueue_start(approvals_workflow);
     enqueue_start(approvals_workflow);
+  }
+
+  void sabotage_read(std::string_view key, std::optional<std::string>& row) override {
+    if (!row || key != late_answer_key_)
+      return;
+    auto attempt = model::decode<engine::step_state>(*row).value();
+    attempt.state.status = model::step_status::running;
+    attempt.state.end_time.reset();
+    row = model::encode(attempt);
   }
 
   void check() override {
@@ -106,16 +116,15 @@ private:
   void answer(seen_attempt& seen) {
     const auto index = seen.answers.size();
     auto& sent = seen.answers.emplace_back(sent_answer{++last_amount_, dice(3) != 0});
-    if (is_broken() && dice(2) == 0) {
-      sent.is_acknowledged = true;
-      return;
-    }
+    if (std::ranges::any_of(seen.answers, &sent_answer::is_acknowledged))
+      late_answer_key_ = engine::rows::step(seen.step, seen.attempt);
     engine::answer_approval request{.attempt = seen.attempt,
                                     .approved = sent.approved,
                                     .caller = fmt::format("user{}", sent.amount)};
     request.values.set("amount", std::to_string(sent.amount));
     send(seen.step, engine::make_message(std::move(request)),
-         [&seen, index](const response& received) {
+         [this, &seen, index](const response& received) {
+           late_answer_key_.clear();
            seen.answers[index].is_acknowledged = received.has_value();
            seen.answers[index].is_rejected = is_rejected(received);
          });
@@ -180,6 +189,7 @@ private:
   bool has_timeout_;
   bool approves_on_timeout_;
   std::map<std::string, seen_attempt> seen_;
+  std::string late_answer_key_; ///< of the attempt that a late answer is being sent to
   std::int64_t last_amount_ = 0;
   int extra_actions_left_ = 8;
 };
