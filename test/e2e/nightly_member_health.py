@@ -17,17 +17,11 @@ def members_without_store(node: Node) -> list[str]:
     return [item["subject"] for item in attention(node, "blob_store")]
 
 
-def wait_for_label(node: Node, label: str) -> None:
-    """A new member announces its labels after it has joined."""
-    eventually(lambda: any(label in member["labels"] for member in node.get("/cluster")["nodes"]))
-
-
 def test_a_member_with_a_mistyped_store_runs_no_steps_until_it_is_corrected(start_cluster: Callable[..., Cluster], tmp_path: pathlib.Path) -> None:
     cluster = start_cluster("--shards", 1, size=0)
     right = cluster.add("--blob-store", tmp_path / "prod", "--process-slots", 1)
     eventually((tmp_path / "prod/.cluster").exists)
     cluster.add("--blob-store", tmp_path / "prd", "--labels", "second")
-    wait_for_label(cluster[0], "second")
     eventually(lambda: members_without_store(right) == ["node 2"])
     gate = tmp_path / "gate"
     script = f"until [ -e {gate} ]; do sleep 0.05; done; seq 30000 > out"
@@ -61,7 +55,6 @@ def test_an_executor_leaves_a_member_whose_keys_have_expired(start_cluster: Call
 def test_the_logs_of_a_removed_member_are_reported_as_gone(start_cluster: Callable[..., Cluster]) -> None:
     cluster = start_cluster("--shards", 1, size=1)
     cluster.add("--labels", "second")
-    wait_for_label(cluster[0], "second")
     run = Run(cluster[0], job("echo hello", node_labels=["second"])).succeeded()
     assert run.log() == "hello\n"
     cluster[0].tutti("node", "remove", 2)

@@ -93,8 +93,9 @@ void cluster_part::on_removed() {
 }
 
 status cluster_part::confirm_membership(std::chrono::milliseconds timeout) {
-  auto stays = [this](const cluster::node_record& x) {
-    return x.node == seat_.node && x.mode != cluster::node_mode::leaving;
+  // A step that requests this node's labels fails until the cluster has recorded them.
+  auto stays = [this, labels = config::labels_of(options_)](const cluster::node_record& x) {
+    return x.node == seat_.node && x.mode != cluster::node_mode::leaving && x.labels == labels;
   };
   std::unique_lock guard{lock_};
   members_changed_.wait_for(guard, timeout, [&] {
