@@ -1,34 +1,157 @@
-"""Data directories and backups that earlier releases wrote open whole."""
+"""The data directory and the backup of every release open whole.
 
-import os
+tools/dev/record_release.py makes the archives, and tools/dev/release_workload.py describes what they contain. The server's clock is set
+relative to the recording, so today's date has no effect."""
+
+import contextlib
+import json
+import re
+import signal
 import subprocess
-import sys
-import tarfile
-import time
 
 import pytest
-from harness import BIN, ROOT
-from skips import unsupported
+from backup_harness import final_status, restore, start
+from clock_harness import Clock
+from harness import ROOT, Node, eventually
+from login_harness import bearer
 
-SHARED = ROOT.parent / "shared"
-ARCHIVES = sorted(SHARED.glob("fixtures/data/*.tar.gz"))
+HOUR = 3600
+DAY = 24 * HOUR
+RELEASES = re.findall(r"^## (\d+\.\d+\.\d+) - \d", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
+SOURCES = [(release, source) for release in RELEASES for source in ("data", "backup") if source == "data" or release not in ("0.1.0", "0.2.0")]
 
 
 @pytest.fixture(scope="module")
-def earlier_clock(tmp_path_factory):
-    library = tmp_path_factory.mktemp("clock") / "earlier_clock.so"
-    subprocess.run(["c++", "-shared", "-fPIC", "-o", library, ROOT / "test/e2e/earlier_clock.cpp"], check=True)
-    return library
+def clock(tmp_path_factory):
+    return Clock(tmp_path_factory.mktemp("clock"))
 
 
-@pytest.mark.parametrize("archive", ARCHIVES or [None], ids=lambda path: path and path.name)
-def test_the_data_of_a_release_opens_and_its_work_continues(archive, earlier_clock):
-    """The server runs one day after the recording. Later, the stored schedules and timeouts fire and change the responses."""
-    if archive is None:
-        unsupported(f"the recorded data directories are not in {SHARED}")
-    with tarfile.open(archive) as files:
-        next_day = max(file.mtime for file in files) + 86400
-    environment = os.environ | {"LD_PRELOAD": str(earlier_clock), "CLOCK_BACK_SECONDS": str(round(time.time() - next_day))}
-    result = subprocess.run([sys.executable, SHARED / "tools/data-folder", "check", BIN, archive], capture_output=True, text=True,
-                            env=environment, check=False)
-    assert result.returncode == 0, result.stdout + result.stderr
+class Recording:
+    """An unpacked archive."""
+
+    def __init__(self, release, directory, clock):
+        archive = ROOT / f"test/fixtures/releases/{release}.tar.xz"
+        assert archive.exists(), f"release {release} has no archive; record it with tools/dev/record_release.py"
+        subprocess.run(["tar", "-xf", archive, "-C", directory], check=True)
+        self.version = tuple(map(int, release.split(".")))
+        self.reference = json.loads((directory / "reference.json").read_text())
+        self.directory = directory
+        self.clock = clock
+
+    def use_backup(self):
+        key = self.directory / "data/secret.key"
+        self.directory = restore(self.directory / "backup", self.directory / "restored")
+        key.rename(self.directory / "data/secret.key")
+
+    @contextlib.contextmanager
+    def serve(self, seconds_later, options=("--login", "none")):
+        node = Node(self.directory, "--shards", 2, *options, prefix=self.clock.prefix(self.reference["time"] + seconds_later))
+        try:
+            yield node
+        finally:
+            node.stop(signal.SIGKILL)
+
+
+def differences(old, new, place):
+    """A response may gain fields. Any other change is a difference."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        for name, value in old.items():
+            yield from differences(value, new.get(name, "<absent>"), f"{place} .{name}")
+    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        for index, value in enumerate(old):
+            yield from differences(value, new[index], f"{place}[{index}]")
+    elif (type(old), old) != (type(new), new):
+        yield f"{place}: was {old!r}, is {new!r}"
+
+
+def check_responses(node, responses):
+    found = []
+    for path, old in responses.items():
+        response = node.call("GET", path)
+        assert response.status == 200, (path, response.body)
+        found += differences(old, response.body.decode() if isinstance(old, str) else response.json, path)
+    assert not found, "\n".join(found)
+
+
+def instances(node, workflow):
+    return sorted(node.get(f"/workflows/{workflow}/instances?first=100")["elements"], key=lambda run: run["workflow_instance_id"])
+
+
+def finish_open_runs(node, recording):
+    """Supplies what the runs wait for. Their timers have expired."""
+    counts = {"sleep": 1, "permit": 1, "retry": 1, "process": 1, "signal": 4, "loop": 2, "breakpoint": 1, "paused": 1, "join": 1}
+    node.ok("POST", "/signals", {"name": "users", "params": {"day": 20260105}})
+    node.ok("PUT", "/workflows/open-paused/actions/resume")
+    node.call("DELETE", "/workflows/steps/breakpoints?workflowId=open-breakpoint&stepId=work").require_success()
+    if recording.version >= (0, 2):
+        counts |= {"worker": 1}
+        (job,) = node.ok("POST", "/workers/enrich/poll", {"worker": "test", "capacity": 1, "wait_ms": 60000})["jobs"]
+        node.ok("POST", "/workers/enrich/poll", {"worker": "test", "reports": [{"job": job["job"], "fence": job["fence"], "status": "succeeded"}]})
+    if recording.version >= (0, 3):
+        counts |= {"approval": 1, "backfill": 3, "start-on": 1}
+        node.ok("POST", "/workflows/open-approval/instances/1/steps/work/actions/approve", {})
+    for name, count in counts.items():
+        final_status(node, f"open-{name}", count)
+        assert [run["status"] for run in instances(node, f"open-{name}")] == ["SUCCEEDED"] * count, name
+
+
+def start_new_runs(node, recording):
+    """They use the stored request IDs, counters, definitions, secrets and cached results."""
+    node.ok("POST", "/workflows/orders/versions/active/actions/start",
+            {"initiator": {"type": "MANUAL"}, "request_id": recording.reference["request_id"]})
+    for since, workflow in (((0, 1), "orders"), ((0, 1), "loops"), ((0, 2), "secret"), ((0, 4), "cached")):
+        if recording.version >= since:
+            assert (start(node, workflow), final_status(node, workflow, 2)) == (2, "SUCCEEDED"), workflow
+    if recording.version >= (0, 4):
+        old, new = (node.get(f"/workflows/cached/instances/{number}/steps/work")["params"]["by"]["evaluated_result"] for number in (1, 2))
+        assert new == old
+    node.ok("POST", "/workflows/restarted/instances/1/actions/restart",
+            {"restart_policy": "RESTART_FROM_INCOMPLETE", "run_params": {"code": {"type": "LONG", "value": 0}}})
+    assert node.get("/workflows/restarted/instances/1/runs/3/status?wait_ms=60000")["status"] == "SUCCEEDED"
+
+
+@pytest.mark.parametrize(("release", "source"), SOURCES)
+def test_responses_stay_the_same_and_unfinished_work_continues(release, source, tmp_path, clock):
+    recording = Recording(release, tmp_path, clock)
+    responses = recording.reference["responses"]
+    if source == "backup":
+        recording.use_backup()
+        # A backup does not contain the logs of steps that ran on members.
+        responses = {path: response for path, response in responses.items() if not path.endswith("/logs")}
+    with recording.serve(60) as node:
+        check_responses(node, responses)
+        if source == "backup":
+            node.ok("POST", "/cluster/resume")
+    with recording.serve(3 * HOUR) as node:
+        finish_open_runs(node, recording)
+        start_new_runs(node, recording)
+    if recording.version >= (0, 2):
+        # The stored token has a role on only one of the workflows.
+        with recording.serve(4 * HOUR, ("--login", "required", "--sandbox", "off")) as node:
+            headers = {"user": ""} | bearer(recording.reference["token"])
+            statuses = [node.call("POST", f"/workflows/{name}/versions/active/actions/start", {"initiator": {"type": "MANUAL"}}, headers).status
+                        for name in ("child", "orders")]
+            assert statuses == [200, 403]
+
+
+def scheduled_days(node, catchup, first, today):
+    """Waits until the schedule has caught up. Returns the scheduled time of each run, in days after the first."""
+    workflow = f"daily-{catchup}"
+    eventually(lambda: node.get(f"/workflows?q={workflow}")["elements"][0]["next_execution_time"] == (first + (today + 1) * DAY) * 1000)
+    runs = instances(node, workflow)
+    assert {final_status(node, workflow, run["workflow_instance_id"]) for run in runs} == {"SUCCEEDED"}
+    return [(run["initiator"]["trigger_time"] / 1000 - first) / DAY for run in runs]
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_overdue_schedules_catch_up_and_never_fire_twice(release, tmp_path, clock):
+    """The rules of "Missed runs and catch-up" in docs/guide/schedules.md. The release itself has run day 0."""
+    recording = Recording(release, tmp_path, clock)
+    expected = {"all": [0, 1, 2, 3, 4]}
+    if recording.version >= (0, 3):
+        expected |= {"latest": [0, 3, 4], "36h": [0, 2, 3, 4], "none": [0]}
+    for today, hour in ((3, 1), (3, 2), (4, 1)):
+        with recording.serve(today * DAY + hour * HOUR) as node:
+            for catchup, days in expected.items():
+                found = scheduled_days(node, catchup, recording.reference["first_scheduled_time"], today)
+                assert found == [day for day in days if day <= today], catchup
