@@ -5,15 +5,14 @@ workflow:
   owner: ingest
   params:
     day: "2026-01-05"
-    file: /tmp/tutti-landing/in/2026-01-05/orders.csv
-  start_on: {orders.landed: {day: $day, path: $file}}
+  start_on: {orders.landed: {day: $day}}
   jobs:
     - job:
         id: load
         type: shell
-        # The script reads the file's name from a variable, so the name cannot become code.
+        # The path follows from the day, so a backfill reads the right file too.
         script: |
           set -e
           mkdir -p /tmp/tutti-landing/orders
-          tail -n +2 "$file" > "/tmp/tutti-landing/orders/$day.csv"
+          tail -n +2 < "/tmp/tutti-landing/in/$day/orders.csv" > "/tmp/tutti-landing/orders/$day.csv"
         announce: {orders.loaded: {day: $day}}

@@ -246,6 +246,8 @@ void start_missing_times(const std::shared_ptr<backfill_response>& response,
 
 status run_backfill_plan(const deps_ptr& deps, const request& asked, const responder& to,
                          const views::backfill_plan& plan, const backfill_options& options) {
+  if (plan.refusal)
+    return *plan.refusal;
   auto backfill = views::backfill_start(plan, asked.user, deps->make_uuid());
   backfill.spec.concurrency = options.concurrency;
   const auto has_missing = !backfill.times.empty();

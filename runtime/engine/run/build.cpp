@@ -117,8 +117,9 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   add_trigger_params(spec, *in.definition, in.request->time_trigger, around.now);
   restrict_announced_params(spec, *in.definition);
   if (!spec.signals && !spec.is_child)
-    if (auto warning = unset_keys_warning(*in.definition, spec.run_params))
-      spec.warnings.push_back("The run has " + *warning + ".");
+    for (const auto check : {unset_keys_warning, default_file_warning})
+      if (auto warning = check(*in.definition, spec.run_params))
+        spec.warnings.push_back("The run has " + *warning + ".");
   return spec;
 }
 

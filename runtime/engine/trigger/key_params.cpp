@@ -1,6 +1,7 @@
 #include "runtime/engine/trigger/key_params.hpp"
 
 #include "runtime/access/run_params.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/model/access/param_origin.hpp"
@@ -169,6 +170,60 @@ std::optional<std::string> unset_keys_warning(const model::workflow& definition,
                           fmt::join(unset, ", "), unset.front());
   }
   return warning;
+}
+
+std::vector<std::string> constant_keys(const model::workflow& definition,
+                                       const model::param_map& run_params) {
+  std::vector<std::string> keys;
+  if (!definition.signal_triggers)
+    return keys;
+  const auto windows = long_window_keys(definition);
+  for (const auto& trigger : *definition.signal_triggers) {
+    const auto* date_key = model::date_key_of(trigger);
+    auto own = trigger.key_params.value_or(std::vector<std::string>{});
+    std::erase_if(own, [&](const std::string& name) {
+      const auto* declared = definition.params ? definition.params->find(name) : nullptr;
+      return (date_key && name == *date_key) || windows.contains(name) || run_params.contains(name)
+             || (declared && !declared->literal)
+             || !params::references_in(literal_key(declared)).empty();
+    });
+    if (own.empty())
+      return own;
+    keys.insert(keys.end(), own.begin(), own.end());
+  }
+  return keys;
+}
+
+bool is_file_of_other_day(std::string value, std::int64_t day) {
+  if (value.find_first_of("./") == std::string::npos)
+    return false;
+  std::ranges::replace(value, '/', '-');
+  std::ranges::replace(value, '_', '-');
+  auto has_date = false;
+  for (std::size_t at = 0; at < value.size(); ++at) {
+    if (at > 0 && is_digit(value[at - 1]))
+      continue;
+    for (const std::string_view form : {"YYYYMMDD", "YYYY-MM-DD"}) {
+      const auto found = model::day_of_key(value.substr(at, form.size()));
+      if (found == day)
+        return false;
+      has_date = has_date || found.has_value();
+    }
+  }
+  return has_date;
+}
+
+std::optional<std::string> default_file_warning(const model::workflow& definition,
+                                                const model::param_map& run_params) {
+  const auto* run_ts = run_params.find("RUN_TS");
+  const auto* time = run_ts && run_ts->literal ? run_ts->literal->as<std::int64_t>() : nullptr;
+  if (!time || !definition.params)
+    return std::nullopt;
+  for (const auto& name : constant_keys(definition, run_params))
+    if (is_file_of_other_day(literal_key(definition.params->find(name)), *time / 1000 / key_day_s))
+      return fmt::format(
+        "the default of [{0}], which is a file of another date; set it with -p {0}=VALUE", name);
+  return std::nullopt;
 }
 
 void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now) {

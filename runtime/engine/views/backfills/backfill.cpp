@@ -5,6 +5,7 @@
 #include "runtime/cron/data_interval.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/cron/wall_time.hpp"
+#include "runtime/engine/views/backfills/backfill_keys.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
@@ -265,6 +266,8 @@ result<backfill_plan> plan_backfill(const shard_reader& from, backfill_request a
   }
   if (auto found = find_served_times(from, plan, (*version)->workflow); !found)
     return found.error();
+  if (auto checked = check_event_keys(from, plan, (*version)->workflow); !checked)
+    return checked.error();
   add_interval_starts(plan.slots, (*version)->workflow, plan.asked.timezone);
   return plan;
 }

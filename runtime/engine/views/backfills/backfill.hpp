@@ -52,6 +52,7 @@ struct backfill_plan {
   std::vector<backfill_slot> slots{}; ///< in the order of time
   std::vector<std::string> warnings{};
   std::int64_t started = 0;
+  std::optional<error> refusal{}; ///< why the missing times must not start; also a warning
 };
 
 /// Errors: not_found; bad_request, also for more than 10,000 times.

@@ -1,0 +1,80 @@
+#include "test/scenario/keys/keyed_world.hpp"
+
+/// Backfills of workflows whose `start_on` has another key besides the date.
+namespace tutti::scenario {
+
+namespace {
+
+class loader_world : public keyed_world {
+public:
+  explicit loader_world(const std::string& settings) {
+    push(settings + "\nstart_on: {landed: {day: $day, path: $file}}\n" + one_noop());
+  }
+
+  void land(int day, const std::string& path) {
+    REQUIRE(
+      announce("landed", fmt::format(R"({{"day": {}, "path": "{}"}})", 20'230'100 + day, path))
+      > 0);
+    pass(1);
+  }
+
+  bool rejects(int day, std::string_view cause = {}, const std::string& name = {}) const {
+    const auto refusal = plan(day, day, name).refusal;
+    return refusal && refusal->message.find(cause) != std::string::npos;
+  }
+};
+
+} // namespace
+
+TEST_CASE("a backfill does not replace the file of a date with the default") {
+  loader_world w{"file: a.csv"};
+  w.land(1, "a.csv");
+  w.land(2, "b.csv");
+  for (const auto* name : {"", "again"}) {
+    CHECK(!w.rejects(1, "", name));
+    CHECK(w.rejects(2, "has [b.csv], but the run would get the default [a.csv]", name));
+  }
+  // As after a backfill by release 0.4.0.
+  w.backfill(2, 2);
+  CHECK(w.rejects(2, "has [b.csv]", "again"));
+}
+
+TEST_CASE("a backfill does not run a loaded date without its file") {
+  loader_world w{""};
+  w.land(1, "a.csv");
+  CHECK(w.rejects(1, "would get no value"));
+}
+
+TEST_CASE("a default file with a date is not used for another date") {
+  for (const std::string file : {"/in/20230101/a", "a_2023-01-01.csv", "s3://b/2023/01/01/a"}) {
+    CAPTURE(file);
+    loader_world w{"file: " + file};
+    CHECK(!w.rejects(1));
+    CHECK(w.rejects(2, "a file of another date"));
+    const auto* day = R"(, "day": {"type": "STRING", "value": "20230102"})";
+    CHECK(w.tells("a file of another date", w.start_day(2, day)));
+  }
+}
+
+TEST_CASE("a backfill uses a default that follows the date, or that the schedule uses") {
+  for (const auto* settings :
+       {"day: '20230101'\nfile: /in/$day/a.csv", "file: a.csv\nschedule: '0 2 * * *'"}) {
+    loader_world w{settings};
+    w.land(1, "b.csv");
+    CHECK(!w.rejects(1));
+  }
+}
+
+TEST_CASE("a backfill uses a default that names a part of every date") {
+  loader_world words{"file: eu"};
+  words.land(1, "us");
+  CHECK(!words.rejects(1));
+  loader_world w{"file: store-1"};
+  w.land(1, "store-2");
+  w.land(2, "store-1");
+  CHECK(w.rejects(1));
+  w.land(3, "store-1");
+  CHECK(!w.rejects(1));
+}
+
+} // namespace tutti::scenario
