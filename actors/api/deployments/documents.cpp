@@ -111,9 +111,8 @@ public:
       const auto is_due = [&](const manifest_document& document) {
         return (document.kind == engine::object_kind::job_template) == takes_templates;
       };
-      for (std::size_t index = 0; index < count; ++index)
-        if (is_due(documents_[index]) && draft_.objects[index].is_written())
-          read_at(index, unchanged);
+      if (!read_all(count, is_due, unchanged))
+        return;
       for (const auto& document : previous.documents)
         if (is_due(document))
           add_leftover(document, previous, prunes);
@@ -126,6 +125,35 @@ public:
   }
 
 private:
+  /// False if the draft was abandoned.
+  template <class Filter>
+  bool read_all(std::size_t count, Filter is_due, const unchanged_documents& unchanged) {
+    for (std::size_t index = 0; index < count; ++index)
+      if (is_due(documents_[index]) && draft_.objects[index].is_written()) {
+        read_at(index, unchanged);
+        if (!charge_memory(index))
+          return false;
+      }
+    return true;
+  }
+
+  /// Counts an object that was read. Over the budget, abandons the draft and returns false.
+  bool charge_memory(std::size_t index) {
+    memory_ += memory_of_object(draft_.objects[index]);
+    if (memory_ <= draft_.memory_max)
+      return true;
+    draft_.reject(
+      index,
+      bad_request(fmt::format(
+        "with aliases and defaults expanded, the definitions up to this file need more than the {} "
+        "MiB of memory that a deployment may use; split the project, move params that all jobs "
+        "share to their workflow, or add memory",
+        draft_.memory_max >> 20U)));
+    draft_.templates.clear();
+    draft_.objects.clear();
+    return false;
+  }
+
   bool is_environment() const { return !draft_.target.environment.empty(); }
 
   bool runs_sources() const { return !is_environment() || draft_.environment.triggers; }
@@ -148,6 +176,8 @@ private:
         object.action = create;
         if (const auto ok = read_workflow(documents_[index], object); !ok)
           draft_.reject(index, ok.error());
+        if (!charge_memory(index))
+          return;
       }
   }
 
@@ -397,6 +427,7 @@ private:
   deployment_draft& draft_;
   std::vector<manifest_document>& documents_;
   std::string owner_;
+  std::size_t memory_ = 0;
   std::vector<std::string> undeclared_params_; ///< those of `environment_params` not yet found
   /// By kind, name, and whether it is for other targets.
   std::map<std::tuple<engine::object_kind, std::string, bool>, std::string> paths_;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/deployments/manifest.hpp"
+#include "actors/api/deployments/memory_budget.hpp"
 #include "runtime/dsl/projects/project_file.hpp"
 #include "runtime/model/projects/project.hpp"
 #include "runtime/model/validate.hpp"
@@ -25,6 +26,7 @@ struct deployment_draft {
   std::map<std::string, std::size_t> templates{}; ///< indexes of objects, by stored name
   /// The errors of all files, or the first error that is no file's fault.
   std::optional<error> failure{};
+  std::size_t memory_max = deployment_memory_max(); ///< of `objects`, in bytes
 
   std::string stored_name(std::string_view plain_name) const;
 
