@@ -1,6 +1,7 @@
 """The client library against real nodes."""
 
 import json
+import random
 import signal
 import socket
 import socketserver
@@ -254,6 +255,23 @@ def test_a_worker_reports_and_its_heartbeats_keep_the_job_while_it_leaves(servic
     step = service.ask("step", step="a", **run)
     assert (step["status"], step["params"]["loss"], step["params"]["rows"]) == ("SUCCEEDED", 0.5, [1, 2])
     assert "half done" in node.tutti("logs", "train/1/a").stdout
+
+
+def test_strings_and_doubles_arrive_unchanged(service):
+    draw = random.Random(1)
+    sent = ["pa$$word,$owner", "Outer$Inner", "${a}", "$$$owner", "5$", "\\$owner"]
+    sent += [draw.random() * 10.0 ** draw.randint(-30, 30) for _ in range(60)]
+    params, outputs = ({f"{prefix}{number}": value for number, value in enumerate(sent)} for prefix in ("in", "out"))
+    service.ask("work", type="echo", capacity=1, lease_ms=60000)
+    run = begin(service, "exact", "type: echo", params=params | {"who": {"type": "STRING", "value": "$owner"}})
+    service.finish(service.next("job"), "fatally_failed")
+    assert end_of(service, run) == "FAILED"
+    assert service.ask("run", **run)["params"].items() >= (params | {"who": "shop"}).items()
+    again = service.ask("restart", params={"in0": "$$a$b"}, **run)
+    service.finish(service.next("job"), outputs=outputs)
+    assert end_of(service, again) == "SUCCEEDED"
+    assert service.ask("step", step="a", **again)["params"].items() >= outputs.items()
+    assert service.ask("run", **again)["params"].items() >= (params | {"in0": "$$a$b"}).items()
 
 
 def test_a_stop_reaches_the_worker_and_an_unusable_result_fails_only_its_job(service):

@@ -30,6 +30,14 @@ document to_document(const value& x) {
                     x);
 }
 
+/// In the params of a run, a single `$` starts a reference.
+std::string with_doubled_dollars(std::string_view text) {
+  std::string out;
+  for (const auto character : text)
+    out.append(character == '$' ? 2 : 1, character);
+  return out;
+}
+
 errc code_of_status(std::uint64_t http_status) {
   switch (http_status) {
     case 401:
@@ -53,13 +61,6 @@ errc code_of_status(std::uint64_t http_status) {
 }
 
 } // namespace
-
-document parse_document(std::string_view text) {
-  boost::system::error_code failure;
-  return boost::json::parse(text, failure,
-                            boost::json::make_shared_resource<boost::json::monotonic_resource>(),
-                            {.max_depth = 1100});
-}
 
 const document& member_of(const document& object, std::string_view name) {
   static const document absent;
@@ -114,7 +115,8 @@ caf::error put_values(boost::json::object& into, std::string_view name, const va
   constexpr std::array types{"STRING", "LONG", "DOUBLE", "BOOLEAN"};
   boost::json::object out;
   for (const auto& [key, x] : all) {
-    auto made = to_document(x);
+    const auto* literal = form == value_form::typed ? std::get_if<std::string>(&x) : nullptr;
+    auto made = literal ? document(with_doubled_dollars(*literal)) : to_document(x);
     if (made.is_null())
       return make_error(errc::bad_request,
                         std::string{name} + "." + key + " is null, not finite, or no JSON");

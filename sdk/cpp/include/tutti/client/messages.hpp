@@ -13,7 +13,8 @@
 namespace tutti::client {
 
 /// JSON text, for values that are no scalars. Among the params of `start` and `restart` it is a
-/// definition with its type: `{"type": "LONG_ARRAY", "value": [1, 2]}`.
+/// definition with its type: `{"type": "LONG_ARRAY", "value": [1, 2]}`. Only in such a definition
+/// does `$` start a reference; write `$$` for a dollar sign there.
 struct json {
   std::string text;
 };
