@@ -1,5 +1,6 @@
 """Executor pods that are stopped, evicted, deleted and cut off, and nodes that fail while pods run."""
 
+import pathlib
 import signal
 import time
 
@@ -138,6 +139,13 @@ def test_a_container_without_memory_fails_its_step(pod_node, kubelet, template, 
     kubelet.pods[0].kill("OOMKilled", 137)
     assert "raise kubernetes.memory" in run.failure()[1]
     kubelet.wait_until_empty()
+
+
+def test_a_pipeline_that_loses_a_process_for_memory_fails(pod_node):
+    if pathlib.Path("/sys/fs/cgroup/cgroup.controllers").exists():
+        pytest.skip("needs cgroup v1, where the kernel kills only one process")
+    run = Run(pod_node(), pod_job("rows=$(seq 100000000) | cat", pod={"memory": "256Mi"}))
+    assert "killed for memory" in run.failure()[1]
 
 
 def test_failures_name_the_remedy_for_a_pod(pod_node):

@@ -60,10 +60,15 @@ std::string waiting_text(const json::value* waiting) {
   return joined(reason, text_in(waiting, "message"));
 }
 
+/// If the kernel has killed only a child process, the exit code can still be 0.
+bool had_memory_kill(const json::value* ended) {
+  return text_in(ended, "reason") == "OOMKilled";
+}
+
 /// Empty unless the container has failed.
 std::string exit_text(const json::value* ended) {
   const auto* code = member(ended, "exitCode");
-  if (!code || !code->is_int64() || code->get_int64() == 0)
+  if (!code || !code->is_int64() || (code->get_int64() == 0 && !had_memory_kill(ended)))
     return {};
   auto out = "exit code " + std::to_string(code->get_int64());
   auto reason = joined(text_in(ended, "reason"), text_in(ended, "message"));
@@ -146,6 +151,8 @@ pod_seen::phase_type phase_of_pod(const json::value* metadata, const json::value
   // A sidecar keeps the pod running after its executor has exited.
   if (const auto* ended = container_state(status, "terminated"); ended && is_executor)
     phase = number_in(ended, "exitCode", 0) == 0 ? "Succeeded" : "Failed";
+  else if (phase == "Succeeded" && had_memory_kill(ended))
+    phase = "Failed";
   // A job that handles SIGTERM may exit with 0 although its work is incomplete.
   if (phase == "Succeeded")
     return is_evicted(status) || is_deleted_while_running(metadata, status) ? kind::evicted
@@ -261,7 +268,7 @@ result<pod_seen> read_pod(const json::value& x) {
   out.is_scheduled = !text_in(member(&x, "spec"), "nodeName").empty();
   out.has_exited = container_state(status, "terminated") != nullptr;
   out.out_of_memory = out.phase == kind::failed
-                      && text_in(container_state(status, "terminated"), "reason") == "OOMKilled";
+                      && had_memory_kill(container_state(status, "terminated"));
   if (out.terminating || is_evicted(status))
     out.disruption = why_disrupted(status);
   if (out.phase == kind::waiting)

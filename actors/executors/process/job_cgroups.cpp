@@ -61,13 +61,32 @@ status set_cgroup_limit(const cgroup_limit& limit, const std::string& group) {
                            std::to_string(limit.value * 100));
 }
 
-void explain_memory(const cgroup_limit& limit, const std::string& group, job_result& ended) {
-  const auto peak
-    = cgroup_counter(group + (limit.v2 ? "memory.peak" : "memory.max_usage_in_bytes"));
-  // With cgroup v1, a script may have gone on to its end without the process that was killed.
+/// A script may have continued to its end without the process that was killed.
+void mark_as_killed(job_result& ended) {
   ended.how = job_result::outcome::signalled;
   ended.exit_code = 0;
   ended.signal = SIGKILL;
+}
+
+std::string own_memory_events_file(const std::string& root) {
+  const auto groups = "\n" + read_kernel_file(root + "/proc/self/cgroup");
+  const auto is_v1 = groups.find(":memory:") != std::string::npos;
+  const std::string_view mark = is_v1 ? ":memory:" : "\n0::";
+  const auto at = groups.find(mark);
+  if (at == std::string::npos)
+    return {};
+  const auto start = at + mark.size();
+  const auto mount = root + (is_v1 ? "/sys/fs/cgroup/memory" : "/sys/fs/cgroup");
+  const auto* file = is_v1 ? "/memory.oom_control" : "/memory.events";
+  const auto named = mount + groups.substr(start, groups.find('\n', start) - start) + file;
+  // In most containers the top of the mount is their own group, whatever path the kernel names.
+  return read_kernel_file(named).empty() ? mount + file : named;
+}
+
+void explain_memory(const cgroup_limit& limit, const std::string& group, job_result& ended) {
+  const auto peak
+    = cgroup_counter(group + (limit.v2 ? "memory.peak" : "memory.max_usage_in_bytes"));
+  mark_as_killed(ended);
   ended.message = "killed for memory: limit " + std::to_string(limit.value) + " MB, used "
                   + std::to_string((peak > 0 ? peak : ended.max_rss_bytes) / cgroup_mb) + " MB";
   // Counts only the times that this group's own limit was the cause.
@@ -147,6 +166,19 @@ void job_cgroups::remove() const {
   for (const auto& limit : limits_)
     while (::rmdir((limit.parent + name_).c_str()) != 0 && errno == EBUSY && pauses_left-- > 0)
       ::usleep(2000);
+}
+
+container_memory::container_memory(const std::string& root)
+  : events_file_(own_memory_events_file(root)),
+    earlier_kills_(cgroup_counter(events_file_, "oom_kill ")) {}
+
+void container_memory::explain(job_result& ended) const {
+  const auto has_run = ended.how == job_result::outcome::exited
+                       || ended.how == job_result::outcome::signalled;
+  if (!has_run || ended.terminated || cgroup_counter(events_file_, "oom_kill ") <= earlier_kills_)
+    return;
+  mark_as_killed(ended);
+  ended.message = "a process of the container was killed for memory";
 }
 
 } // namespace tutti::worker

@@ -41,4 +41,19 @@ private:
   std::string name_;
 };
 
+/// The memory cgroup of this process, in a container that runs one step. With cgroup v1, or without
+/// `memory.oom.group`, the kernel kills only one process there, and a script can still exit with 0.
+class container_memory {
+public:
+  /// `root` holds `proc` and `sys`.
+  explicit container_memory(const std::string& root = {});
+
+  /// Fails a job that has ended by itself if a process was killed since this object was made.
+  void explain(job_result& ended) const;
+
+private:
+  std::string events_file_; ///< empty if there is none
+  std::int64_t earlier_kills_;
+};
+
 } // namespace tutti::worker

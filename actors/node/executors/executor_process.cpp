@@ -2,6 +2,7 @@
 
 #include "actors/executors/agent/delivered_credentials.hpp"
 #include "actors/executors/process/isolation/node_isolation.hpp"
+#include "actors/executors/process/job_cgroups.hpp"
 #include "actors/executors/scheduler/credential_runner.hpp"
 #include "actors/executors/scheduler/job_words.hpp"
 #include "actors/node/executors/executor_health.hpp"
@@ -83,8 +84,11 @@ status executor_process::open_runners() {
   if (!isolation)
     return isolation.error();
   isolation_ = std::move(*isolation);
+  const worker::container_memory memory;
   auto runner = worker::process_runner::open(
-    std::move(runs), [this](const std::string& uuid, const worker::job_event& event) {
+    std::move(runs), [this, memory](const std::string& uuid, worker::job_event event) {
+      if (auto* ended = std::get_if<worker::job_ended>(&event); ended && pod_)
+        memory.explain(ended->result);
       files_->runner()->on_runner_event(uuid, event);
     });
   if (!runner)

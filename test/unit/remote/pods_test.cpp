@@ -342,6 +342,10 @@ TEST_CASE("among containers that the cluster has added, the one in trouble is to
   const auto* lost = R"({"terminated":{"exitCode":137,"reason":"ContainerStatusUnknown"}})";
   const auto* early = R"({"waiting":{"reason":"PodInitializing"}})";
   const auto* no_image = R"({"waiting":{"reason":"ErrImagePull"}})";
+  const auto* lost_child = R"({"terminated":{"exitCode":0,"reason":"OOMKilled"}})";
+  CHECK(pod("Succeeded", good, good, lost_child).phase == kind::failed);
+  CHECK(pod("Succeeded", good, good, lost_child).message == "exit code 0, OOMKilled");
+  CHECK(pod("Succeeded", good, lost_child, good).phase == kind::succeeded);
   CHECK(pod("Failed", good, good, bad).message == "exit code 3");
   CHECK(pod("Failed", good, good, bad).phase == kind::failed);
   CHECK(pod("Failed", good, bad, good).message == "exit code 3 (container istio-proxy)");

@@ -88,3 +88,26 @@ TEST_CASE("a kill for memory tells the step's own limit from one above it") {
   CHECK(explained("max 9\noom 1\noom_kill 3\n") == "killed for memory: limit 64 MB, used 32 MB");
   CHECK(explained("max 0\noom 0\noom_kill 3\n").ends_with("a cgroup above the step, had no more"));
 }
+
+TEST_CASE("a job that exits with 0 fails if its container has lost a process for memory") {
+  const auto check = [](const std::string& groups, const std::string& events) {
+    CAPTURE(events);
+    const cgroup_tree tree{groups};
+    tree.put(events, "oom_kill_disable 0\noom_kill 2\n");
+    const worker::container_memory memory{tree.path("/../../..")};
+    const auto signal_of = [&](bool terminated) {
+      worker::job_result ended{.how = worker::job_result::outcome::exited,
+                               .terminated = terminated};
+      memory.explain(ended);
+      return ended.signal;
+    };
+    CHECK(signal_of(false) == 0);
+    tree.put(events, "oom_kill_disable 0\noom_kill 3\n");
+    CHECK(signal_of(false) == 9);
+    CHECK(signal_of(true) == 0);
+  };
+  check("/", "/memory.events");
+  check("/pods/a", "/pods/a/memory.events");
+  check("/\n4:memory:/pods/a", "/memory/memory.oom_control");
+  check("/\n4:memory:/pods/a", "/memory/pods/a/memory.oom_control");
+}
