@@ -38,6 +38,7 @@
 #include "actors/node/threads/request_threads.hpp"
 #include "actors/node/uuid.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
+#include "config/options/join_options.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/census/pause.hpp"
 #include "runtime/engine/messages/protocol.hpp"
@@ -371,6 +372,15 @@ private:
   void make_token(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
                   std::function<void(result<std::string>)> done) override {
     node_->cluster()->make_token(valid_ms, uses, caller, std::move(done));
+  }
+
+  boost::json::object join_options() const override {
+    auto member = options_;
+    member.secret_key_file = credential_part::secret_key_file(*node_, options_);
+    std::error_code ignored;
+    const auto join = config::join_options_of(member, std::filesystem::current_path(ignored));
+    return {{"options", boost::json::array(join.arguments.begin(), join.arguments.end())},
+            {"notes", boost::json::array(join.notes.begin(), join.notes.end())}};
   }
 
   boost::json::object node_status() const override {

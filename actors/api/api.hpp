@@ -76,6 +76,8 @@ public:
   virtual void make_token(std::int64_t valid_ms, std::int64_t uses, const std::string& caller,
                           std::function<void(result<std::string>)> done)
     = 0;
+  /// The fields `options` and `notes` of a join token.
+  virtual boost::json::object join_options() const = 0;
 };
 
 /// What the API asks about the node that it runs on.

@@ -1,12 +1,14 @@
 """A blob store belongs to one node or cluster."""
 
 import re
+import shlex
 import shutil
 
 from backup_harness import back_up, offline, restore
 from blob_harness import Blobs, delete_workflow, digest, metric, new_instance, problem
 from executor_harness import Executor, executor_port, make_token, port_of
 from harness import eventually, free_address
+from secret_harness import set_secret
 
 
 def readiness(node):
@@ -108,3 +110,18 @@ def test_a_restore_marks_a_new_store_and_rejects_that_of_another(start_node, tmp
     member.tutti("cluster", "resume")
     Blobs(member, "/workflows/orders/instances/1").store(b"more")
     assert (tmp_path / "new/.cluster").read_text() == (tmp_path / "mine/.cluster").read_text()
+
+
+def test_the_join_command_has_the_store_retention_and_key_of_the_cluster(start_node, tmp_path):
+    shared = ["--run-retention", "0s", "--sandbox-network=false", "--blob-store", str(tmp_path / "the  $store")]
+    alone = start_node("--shards", 1, *shared)
+    set_secret(alone, "password", "creates the key")
+    alone.stop()
+    first = start_node("--shards", 1, "--listen", free_address(), *shared, folder=alone.folder)
+    printed = eventually(lambda: first.tutti("node", "join", "-o", "text", code=None).stdout)
+    token, arguments = re.search(r"TUTTI_TOKEN=(\S+) .* (--join .*)", printed).groups()
+    key = first.data / "secret.key"
+    assert shlex.split(arguments)[2:] == ["--secret-key-file", str(key), *shared]
+    assert f"Copy the file {key}" in printed
+    second = start_node("--listen", free_address(), "--token", token, *shlex.split(arguments))
+    eventually(lambda: readiness(second).status == 200)

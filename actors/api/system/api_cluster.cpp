@@ -42,10 +42,13 @@ void make_token(const api_deps& deps, const request& asked, const responder& to)
                                               + ", found " + std::to_string(valid) + " and "
                                               + std::to_string(uses)}));
   deps.cluster->make_token(
-    valid * second_ms, uses, asked.user, [to, valid, uses](const result<std::string>& x) {
+    valid * second_ms, uses, asked.user,
+    [to, valid, uses, options = deps.cluster->join_options()](const result<std::string>& x) {
       if (!x)
         return to(to_response(x.error()));
-      to(json_response(boost::json::object{{"token", *x}, {"valid_s", valid}, {"uses", uses}}));
+      boost::json::object body{{"token", *x}, {"valid_s", valid}, {"uses", uses}};
+      body.insert(options.begin(), options.end());
+      to(json_response(std::move(body)));
     });
 }
 

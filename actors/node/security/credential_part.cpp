@@ -127,6 +127,12 @@ bool passes_soon(const error& why) {
 
 } // namespace
 
+std::string credential_part::secret_key_file(const node& of, const config::node_options& options) {
+  const auto key = locate_secret_key(of, options);
+  std::error_code ignored;
+  return key.is_named || std::filesystem::exists(key.file, ignored) ? key.file : std::string{};
+}
+
 result<std::shared_ptr<credential_part>>
 credential_part::make(node& of, const config::node_options& options) {
   if (auto ok = step_server::check(options); !ok)

@@ -31,6 +31,9 @@ class step_tokens;
 /// threads that start with the first job that needs anything.
 class credential_part final : public engine::credential_source {
 public:
+  /// The file with the keys for secrets, also if no option names it. Empty if there is none.
+  static std::string secret_key_file(const node& of, const config::node_options& options);
+
   /// Fails if the options name a key file that cannot be used.
   static result<std::shared_ptr<credential_part>> make(node& of,
                                                        const config::node_options& options);

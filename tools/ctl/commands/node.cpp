@@ -1,4 +1,5 @@
 #include "config/options/values.hpp"
+#include "runtime/base/shell_word.hpp"
 #include "runtime/base/units.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -9,6 +10,23 @@ namespace tutti::ctl {
 namespace {
 
 constexpr std::int64_t join_token_max_ms = ms_per_s * 3600 * 24 * 30;
+
+/// The end of the command to join, and what it needs.
+std::string join_options_text(const boost::json::value& token) {
+  if (!member(token, "options").is_array())
+    return "\n\nWarning: this server is too old to list its options. Add those of the other nodes: "
+           "with another\nretention, blob store or secret key, the new node can lose data.";
+  std::string text;
+  for (const auto& argument : elements_of(token, "options"))
+    if (const auto* word = argument.if_string())
+      text += " " + shell_word(std::string{*word});
+  if (!elements_of(token, "notes").empty())
+    text += "\n\nBefore that, on the new machine:";
+  for (const auto& note : elements_of(token, "notes"))
+    if (const auto* sentence = note.if_string())
+      text += "\n  " + std::string{*sentence};
+  return printable(text);
+}
 
 exit_code make_token(const invocation& call, bool whole_command) {
   std::string target = "/api/v3/cluster/tokens?";
@@ -42,10 +60,10 @@ exit_code make_token(const invocation& call, bool whole_command) {
   print(call, *answer,
         "Run this on the new machine, with a HOST that the other nodes can reach:\n\n  TUTTI_TOKEN="
           + token + " tuttid --data DIR --http HOST:8080 --listen HOST:PORT --join "
-          + one_line(place) + "\n\nThe token is valid for "
+          + one_line(place) + join_options_text(*answer) + "\n\nThe token is valid for "
           + duration_text(number_of(*answer, "valid_s") * ms_per_s)
           + ". Then: tutti cluster status\n"
-            "Add the authentication and TLS options that the other nodes use.\n"
+            "Keep the options for every later start of the node.\n"
             "The variable keeps the token out of 'ps', unlike the option --token "
           + token + "\n");
   return exit_code::ok;

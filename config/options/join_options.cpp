@@ -1,0 +1,73 @@
+#include "config/options/join_options.hpp"
+
+#include "config/options/cluster_options.hpp"
+#include "config/options/node_options.hpp"
+#include "runtime/base/list_text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace tutti::config {
+
+namespace {
+
+/// The identity and capacity of a machine, and what a new member gets from the cluster.
+constexpr auto options_of_one_node
+  = "data,http,config,log-level,log-file,node-id,listen,advertise,join,join-timeout,init-cluster,"
+    "zone,labels,token,token-file,cluster-name,shards,replicas,dead-after,http-threads,workers,"
+    "timers-in-memory,entities-in-memory,process-slots,process-memory,process-cpus,gpu-devices,"
+    "warm-memory,environment-cache,bundle-cache,sandbox-cgroup,write-buffer-bytes,"
+    "block-cache-bytes,reserve-disk-bytes";
+
+std::string value_for_new_member(const option<node_options>& entry, std::string value,
+                                 const std::filesystem::path& directory,
+                                 std::vector<std::string>& notes) {
+  const auto name = entry.name;
+  if (const auto scheme = value.find("://"); scheme != std::string::npos) {
+    if (value.find_first_of("@?", scheme) == std::string::npos)
+      return value;
+    notes.push_back(fmt::format("Fill in the URL of --{}, which may contain a password.", name));
+    return "URL";
+  }
+  if (name.ends_with("-listen")) {
+    const auto where = read_endpoint(value);
+    return where && !is_wildcard(where->host) ? fmt::format("HOST:{}", where->port) : value;
+  }
+  const auto is_shared = name == "blob-store" || name == "backup-to";
+  if (!is_shared && entry.what != kind::path)
+    return value;
+  value = (directory / value).string();
+  if (is_shared)
+    notes.push_back(fmt::format("Mount the shared directory {} (--{}).", value, name));
+  else if (name == "tls-cert" || name == "tls-key")
+    notes.push_back(fmt::format("Provide {} for the new node's host name (--{}).", value, name));
+  else
+    notes.push_back(fmt::format("Copy the file {} (--{}).", value, name));
+  return value;
+}
+
+} // namespace
+
+join_options join_options_of(const node_options& member, const std::filesystem::path& directory) {
+  const node_options defaults;
+  const auto omitted = split_list(options_of_one_node);
+  join_options out;
+  for (const auto& entry : node_table()) {
+    const auto value = entry.print(member);
+    if (value == entry.print(defaults) || std::ranges::count(omitted, entry.name) > 0)
+      continue;
+    out.arguments.push_back(fmt::format("--{}", entry.name));
+    if (entry.what == kind::boolean)
+      out.arguments.back() += "=" + value;
+    else
+      out.arguments.push_back(value_for_new_member(entry, value, directory, out.notes));
+  }
+  if (is_s3_url(member.blob_store) || is_s3_url(member.backup_to))
+    out.notes.emplace_back("Set the AWS_* environment variables that the other members have.");
+  if (!member.step_variables.empty())
+    out.notes.emplace_back("Set the environment variables that --step-variables names.");
+  return out;
+}
+
+} // namespace tutti::config
