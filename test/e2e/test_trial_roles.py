@@ -2,7 +2,6 @@
 
 import json
 import sqlite3
-import time
 
 import pytest
 from harness import eventually
@@ -147,11 +146,3 @@ def test_a_trial_needs_no_role_on_the_signals_that_it_withholds(node):
     (step,) = ida.get("/workflows/sales.sends.trial-ida/versions/latest")["workflow"]["steps"]
     ida.push("sales.sends", step, trial=True)
     ida.lacks("run on signal:dwh.ready", "POST", "/workflows", definition("sales.sends", step))
-
-
-def test_a_short_retention_does_not_expire_the_trial(node, ana):
-    ana.push("sales.brief.trial-ana", properties={"retention": {"max_age": 1}}, trial=True)
-    instance = ana.start("sales.brief.trial-ana")
-    eventually(lambda: ana.call("GET", instance).status in (404, 410))
-    time.sleep(1)
-    ana.get("/workflows/sales.brief.trial-ana/versions/latest")

@@ -196,6 +196,20 @@ TEST_CASE("a trial expires a week after its last run, and can then be started ag
   CHECK(try_definition(w, one_noop())->instance_id == 2);
 }
 
+TEST_CASE("a short retention that a user pushes expires the runs of a trial, but not the trial") {
+  world w;
+  auto request = definition(one_noop(), {.workflow = own_trial});
+  request.workflow.trial = true;
+  request.properties->retention.emplace().max_age = model::parsable_long{std::int64_t{1}};
+  REQUIRE(w.ask(workflow_entity(own_trial), push_definition{request, {"ana", {}, false}}));
+  w.start(own_trial);
+  for (auto i = 0; i < 4; ++i)
+    w.pass(3600);
+  CHECK(w.rows_of('i') == 0);
+  CHECK(stored_workflow(w, own_trial).trial);
+  CHECK(stored_workflow(w, own_trial).latest_version == 1);
+}
+
 TEST_CASE("a trial does not replace a workflow that happens to have its ID") {
   world w;
   w.push(one_noop(), {.workflow = own_trial});
