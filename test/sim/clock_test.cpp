@@ -1,5 +1,6 @@
 #include "actors/node/uuid.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
+#include "runtime/engine/trial/definition.hpp"
 #include "runtime/engine/views/views.hpp"
 #include "runtime/sel/evaluator.hpp"
 #include "tools/sim/life.hpp"
@@ -50,16 +51,16 @@ struct sleeper_world {
     settle();
   }
 
-  void ask(engine::message_ptr what) {
+  void ask(engine::message_ptr what, const std::string& workflow_id = "w") {
     std::string trouble = "no answer";
-    node->ask(engine::workflow_entity("w"), std::move(what),
+    node->ask(engine::workflow_entity(workflow_id), std::move(what),
               [&](const auto& x) { trouble = x ? "" : x.error().message; });
     settle();
     REQUIRE(trouble == "");
   }
 
-  /// A run of one step that sleeps.
-  void start_sleep(std::int64_t seconds) {
+  /// A workflow of one step that sleeps.
+  static engine::push_definition sleeper(std::int64_t seconds) {
     engine::push_definition order;
     order.author = {"test", {}, false};
     order.request.properties.emplace();
@@ -73,7 +74,11 @@ struct sleeper_world {
     length.literal = model::value{seconds};
     nap.params = model::param_map{{"sleep_seconds", length}};
     order.request.workflow.steps.push_back(nap);
-    ask(engine::make_message(std::move(order)));
+    return order;
+  }
+
+  void start_sleep(std::int64_t seconds) {
+    ask(engine::make_message(sleeper(seconds)));
     engine::start_run start;
     start.version = "latest";
     start.uuid = uuids();
@@ -81,12 +86,12 @@ struct sleeper_world {
     ask(engine::make_message(std::move(start)));
   }
 
-  model::run_status status() const {
+  model::run_status status(const std::string& workflow_id = "w") const {
     const actors::shard_rows rows{
       std::shared_ptr<const storage::read_view>{std::shared_ptr<void>{}, &node->store()}, 0};
     const engine::shard_reader reader{
       [&](engine::shard_no) -> const engine::row_reader& { return rows; }, 1};
-    auto found = engine::views::status_of_run(reader, {"w", 1, 1});
+    auto found = engine::views::status_of_run(reader, {workflow_id, 1, 1});
     REQUIRE(found);
     return *found;
   }
@@ -109,4 +114,22 @@ TEST_CASE("timers that became due while the machine slept fire when it wakes") {
   world.start_sleep(60);
   world.set_clock(10min);
   CHECK(world.status() == model::run_status::succeeded);
+}
+
+TEST_CASE("a trial waits for a deletion that a wrong clock delays, and then runs") {
+  sleeper_world world;
+  auto push = sleeper_world::sleeper(1);
+  push.request = engine::as_trial(push.request, "test");
+  const auto id = push.request.workflow.id;
+  engine::start_trial trial{.request = push.request};
+  trial.start.uuid = world.uuids();
+  world.ask(engine::make_message(std::move(push)), id);
+  world.ask(engine::make_message(engine::delete_workflow{"test"}), id);
+  world.set_clock(-5min);
+  world.node->tell(engine::workflow_entity(id), engine::make_message(std::move(trial)));
+  for (auto passed = 0s; passed < 10min; ++passed)
+    world.pass(1s);
+  CHECK(world.status(id) == model::run_status::succeeded);
+  CHECK(world.node->failures() > 0);
+  CHECK(world.node->failures_with_wrong_clock() == 0);
 }

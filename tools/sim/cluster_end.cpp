@@ -165,8 +165,8 @@ void cluster_world::finish() {
   for (auto& [number, n] : nodes_) {
     if (!n->now)
       continue;
-    // A wrong clock delays timers by minutes, and with them the messages that wait for a deletion.
-    const auto failures = has_clock_jumped_ ? n->now->permanent_failures() : n->now->failures();
+    const auto failures = has_clock_jumped_ ? n->now->failures_with_wrong_clock()
+                                            : n->now->failures();
     if (failures != 0)
       say("node " + std::to_string(number) + " could not handle " + std::to_string(failures)
           + " messages");

@@ -1,11 +1,11 @@
 #pragma once
 
+#include "actors/executors/process/job_runner.hpp"
+#include "actors/executors/scheduler/executor.hpp"
+#include "actors/node/cluster/cluster_part.hpp"
 #include "actors/shard/journal/log_writer.hpp"
 #include "actors/shard/journal/shard_keeper.hpp"
-#include "actors/node/cluster/cluster_part.hpp"
-#include "actors/executors/scheduler/executor.hpp"
 #include "actors/shard/messages/shard_map.hpp"
-#include "actors/executors/process/job_runner.hpp"
 #include "runtime/params/slow_lane.hpp"
 #include "storage/memory/memory_store.hpp"
 #include "tools/sim/node_broker.hpp"
@@ -129,9 +129,9 @@ public:
     return counters_->failures - (a_read_failed_ ? counters_->transient_failures.load() : 0);
   }
 
-  /// Failures other than a long wait or a failed read.
-  std::uint64_t permanent_failures() const {
-    return counters_->failures - counters_->transient_failures;
+  /// A wrong clock delays a deletion, and the messages that its workflow postpones until then.
+  std::uint64_t failures_with_wrong_clock() const {
+    return failures() - (a_read_failed_ ? 0 : counters_->workflow_waits.load());
   }
 
   const storage::node_store& store() const { return *store_; }

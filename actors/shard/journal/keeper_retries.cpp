@@ -44,6 +44,8 @@ void shard_keeper::on_again(const wire::commit& x, tracked& what) {
                                        + engine::to_string(what.letter.to) + " needs do not come"};
     // An entity that keeps the order does nothing else until it has this message again.
     if (!x.keeps_order) {
+      if (what.letter.to.kind == engine::entity_kind::workflow)
+        ++deps_.counters->workflow_waits;
       set_aside(x.number, what, why);
       return;
     }

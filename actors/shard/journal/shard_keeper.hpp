@@ -1,9 +1,9 @@
 #pragma once
 
-#include "actors/shard/journal/node_resources.hpp"
 #include "actors/shard/entity/activity_meter.hpp"
 #include "actors/shard/entity/duration_histogram.hpp"
 #include "actors/shard/entity/entity.hpp"
+#include "actors/shard/journal/node_resources.hpp"
 #include "actors/shard/messages/shard_messages.hpp"
 #include "actors/shard/messages/worker_orders.hpp"
 #include "runtime/base/limits.hpp"
@@ -53,6 +53,7 @@ struct keeper_counters {
   std::atomic<std::uint64_t> time_triggers_fired{0}; ///< among them
   std::atomic<std::uint64_t> failures{0};
   std::atomic<std::uint64_t> transient_failures{0}; ///< among them: rows not readable, or late
+  std::atomic<std::uint64_t> workflow_waits{0};     ///< among those: postponed by a workflow
   std::atomic<std::int64_t> active{0};
   std::atomic<std::int64_t> serving{0};
   /// The work in progress now, in messages; see `shard_keeper::publish_load`.
