@@ -34,4 +34,28 @@ TEST_CASE("a step that its condition has skipped is known to the next one") {
   CHECK(boost::json::serialize(w.step_view("b")).find("Step [a] is SKIPPED") != std::string::npos);
 }
 
+TEST_CASE("a loop starts over when a step that it reads was skipped and then runs again") {
+  world w;
+  w.push(R"yaml(
+    dag: sequential
+    jobs:
+      - job: {id: a, type: shell, command: work}
+      - foreach:
+          id: f
+          concurrency: 1
+          loop_params: {i: [1, 2]}
+          jobs: [job: {id: s, type: shell, command: work, seen: "${v@a}"}])yaml");
+  w.start();
+  w.done("a", {}, R"({"v": "old"})");
+  w.done("s", w.iteration("f", 1));
+  w.kill_step("s", w.iteration("f", 2));
+  REQUIRE(w.restart_step("a") == "CREATED");
+  w.skip("a");
+  REQUIRE(w.run() == "FAILED");
+  REQUIRE(w.restart_step("a") == "CREATED");
+  w.done("a", {}, R"({"v": "new"})");
+  CHECK(w.step_tells("f", "The step runs from the beginning"));
+  CHECK(w.step_param("s", "seen", w.iteration("f", 1)) == R"("new")");
+}
+
 } // namespace tutti::scenario
