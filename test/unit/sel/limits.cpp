@@ -3,8 +3,6 @@
 
 #include <doctest/doctest.h>
 
-#include <chrono>
-#include <ctime>
 #include <string>
 
 using tutti::ec;
@@ -31,13 +29,6 @@ limits with_memory(std::uint64_t bytes) {
   limits out;
   out.memory = bytes;
   return out;
-}
-
-/// Of the processor: others on the machine must not count.
-double seconds_of(auto f) {
-  const auto start = std::clock();
-  f();
-  return static_cast<double>(std::clock() - start) / CLOCKS_PER_SEC;
 }
 
 } // namespace
@@ -189,21 +180,23 @@ TEST_CASE("a pattern that tries without end is stopped, though it visits few nod
   CHECK(looks < 100);
 }
 
-TEST_CASE("the time that an evaluation takes before it is stopped is short") {
-  tutti::sel::budget with = fixed_budget();
-  with.bounds.time_ms = 50;
-  with.now_ms = [] {
-    using namespace std::chrono;
-    return duration_cast<milliseconds>(steady_clock::now().time_since_epoch()).count();
+TEST_CASE("the time limit stops loops, and long work inside a few calls") {
+  const auto run_late = [](const std::string& text, std::uint64_t visits) {
+    auto with = fixed_budget();
+    with.bounds.time_ms = 50;
+    with.bounds.visits = visits;
+    // These limits end the evaluation with another error unless it reads the clock in time.
+    with.bounds.work = 5'000'000;
+    with.now_ms = [now = std::int64_t{0}]() mutable { return now += 51; };
+    return run(text, with);
   };
-  for (const auto* text :
-       {"for (;;) { for (i = 0; i < 25000; i += 1) x = i; }",
-        "s = 'a'; for (i = 0; i < 20; i += 1) s += s; for (;;) { for (j = 0; j < 25000; j += 1) { "
-        "t = ''; t += s; t.contains('b'); } }",
-        "s = 'a'; for (i = 0; i < 15; i += 1) s += s; s.replaceAll('(a*)*b', 'x');",
-        "s = 'a'; for (i = 0; i < 15; i += 1) s += s; s.split('(?<=a{0,20000})b');",
-        "s = 'a'; for (i = 0; i < 15; i += 1) s += s; for (;;) s.compareTo(s);"}) {
-    INFO(text);
-    CHECK(seconds_of([&] { CHECK(run(text, with).starts_with("!")); }) < 3);
+  CHECK(run_late("for (;;) { for (i = 0; i < 25000; i += 1) x = i; }", 200'000)
+        == "! REQUEST_TIMEOUT");
+  for (const std::string work :
+       {"for (;;) s.contains('b');", "s += s + s + s; for (;;) s.compareTo(s);",
+        "s.replaceAll('(a*)*b', 'x');", "s.split('(?<=a{0,20000})b');"}) {
+    INFO(work);
+    CHECK(run_late("s = 'a'; for (i = 0; i < 15; i += 1) s += s; " + work, 50'000)
+          == "! REQUEST_TIMEOUT");
   }
 }
