@@ -18,7 +18,8 @@ prepare_tests() {
   mkdir -p build/test-path
   ln -sfn "$(realpath "$(test_python)")" build/test-path/python3
   export PATH=$PWD/build/test-path:$PATH
-  # With PYTHONDONTWRITEBYTECODE, each process would compile the packages again.
+  # The first import of a module compiles it for all later processes. A push writes no bytecode, so the SDKs are compiled in advance.
+  unset PYTHONDONTWRITEBYTECODE
   python3 -m compileall -q sdk/{python,airflow,metaflow}/src
 }
 
@@ -32,7 +33,8 @@ install_uv() {
   cp tools/dev/uv.txt "$folder/installed.txt"
 }
 
-# make_environment NAME [LIST] installs LIST, or tools/dev/NAME.txt, into build/NAME. It compiles the bytecode, which sandboxed steps cannot write.
+# make_environment NAME [LIST [UV_OPTION...]] installs LIST, or tools/dev/NAME.txt, into build/NAME.
+# It compiles no bytecode, because tests import only a small part of the modules.
 make_environment() {
   local folder=build/$1 list=${2:-tools/dev/$1.txt}
   cmp -s "$list" "$folder/installed.txt" && return
@@ -42,6 +44,6 @@ make_environment() {
   "$(test_python)" -m venv --without-pip "$folder"
   # uv does not read pip's settings, so pass on the index of a machine that has its own.
   local index=${UV_DEFAULT_INDEX:-${PIP_INDEX_URL:-$(build/uv/bin/pip config get global.index-url 2>/dev/null || true)}}
-  build/uv/bin/uv pip install --quiet --no-config --compile-bytecode --python "$folder/bin/python" ${index:+--default-index "$index"} -r "$list"
+  build/uv/bin/uv pip install --quiet --no-config --python "$folder/bin/python" ${index:+--default-index "$index"} -r "$list" "${@:3}"
   cp "$list" "$folder/installed.txt"
 }

@@ -9,7 +9,7 @@ from processes import ROOT
 
 def python_environment(name: str) -> pathlib.Path:
     """Installs the pinned packages of tools/bench/NAME.txt, and returns their interpreter."""
-    run_script(f"source tools/dev/environments.sh; make_environment bench-{name} tools/bench/{name}.txt")
+    run_script(f"source tools/dev/environments.sh; make_environment bench-{name} tools/bench/{name}.txt --compile-bytecode")
     return ROOT / f"build/bench-{name}/bin/python"
 
 
