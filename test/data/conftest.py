@@ -5,7 +5,7 @@ import sys
 import pytest
 from copy_harness import Copier
 from harness import Node
-from mariadb_harness import Mariadb
+from mariadb_harness import Mariadb, lazy_certificates
 from minio_harness import Minio
 from postgres_harness import Postgres
 from skips import pytest_make_collect_report, pytest_runtest_makereport  # noqa: F401
@@ -44,7 +44,8 @@ def postgres():
 @pytest.fixture(scope="module")
 def mariadb():
     started = Mariadb()
-    yield started
+    with lazy_certificates():
+        yield started
     started.stop()
 
 

@@ -1,13 +1,12 @@
 """Runs the host of Copy steps in the test's own process, which saves importing Arrow for each case."""
 
 import json
-import multiprocessing
 import os
 import pathlib
-import sys
 import time
 
 import pytest
+from host_harness import Fork
 
 from tutti._data import external_id, stop
 from tutti._data.copy import run, settings, step
@@ -55,13 +54,8 @@ class Copier:
     def interrupted(self, signal_number, source, target, **entries):
         """Runs the step in a process that gets the signal when all rows are written. Returns its exit code and its external ID."""
         self._prepare(source, target, "", entries)
-        self._monkeypatch.setenv("PYTHONPATH", os.pathsep.join(sys.path))
-        context = multiprocessing.get_context("forkserver")
-        context.set_forkserver_preload([__name__, "psycopg", "pymysql"])
-        process = context.Process(target=_run_until_commit, args=(self.directory, dict(os.environ), entries, signal_number))
-        process.start()
-        process.join()
-        return process.exitcode, (self.directory / ".external_id").read_text()
+        process = Fork(_run_until_commit, self.directory, dict(os.environ), entries, signal_number)
+        return process.wait(), (self.directory / ".external_id").read_text()
 
     def __call__(self, source, target=None, *, params=None, earlier="", **entries):
         """Returns the artifact, with the outputs. The `connection` of a location is the content of its file."""

@@ -2,14 +2,18 @@
 
 import dataclasses
 import json
+import multiprocessing
 import os
 import pathlib
+import runpy
 import subprocess
 import sys
 import tempfile
 import time
+from unittest import mock
 
 from harness import PATIENCE, ROOT
+from mariadb_harness import lazy_certificates
 
 LAUNCHER = ROOT / "sdk/python/src/tutti/_launcher/start.py"
 
@@ -69,9 +73,52 @@ class Host:
         output = self._files / "output.json"
         document = json.loads(output.read_text()) if output.exists() else {}
         params, artifacts = document.get("params", {}), document.get("artifacts", {})
-        return Outcome(self.process.returncode, {name: param["value"] for name, param in params.items()},
+        return Outcome(self.process.poll(), {name: param["value"] for name, param in params.items()},
                        {name: param["type"] for name, param in params.items()}, artifacts.get("tutti_data", {}),
                        document.get("failure", {}).get("message", ""), "maestro_retry" not in artifacts, self.external_id, self.log())
 
     def run(self):
         return self.start().wait()
+
+
+class Fork:
+    """Calls a function in a fork of a process that has imported the drivers. Its methods are those of `subprocess.Popen`."""
+
+    def __init__(self, function, *arguments):
+        context = multiprocessing.get_context("forkserver")
+        context.set_forkserver_preload(["copy_harness", "tutti._data.sql", "psycopg", "pymysql", "sqlalchemy", "sqlite3"])
+        self._process = context.Process(target=function, args=arguments, daemon=True)
+        with mock.patch.dict(os.environ, PYTHONPATH=os.pathsep.join(sys.path)):
+            self._process.start()
+        self.kill, self.terminate = self._process.kill, self._process.terminate
+
+    def send_signal(self, number):
+        os.kill(self._process.pid, number)
+
+    def poll(self):
+        return self._process.exitcode
+
+    def wait(self):
+        self._process.join()
+        return self.poll()
+
+
+def _launch(argv, directory, env, log):
+    os.chdir(directory)
+    os.environ.clear()
+    os.environ.update(env)
+    with log.open("a") as file:
+        os.dup2(file.fileno(), 1)
+        os.dup2(file.fileno(), 2)
+    sys.argv = list(map(str, argv))
+    with lazy_certificates():
+        runpy.run_path(sys.argv[0], run_name="__main__")
+
+
+class WarmHost(Host):
+    """Starts with the drivers imported, as on a node."""
+
+    def start(self):
+        (self._files / "log").write_text("")
+        self.process = Fork(_launch, self._command[1:], self.work_directory, self._env, self._files / "log")
+        return self

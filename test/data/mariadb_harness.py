@@ -4,8 +4,10 @@ import os
 import pathlib
 import pwd
 import shutil
+import ssl
 import subprocess
 import tempfile
+from unittest import mock
 
 import pytest
 from harness import PATIENCE, ROOT, eventually, free_address
@@ -13,6 +15,14 @@ from harness import PATIENCE, ROOT, eventually, free_address
 INSTALLATION = (ROOT / "build/mariadb").resolve()
 BASE = INSTALLATION / "usr"
 ENV = {"PATH": os.environ["PATH"], "LD_LIBRARY_PATH": ":".join(map(str, INSTALLATION.glob("**/lib/*-linux-gnu")))}
+
+
+def lazy_certificates():
+    """PyMySQL parses the system's CA bundle for each connection. In this context, OpenSSL reads the same CAs only when it needs them."""
+    def load(context):
+        context.load_verify_locations(capath=ssl.get_default_verify_paths().openssl_capath)
+
+    return mock.patch.object(ssl.SSLContext, "set_default_verify_paths", load)
 
 
 class Mariadb:

@@ -1,6 +1,6 @@
 """Runs a `Sql` step without a node."""
 
-from host_harness import Host
+from host_harness import WarmHost
 
 DEFAULTS = {"result": "rows", "max_rows": 10_000, "transaction": True}
 
@@ -11,4 +11,4 @@ def file_connection(kind, directory):
 
 def sql_host(directory, connection, query, params=None, env=None, **settings):
     all_params = {**(params or {}), "sql": {**DEFAULTS, "query": query, **settings}}
-    return Host(directory, "tutti._data.sql:main", all_params, {"TUTTI_CONNECTION": connection}, env)
+    return WarmHost(directory, "tutti._data.sql:main", all_params, {"TUTTI_CONNECTION": connection}, env)

@@ -1,5 +1,7 @@
 """A real PostgreSQL server on loopback. Tests query it with psql, independently of Tutti's driver."""
 
+import atexit
+import functools
 import os
 import pathlib
 import pwd
@@ -16,6 +18,31 @@ INSTALLATION = ROOT / "build/postgresql"
 PROGRAMS = next((path.relative_to(INSTALLATION) for path in INSTALLATION.glob("usr/lib/postgresql/*/bin")), "bin")
 
 
+def _private_directory(account):
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="tutti-postgres-"))
+    os.chown(directory, account.get("user", -1), account.get("group", -1))
+    return directory
+
+
+@functools.cache
+def _initialize():
+    """Returns the directory of the programs, a data directory for each server to copy, and the account of the servers."""
+    # The server refuses to run as root, and another user may not reach pytest's directories or the checkout.
+    nobody = pwd.getpwnam("nobody")
+    account = {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []} if os.geteuid() == 0 else {}
+    directory = _private_directory(account)
+    atexit.register(shutil.rmtree, directory)
+    (directory / "password").write_text(Postgres.password)
+    programs = INSTALLATION / PROGRAMS
+    if account:
+        programs = shutil.copytree(INSTALLATION, directory / "installation", symlinks=True,
+                                   ignore=shutil.ignore_patterns("bitcode", "locale", "man", "doc")) / PROGRAMS
+        subprocess.run(["chown", "-R", str(nobody.pw_uid), directory], check=True)
+    subprocess.run([programs / "initdb", "-D", "data", "-U", Postgres.user, "--pwfile=password", "--auth-host=scram-sha-256", "--auth-local=trust",
+                    "--no-sync", "--no-locale", "-E", "UTF8"], cwd=directory, stdout=subprocess.DEVNULL, check=True, **account)
+    return programs, directory / "data", account
+
+
 class Postgres:
     user = "etl"
     password = "pg-s3cret/+'word"
@@ -23,30 +50,17 @@ class Postgres:
     def __init__(self, port=None):
         if not (INSTALLATION / PROGRAMS).exists():
             pytest.skip("PostgreSQL is not installed; run tools/dev/setup --tests")
-        # The server refuses to run as root, and another user may not reach pytest's directories or the checkout.
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="tutti-postgres-"))
-        self.programs = INSTALLATION / PROGRAMS
-        self._account = {}
-        if os.geteuid() == 0:
-            nobody = pwd.getpwnam("nobody")
-            self._account = {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
-            os.chown(self.directory, nobody.pw_uid, nobody.pw_gid)
-            self.programs = shutil.copytree(INSTALLATION, self.directory / "installation", symlinks=True,
-                                            ignore=shutil.ignore_patterns("bitcode", "locale", "man", "doc")) / PROGRAMS
-            subprocess.run(["chown", "-R", str(nobody.pw_uid), self.directory], check=True)
+        self.programs, template, self._account = _initialize()
+        self.directory = _private_directory(self._account)
+        subprocess.run(["cp", "-a", template, self.directory], check=True)
         self.port = port or int(free_address().rpartition(":")[2])
         self.url = f"postgresql://{self.user}@127.0.0.1:{self.port}/postgres"
-        password_file = self.directory / "password"
-        password_file.write_text(self.password)
-        password_file.chmod(0o644)
-        subprocess.run([self.programs / "initdb", "-D", "data", "-U", self.user, "--pwfile", password_file, "-A", "scram-sha-256",
-                        "--no-sync", "--no-locale", "-E", "UTF8"], cwd=self.directory, stdout=subprocess.DEVNULL, check=True, **self._account)
         self.start()
 
     def start(self):
         with (self.directory / "log").open("a") as log:
             self.process = subprocess.Popen(
-                [self.programs / "postgres", "-D", "data", "-h", "127.0.0.1", "-p", str(self.port), "-k", "", "-c", "fsync=off",
+                [self.programs / "postgres", "-D", "data", "-h", "127.0.0.1", "-p", str(self.port), "-k", self.directory, "-c", "fsync=off",
                  "-c", "jit=off", "-c", "timezone=UTC"], cwd=self.directory, stdout=log, stderr=log, **self._account)
         eventually(self._is_ready, PATIENCE)
 
@@ -64,9 +78,10 @@ class Postgres:
         shutil.rmtree(self.directory)
 
     def psql(self, statements):
-        """The rows, one on each line, with `|` between columns."""
-        done = subprocess.run([self.programs / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-d", self.url], input=statements, text=True,
-                              capture_output=True, env={"PGPASSWORD": self.password, "PGCLIENTENCODING": "UTF8"}, timeout=PATIENCE, check=False)
+        """The rows, one on each line, with `|` between columns. The private socket saves hashing the password for each query."""
+        target = f"{self.url}?host={self.directory}"
+        done = subprocess.run([self.programs / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-d", target], input=statements, text=True,
+                              capture_output=True, env={"PGCLIENTENCODING": "UTF8"}, timeout=PATIENCE, check=False)
         assert done.returncode == 0, done.stderr
         return done.stdout.strip()
 
