@@ -43,6 +43,7 @@ def links(page):
             if child.type in ("link_open", "image")]
 
 
+@functools.cache
 def anchors(page):
     """The anchors that GitHub generates for the page's headings."""
     found = set()

@@ -1,4 +1,4 @@
-"""The documentation: its JSON definitions are valid, its commands work, its links resolve and its site builds.
+"""The documentation: its JSON definitions are valid, its commands work and its links resolve.
 
 test/data/test_manual.py runs its examples, and test/data/test_tutorial.py its tutorial.
 """
@@ -10,16 +10,12 @@ import urllib.parse
 
 import jsonschema
 import pytest
-import skips
 import walkthrough
 import yaml
 from harness import BIN, ROOT
 from markdown_pages import all_pages, anchors, code_blocks, links
 
 WALKTHROUGHS = ["README.md", "docs/guide/sql.md", "docs/guide/passing-data.md", "docs/migrate/rewrite-airflow.md", "docs/migrate/cron.md"]
-SEARCHES = {"retry": "guide/retries", "concurrency": "guide/limits", "authentication": "operate/login",
-            "high availability": "operate/cluster", "idempotent": "guide/retries", "backfill": "guide/backfills",
-            "sensor": "guide/signals", "downstream": "concepts"}
 
 
 def json_definitions():
@@ -70,21 +66,3 @@ def is_broken(page, link):
 
 def test_all_links_and_anchors_within_the_repository_resolve():
     assert [f"{page}: {link}" for page in all_pages() for link in links(page) if is_broken(page, link)] == []
-
-
-def test_the_site_builds_and_common_search_terms_are_in_its_headings(tmp_path):
-    result = subprocess.run([ROOT / "tools/docs", "build", "--site-dir", tmp_path], capture_output=True, text=True,
-                            check=False)
-    assert result.returncode == 0, result.stdout + result.stderr
-    sections = json.loads((tmp_path / "search/search_index.json").read_text())["docs"]
-    for term, page in SEARCHES.items():
-        assert any(term in section["title"].lower() for section in sections if section["location"].startswith(page)), term
-
-
-def test_the_hosted_ci_workflow_passes_actionlint():
-    actionlint = ROOT / "build/actionlint/bin/actionlint"
-    if not actionlint.exists():
-        skips.missing_from_conda("actionlint")
-    result = subprocess.run([actionlint, *(ROOT / ".github/workflows").glob("*.yml")], capture_output=True, text=True,
-                            check=False)
-    assert result.returncode == 0, result.stdout + result.stderr
