@@ -11,7 +11,6 @@ import sys
 import api_tour
 import jsonschema
 import pytest
-import schemathesis
 from api_tour import operations
 from harness import ROOT
 
@@ -41,6 +40,8 @@ def flaws(document, schema, value):
 
 
 def test_the_document_is_valid_openapi(document):
+    import schemathesis  # Every worker collects this file, and only one needs this large library.
+
     schemathesis.openapi.from_dict(document).validate()
     assert len({re.sub(r"{\w+}", "{}", path) for path in document["paths"]}) == len(document["paths"])
     names = [x.get("operationId") for _, _, x in operations(document)]

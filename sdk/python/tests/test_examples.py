@@ -11,12 +11,19 @@ import pytest
 from harness import BIN, PATIENCE, ROOT
 
 import tutti
+from tutti.testing import Node
+
+
+@pytest.fixture(scope="module")
+def node():
+    """Each slot would import scikit-learn."""
+    with Node("--process-slots", "1") as started:
+        yield started
 
 
 @pytest.fixture
 def example(monkeypatch):
     monkeypatch.syspath_prepend(ROOT / "examples/python")
-    monkeypatch.setattr(sys, "dont_write_bytecode", True)
     return importlib.import_module
 
 
