@@ -34,7 +34,8 @@ def eventually(probe, seconds=60):
     """Returns the first true result of `probe()`.
 
     A start is acknowledged before its steps exist, so a probe that raises `NotFoundError` is repeated too."""
-    deadline = time.monotonic() + seconds
+    start = time.monotonic()
+    deadline = start + seconds
     while True:
         try:
             if found := probe():
@@ -43,7 +44,8 @@ def eventually(probe, seconds=60):
         except NotFoundError:
             if time.monotonic() >= deadline:
                 raise
-        time.sleep(0.05)
+        # Many probes start a process, which would take the CPU from the work that they wait for.
+        time.sleep(min(0.05 + (time.monotonic() - start) / 10, 0.25))
 
 
 def soon(prepare):
