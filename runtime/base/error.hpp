@@ -2,6 +2,7 @@
 
 #include <cassert>
 #include <cstdint>
+#include <new>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -71,37 +72,65 @@ struct unit {
   bool operator==(const unit&) const = default;
 };
 
-/// A value, or the reason why there is none. Shaped like `std::expected`.
+/// A value, or the reason why there is none. Shaped like `std::expected`. It is a plain union,
+/// because the compiler instantiates dozens of classes and functions for each `std::variant`.
 template <class T>
 class [[nodiscard]] result {
 public:
   // NOLINTNEXTLINE(google-explicit-constructor): a value is a result
-  result(T&& value) : content_(std::in_place_index<0>, std::move(value)) {}
+  result(T&& value) : value_(std::move(value)), has_value_(true) {}
 
   // NOLINTNEXTLINE(google-explicit-constructor): a value is a result
-  result(const T& value) : content_(std::in_place_index<0>, value) {}
+  result(const T& value) : value_(value), has_value_(true) {}
 
   // NOLINTNEXTLINE(google-explicit-constructor): an error is a result
-  result(::tutti::error why) : content_(std::in_place_index<1>, std::move(why)) {}
+  result(::tutti::error why) : error_(std::move(why)), has_value_(false) {}
 
-  bool has_value() const { return content_.index() == 0; }
+  result(const result& other) : has_value_(other.has_value_) {
+    if (has_value_)
+      new (&value_) T(other.value_);
+    else
+      new (&error_)::tutti::error(other.error_);
+  }
 
-  explicit operator bool() const { return has_value(); }
+  result(result&& other) noexcept : has_value_(other.has_value_) {
+    if (has_value_)
+      new (&value_) T(std::move(other.value_));
+    else
+      new (&error_)::tutti::error(std::move(other.error_));
+  }
+
+  /// Takes a value, so that `other` may be a part of this result.
+  result& operator=(result other) noexcept {
+    this->~result();
+    return *new (this) result(std::move(other));
+  }
+
+  ~result() {
+    if (has_value_)
+      value_.~T();
+    else
+      error_.~error();
+  }
+
+  bool has_value() const { return has_value_; }
+
+  explicit operator bool() const { return has_value_; }
 
   /// @pre `has_value()`
   T& value() & {
-    assert(has_value());
-    return *std::get_if<0>(&content_);
+    assert(has_value_);
+    return value_;
   }
 
   const T& value() const& {
-    assert(has_value());
-    return *std::get_if<0>(&content_);
+    assert(has_value_);
+    return value_;
   }
 
   T&& value() && {
-    assert(has_value());
-    return std::move(*std::get_if<0>(&content_));
+    assert(has_value_);
+    return std::move(value_);
   }
 
   T& operator*() & { return value(); }
@@ -116,12 +145,17 @@ public:
 
   /// @pre `!has_value()`
   const ::tutti::error& error() const {
-    assert(!has_value());
-    return *std::get_if<1>(&content_);
+    assert(!has_value_);
+    return error_;
   }
 
 private:
-  std::variant<T, ::tutti::error> content_;
+  union {
+    T value_;
+    ::tutti::error error_;
+  };
+
+  bool has_value_;
 };
 
 using status = result<unit>;
