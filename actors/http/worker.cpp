@@ -39,7 +39,7 @@ worker::worker(const server_options& with, const handler& serve, std::shared_ptr
   on_request = &serve;
   count = std::move(counts);
   box = std::make_shared<mailbox>(
-    [this] { asio::post(context_, [this, mail = box.get()] { mail->run(); }); });
+    [this] { asio::post(context_, [mail = box.get()] { mail->run(); }); });
 }
 
 worker::~worker() {

@@ -21,7 +21,6 @@
 #include "runtime/engine/workflow/entity.hpp"
 
 #include <type_traits>
-#include <variant>
 
 // This file does not compile while a message is in no inbox.
 namespace tutti::engine {
@@ -33,7 +32,7 @@ constexpr bool inbox_has = false;
 
 template <class Message, class... Messages>
 constexpr bool
-  inbox_has<Message, std::variant<Messages...>> = (std::is_same_v<Message, Messages> || ...);
+  inbox_has<Message, message_list<Messages...>> = (std::is_same_v<Message, Messages> || ...);
 
 /// Each message has its own assertion, so that the compiler names the one that is left out.
 template <class Message, class... Inboxes>
@@ -44,7 +43,7 @@ constexpr bool is_in_an_inbox() {
 }
 
 template <class... Inboxes, class... Messages>
-constexpr bool inboxes_cover(std::type_identity<std::variant<Messages...>>) {
+constexpr bool inboxes_cover(message_list<Messages...> /*list*/) {
   return (is_in_an_inbox<Messages, Inboxes...>() && ...);
 }
 
@@ -53,7 +52,7 @@ static_assert(
                 deployed_inbox, deployment_inbox, loop_inbox, membership_inbox, metrics_inbox,
                 output_data_inbox, permit_inbox, purge_inbox, record_inbox, run_inbox,
                 schedule_inbox, signal_inbox, step_inbox, template_inbox, trigger_inbox,
-                workflow_inbox>(std::type_identity<message>{}));
+                workflow_inbox>(all_messages{}));
 
 } // namespace
 

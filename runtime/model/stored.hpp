@@ -218,6 +218,12 @@ concept self_stored = requires(T x, const T c, byte_writer& w, std::string_view 
   { x.load(in) } -> std::same_as<bool>;
 };
 
+/// The base of several types. It is stored through a shared pointer, and chooses the type to load.
+template <class T>
+concept stored_base = requires(byte_reader& r) {
+  T::load_shared(r);
+};
+
 namespace detail {
 
 template <class T>
@@ -303,7 +309,7 @@ void store_value(byte_writer& w, const T& x) {
     w.bytes(x);
   else {
     auto at = w.begin_part();
-    if constexpr (self_stored<T>)
+    if constexpr (self_stored<T> || stored_base<T>)
       x.store(w);
     else if constexpr (described<T>)
       store_fields(w, x);
@@ -359,16 +365,27 @@ void load_alternative(byte_reader& r, V& x, std::uint64_t index) {
 inline constexpr std::uint64_t reserved_items_max = 16;
 
 template <class T>
+void load_pointer(byte_reader& r, std::shared_ptr<T>& x) {
+  if constexpr (stored_base<T>) {
+    byte_reader part{r.bytes(), r};
+    x = T::load_shared(part);
+    if (!part.ok())
+      r.fail();
+  } else {
+    auto fresh = std::make_shared<std::remove_const_t<T>>();
+    load_value(r, *fresh);
+    x = std::move(fresh);
+  }
+}
+
+template <class T>
 void load_part(byte_reader& r, T& x) {
   if constexpr (is_optional<T>::value) {
     if (!r.done())
       load_value(r, x.emplace());
   } else if constexpr (is_shared<T>::value) {
-    if (!r.done()) {
-      auto fresh = std::make_shared<std::remove_const_t<typename T::element_type>>();
-      load_value(r, *fresh);
-      x = std::move(fresh);
-    }
+    if (!r.done())
+      load_pointer(r, x);
   } else if constexpr (is_vector<T>::value) {
     auto n = r.varint();
     x.reserve(std::min(n, reserved_items_max));
@@ -459,11 +476,9 @@ template <class M>
 void load_member(byte_reader& r, M& x) {
   if constexpr (is_optional<M>::value)
     load_value(r, x.emplace());
-  else if constexpr (is_shared<M>::value) {
-    auto fresh = std::make_shared<std::remove_const_t<typename M::element_type>>();
-    load_value(r, *fresh);
-    x = std::move(fresh);
-  } else
+  else if constexpr (is_shared<M>::value)
+    load_pointer(r, x);
+  else
     load_value(r, x);
 }
 

@@ -288,9 +288,9 @@ int digit_value(char32_t c) {
   if (c < 0x80)
     return c >= '0' && c <= '9' ? static_cast<int>(c - '0') : -1;
   const auto* i = std::upper_bound(std::begin(digit_zeros), std::end(digit_zeros), c);
-  if (i == std::begin(digit_zeros) || c - *(i - 1) > 9)
+  if (i == std::begin(digit_zeros) || c - char32_t{*(i - 1)} > 9)
     return -1;
-  return static_cast<int>(c - *(i - 1));
+  return static_cast<int>(c - char32_t{*(i - 1)});
 }
 
 text_view trimmed(text_view x) {

@@ -281,10 +281,11 @@ TEST_CASE("an approval that is loaded from rows keeps its timer and takes an ans
   w.open("timeout: 2m");
   auto memory = w.load_gate();
   CHECK(memory.state.wake_due == w.row().value().expire_time);
-  const auto resumed = w.decide_for(memory, resume_entity{});
+  const auto resumed = w.decide_for(memory, typed_message{resume_entity{}});
   REQUIRE(resumed.has_value());
   CHECK(resumed->rows.empty());
-  CHECK(w.decide_for(memory, answer_approval{.attempt = 1, .approved = true}).has_value());
+  CHECK(w.decide_for(memory, typed_message{answer_approval{.attempt = 1, .approved = true}})
+          .has_value());
   CHECK(memory.state.state.status == model::step_status::succeeded);
   CHECK(memory.state.wake_due == 0);
 }
@@ -295,6 +296,6 @@ TEST_CASE("a decision that leaves the states of two executors breaks an invarian
   auto memory = w.load_gate();
   memory.state.child.emplace();
   memory.state.loop.emplace();
-  CHECK_THROWS_WITH_AS((void)w.decide_for(memory, answer_approval{.attempt = 1}),
+  CHECK_THROWS_WITH_AS((void)w.decide_for(memory, typed_message{answer_approval{.attempt = 1}}),
                        doctest::Contains("at most one executor"), std::logic_error);
 }

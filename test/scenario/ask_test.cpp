@@ -221,9 +221,7 @@ TEST_CASE("the status of a step that a restarted run does not repeat") {
 TEST_CASE("a stop ends a step that waits for values") {
   world w;
   w.push(loop_and_question(3, R"("!p<long>": "i")"));
-  w.hold_back = [](const entity_id&, const message& x) {
-    return std::holds_alternative<values_told>(x);
-  };
+  w.hold_back = [](const entity_id&, const message& x) { return x.is<values_told>(); };
   w.start();
   CHECK(w.attempts("a") == "#1 EVALUATING_PARAMS");
   w.stop();

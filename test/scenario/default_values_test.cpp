@@ -119,7 +119,7 @@ TEST_CASE("a default applies inside a loop to an upstream step without params") 
   // On a node, the rows of the step may not be applied yet, so the run must pass it to the loop.
   auto is_passed = false;
   w.hold_back = [&](const engine::entity_id& to, const engine::message& sent) {
-    if (const auto* start = std::get_if<engine::start_step>(&sent); start && to.step_id == "f")
+    if (const auto* start = sent.get_if<engine::start_step>(); start && to.step_id == "f")
       is_passed = start->upstream && start->upstream->size() == 1;
     return false;
   };

@@ -113,12 +113,12 @@ TEST_CASE("a run that comes to its shard when that was purged goes, too") {
   std::optional<envelope> late;
   auto purged = 0;
   w.hold_back = [&](const entity_id& to, const message& what) {
-    if (auto* order = std::get_if<create_run>(&what); order && to.instance_id == 2 && !late) {
+    if (auto* order = what.get_if<create_run>(); order && to.instance_id == 2 && !late) {
       late = {to, make_message(*order)};
       return true;
     }
     // Every shard was purged once.
-    if (std::holds_alternative<shard_purged>(what) && ++purged == w.options().shards)
+    if (what.is<shard_purged>() && ++purged == w.options().shards)
       w.post(late->to, late->what);
     return false;
   };
@@ -154,7 +154,8 @@ TEST_CASE("other workflows keep everything, also one that has the same internal 
 }
 
 TEST_CASE("a timer of a deleted step is nobody's") {
-  const auto nothing = decide_without_step(step_entity("w", 1, 1, "a"), timer_fired{});
+  const auto nothing
+    = decide_without_step(step_entity("w", 1, 1, "a"), typed_message{timer_fired{}});
   REQUIRE(nothing);
   CHECK(nothing->rows.empty());
 }

@@ -16,7 +16,7 @@ void fill_queue(world& w, const std::string& keys = {}) {
 /// Queued runs report their ends to nobody, so only time moves a stop on.
 void lose_reports(world& w) {
   w.hold_back = [](const entity_id&, const message& what) {
-    auto* end = std::get_if<run_ended>(&what);
+    auto* end = what.get_if<run_ended>();
     return end != nullptr && end->start_time == 0;
   };
 }

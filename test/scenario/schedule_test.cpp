@@ -449,7 +449,7 @@ TEST_CASE("large runs that were missed begin a few at a time, and none is lost")
   w.push(one_job() + "run_strategy: last_only\npad: " + std::string(200'000, 'x'), timed(hourly));
   std::vector<std::size_t> slices;
   w.hold_back = [&](const entity_id&, const message& what) {
-    if (const auto* response = std::get_if<scheduled_started>(&what))
+    if (const auto* response = what.get_if<scheduled_started>())
       slices.push_back(response->runs.size());
     return false;
   };
@@ -470,7 +470,7 @@ TEST_CASE("equal triggers that need two looks have two timers, and their run beg
   // The row of a timer that fires is erased, and with it a new timer of the same time.
   std::set<time_ms> times;
   w.hold_back = [&](const entity_id&, const message& what) {
-    if (auto* timer = std::get_if<timer_fired>(&what))
+    if (auto* timer = what.get_if<timer_fired>())
       times.insert(timer->due);
     return false;
   };

@@ -94,8 +94,12 @@ TEST_CASE("code in Maestro's format gets no built-in variables, and needs no new
   w.push(one_job());
   w.start();
   CHECK(variable_of(w, "a", "RUN_DATE") == "unset");
-  CHECK(engine::protocol_of(engine::push_definition{definition(one_job()), {}}) < 5);
-  CHECK(engine::protocol_of(strict_push("jobs: [job: {id: a, type: shell, command: x}]")) == 5);
+  CHECK(
+    engine::protocol_of(engine::typed_message{engine::push_definition{definition(one_job()), {}}})
+    < 5);
+  CHECK(engine::protocol_of(
+          engine::typed_message{strict_push("jobs: [job: {id: a, type: shell, command: x}]")})
+        == 5);
 }
 
 TEST_CASE("a strict hook gets all the params of hooks") {

@@ -142,7 +142,7 @@ private:
 };
 
 template <class... Messages>
-std::set<std::string> names_of(std::type_identity<std::variant<Messages...>> /*variant*/) {
+std::set<std::string> names_of(engine::message_list<Messages...> /*list*/) {
   return {std::string{Messages::traits.name}...};
 }
 
@@ -184,7 +184,7 @@ TEST_CASE("random work under faults keeps all invariants, and covers each featur
   const delivered_messages delivered;
   run_seeds(150, 75, 1);
   run_seeds(40, 30, 3);
-  const auto all = names_of(std::type_identity<engine::message>{});
+  const auto all = names_of(engine::all_messages{});
   for (const auto& name : all)
     CHECK_MESSAGE((delivered_messages::names().contains(name) || unsent_messages.contains(name)),
                   "no seed sends " << name << "; send it from a feature in tools/sim/features");

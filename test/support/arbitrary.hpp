@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/message.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/enum_map.hpp"
 #include "runtime/model/int_seq.hpp"
@@ -45,6 +46,8 @@ private:
       x = text();
     else if constexpr (std::is_same_v<T, model::int_seq>)
       x = numbers();
+    else if constexpr (std::is_same_v<T, engine::message_ptr>)
+      fill_message(x, engine::all_messages{});
     else
       fill_compound(x);
     --depth_;
@@ -88,6 +91,12 @@ private:
       if constexpr (!std::is_same_v<std::decay_t<decltype(item)>, std::monostate>)
         fill(item);
     }
+  }
+
+  template <class Pointer, class... Messages>
+  void fill_message(Pointer& x, engine::message_list<Messages...> /*list*/) {
+    auto left = dice(sizeof...(Messages));
+    ((left-- == 0 ? void(x = engine::make_message(make<Messages>())) : void()), ...);
   }
 
   std::int64_t number() {

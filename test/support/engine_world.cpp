@@ -142,7 +142,7 @@ result<engine_world::memory> engine_world::load(const engine::envelope& letter) 
     case engine::entity_kind::step:
       break;
   }
-  auto* order = std::get_if<engine::start_step>(letter.what.get());
+  auto* order = letter.what->get_if<engine::start_step>();
   if (order && order->fresh && order->run && keep_memory)
     return memory{engine::step_memory{letter.to, order->run, {}, {}, order->upstream, {}}};
   auto step = engine::load_step(letter.to, order ? order->run : nullptr, rows);

@@ -193,7 +193,7 @@ private:
       wakes = wakes
               || (pending && pending->to.workflow_id == id
                   && (pending->to.kind == engine::entity_kind::schedule
-                      || std::holds_alternative<engine::start_scheduled>(*pending->what)));
+                      || pending->what->is<engine::start_scheduled>()));
       return !wakes;
     });
     if (!ok || !wakes)

@@ -31,7 +31,7 @@ engine::message_ptr node_broker::sabotaged(const engine::entity_id& step,
                                            engine::message_ptr what) {
   if (sabotage_ == worker_sabotage::none)
     return what;
-  auto report = std::get<engine::worker_report>(*what);
+  auto report = what->get<engine::worker_report>();
   const auto job = engine::job_name(step);
   const auto is_heartbeat = report.status == engine::report_status::running;
   if (sabotage_ == worker_sabotage::lost_heartbeats && is_heartbeat)

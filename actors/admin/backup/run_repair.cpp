@@ -106,7 +106,7 @@ private:
 
   void note_message(std::string_view stored) {
     const auto message = engine::decode_envelope(stored);
-    if (message && std::holds_alternative<engine::create_run>(*message->what))
+    if (message && message->what->is<engine::create_run>())
       being_created_.insert(message->to);
   }
 

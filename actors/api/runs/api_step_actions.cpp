@@ -31,7 +31,7 @@ bool may_be_lost(const error& why) {
 
 /// The step answers when it has ended, or the clock does.
 void act(const api_deps& deps, engine::action_command command, const responder& to) {
-  const auto order = std::get<engine::act_on_step>(*command.what);
+  const auto order = command.what->get<engine::act_on_step>();
   auto id = std::move(command.to);
   auto action = std::string{model::to_string(order.action)};
   auto answered = std::make_shared<std::atomic<bool>>(false);
@@ -148,8 +148,7 @@ void serve(const deps_ptr& deps, step_instance_action action, const request& ask
     return to(refused_action(*deps, *wanted, command.error()));
   plan_or_apply(deps, std::move(*wanted), std::move(*command), to,
                 [deps, to](engine::action_command ready) {
-                  const auto is_restart
-                    = std::holds_alternative<engine::restart_instance>(*ready.what);
+                  const auto is_restart = ready.what->is<engine::restart_instance>();
                   (is_restart ? skip_by_restart : act)(*deps, std::move(ready), to);
                 });
 }

@@ -236,7 +236,7 @@ void start_missing_times(const std::shared_ptr<backfill_response>& response,
   send_commands(response->deps,
                 {{.to = engine::workflow_entity(response->workflow_id), .message = message}}, 1,
                 [response, message, strict](const status& outcome, std::int64_t started) {
-                  const auto& backfill = std::get<engine::start_backfill>(*message);
+                  const auto& backfill = message->get<engine::start_backfill>();
                   if (!outcome && outcome.error().reason == error_reason::upgrade_pending
                       && backfill.spec.concurrency == 0)
                     return start_unstored_backfill(response, backfill, strict);

@@ -142,7 +142,7 @@ void poll_dispatcher::on_receipts(std::uint64_t number) {
     if (!x.sent[at])
       continue;
     const auto& [ticket, receipt] = x.response.receipts[at];
-    const auto reported = std::get<engine::worker_report>(*x.sent[at]).status;
+    const auto reported = x.sent[at]->get<engine::worker_report>().status;
     const auto wait_ms = rules_.settle(x.demand, ticket, reported, receipt.verdict);
     x.demand.wait_ms = std::min(x.demand.wait_ms, wait_ms);
   }
@@ -156,7 +156,7 @@ void poll_dispatcher::on_masks(std::uint64_t number, std::size_t at,
   auto& [ticket, receipt] = x.response.receipts[at];
   if (found) {
     const masker mask{found->masked, found->masked_names};
-    auto report = std::get<engine::worker_report>(*x.sent[at]);
+    auto report = x.sent[at]->get<engine::worker_report>();
     mask_report(report, mask);
     x.sent[at] = engine::make_message(std::move(report));
     x.masked_late.push_back(at);

@@ -119,7 +119,7 @@ bool environment_sweeper::send_and_wait(std::vector<engine::envelope> requests) 
     shared->changed.notify_one();
   };
   for (auto& request : requests) {
-    if (const auto* write = std::get_if<engine::change_records>(request.what.get()))
+    if (const auto* write = request.what->get_if<engine::change_records>())
       write_records(write->changes, done);
     else
       node_.ask(std::move(request.to), std::move(request.what),

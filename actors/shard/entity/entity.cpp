@@ -282,7 +282,7 @@ private:
 
   void on_failure(const wire::deliver& x, const error& why) {
     // What a rule misses, or who asks a step that is not there yet, may need a later message first.
-    const auto lets_pass = mind_->memory || std::holds_alternative<engine::ask_values>(*x.what);
+    const auto lets_pass = mind_->memory || x.what->is<engine::ask_values>();
     const auto rows_missing = why.code == ec::unavailable;
     mind_->memory.reset();
     if (rows_missing && lets_pass) {

@@ -89,7 +89,7 @@ struct instance_kind : plain_rules {
   static result<memory> load(const engine::entity_id& id, const engine::message& first,
                              const engine::row_reader& rows) {
     // Iterations are made once, by the part that launches them: there is nothing to read.
-    if (auto* order = std::get_if<engine::create_run>(&first); order && order->loop) {
+    if (auto* order = first.get_if<engine::create_run>(); order && order->loop) {
       memory mem;
       mem.id = id;
       return mem;
@@ -104,7 +104,7 @@ struct step_kind : plain_rules {
   /// A new step has no rows to load. Its memory is large, so it is built in place.
   static void create_if_new(std::optional<memory>& mem, const engine::entity_id& id,
                             const engine::message& first) {
-    auto* order = std::get_if<engine::start_step>(&first);
+    auto* order = first.get_if<engine::start_step>();
     if (!order || !order->run || !order->fresh)
       return;
     mem.emplace();
@@ -115,15 +115,14 @@ struct step_kind : plain_rules {
 
   static result<memory> load(const engine::entity_id& id, const engine::message& first,
                              const engine::row_reader& rows) {
-    auto* order = std::get_if<engine::start_step>(&first);
+    auto* order = first.get_if<engine::start_step>();
     auto loaded = engine::load_step(id, order ? order->run : nullptr, rows);
     // A worker may name any step, also one that has not begun or is not in the definition.
-    if (std::holds_alternative<engine::worker_report>(first)
+    if (first.is<engine::worker_report>()
         && (loaded ? loaded->state.attempt == 0 : loaded.error().code == ec::corrupt))
       return error{ec::not_found, "step " + to_string(id) + " has no job"};
     // A step may be asked before its run has come to the rows.
-    if (!loaded && loaded.error().code == ec::not_found
-        && std::holds_alternative<engine::ask_values>(first))
+    if (!loaded && loaded.error().code == ec::not_found && first.is<engine::ask_values>())
       return error{ec::unavailable, loaded.error().message};
     return loaded;
   }

@@ -31,8 +31,7 @@ constexpr std::uint64_t life_mask = 0xFF'FFFF;
 
 /// What a client can do who does not learn what became of this request.
 const char* advice_for(const engine::message& what) {
-  if (std::holds_alternative<engine::start_run>(what)
-      || std::holds_alternative<engine::restart_instance>(what))
+  if (what.is<engine::start_run>() || what.is<engine::restart_instance>())
     return "Repeat the request with the same request id";
   return repeatable(what) ? "The request may be repeated"
                           : "Check whether it took effect before you repeat the request";
@@ -78,10 +77,9 @@ private:
   };
 
   static request_class class_of(const engine::message& x) {
-    if (std::holds_alternative<engine::await_end>(x))
+    if (x.is<engine::await_end>())
       return request_class::end_wait;
-    return std::holds_alternative<engine::worker_report>(x) ? request_class::worker_report
-                                                            : request_class::other;
+    return x.is<engine::worker_report>() ? request_class::worker_report : request_class::other;
   }
 
   std::size_t limit_of(request_class kind) const {

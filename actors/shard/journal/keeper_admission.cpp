@@ -18,11 +18,11 @@ constexpr engine::time_ms pace_memory_ms = 1000;
 
 template <class... Messages>
 bool is_any_of(const engine::message& x) {
-  return (std::holds_alternative<Messages>(x) || ...);
+  return (x.is<Messages>() || ...);
 }
 
 bool brings_new_work(const engine::message& x) {
-  if (const auto* change = std::get_if<engine::change_backfill>(&x))
+  if (const auto* change = x.get_if<engine::change_backfill>())
     return change->action != engine::backfill_action::stop;
   return is_any_of<engine::push_definition, engine::start_run, engine::restart_instance,
                    engine::restart_iteration, engine::announce_signal, engine::put_job_template,
@@ -30,7 +30,7 @@ bool brings_new_work(const engine::message& x) {
 }
 
 bool cleans_up(const engine::message& x) {
-  if (const auto* bulk = std::get_if<engine::create_bulk_action>(&x))
+  if (const auto* bulk = x.get_if<engine::create_bulk_action>())
     return bulk->spec.kind != engine::bulk_kind::restart
            && bulk->spec.kind != engine::bulk_kind::rerun;
   return is_any_of<engine::delete_workflow, engine::change_properties, engine::change_activation,
@@ -92,7 +92,7 @@ void shard_keeper::end_pause_if_resumed() {
 std::optional<error> shard_keeper::refusal_of(const engine::message& request) const {
   // A report belongs to work that has started, and a worker whose heartbeats are rejected loses its
   // job. The gateway limits their number.
-  if (std::holds_alternative<engine::worker_report>(request))
+  if (request.is<engine::worker_report>())
     return std::nullopt;
   if (paused_ && brings_new_work(request))
     return error{ec::precondition_failed,

@@ -137,10 +137,9 @@ void shard_keeper::deliver(envelope&& letter, origin from, std::uint64_t client,
                            std::string timer_key) {
   if (!recovery_.empty())
     recover_entity(letter.to);
-  if (std::holds_alternative<engine::step_ended>(*letter.what))
+  if (letter.what->is<engine::step_ended>())
     deps_.counters->activity->count_step();
-  else if (const auto* x = std::get_if<engine::create_run>(letter.what.get());
-           x && !x->spec.iteration)
+  else if (const auto* x = letter.what->get_if<engine::create_run>(); x && !x->spec.iteration)
     deps_.counters->activity->count_start(x->spec, deps_.entity.now());
   auto number = ++last_number_;
   auto& t = underway_[number];

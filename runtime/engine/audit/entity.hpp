@@ -7,7 +7,7 @@
 
 namespace tutti::engine {
 
-using audit_inbox = std::variant<append_audit>;
+using audit_inbox = message_list<append_audit>;
 
 result<outcome> decide(audit_memory& memory, const message& what, const surroundings& ctx);
 

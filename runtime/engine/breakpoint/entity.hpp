@@ -6,7 +6,7 @@
 
 namespace tutti::engine {
 
-using breakpoint_inbox = std::variant<change_breakpoint, breakpoints_copied, copy_breakpoints,
+using breakpoint_inbox = message_list<change_breakpoint, breakpoints_copied, copy_breakpoints,
                                       resume_held, attempt_at_breakpoint>;
 
 /// Processes a message and folds the consequences into `memory`. `rows` must show what this entity

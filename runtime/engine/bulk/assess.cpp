@@ -24,7 +24,7 @@ std::optional<Command> bulk_command_as(const bulk_item& item) {
   if (item.command.empty())
     return std::nullopt;
   const auto decoded = decode_envelope(item.command);
-  const auto* command = decoded ? std::get_if<Command>(decoded->what.get()) : nullptr;
+  const auto* command = decoded ? decoded->what->get_if<Command>() : nullptr;
   return command ? std::optional{*command} : std::nullopt;
 }
 

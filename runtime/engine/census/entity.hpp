@@ -7,7 +7,7 @@
 
 namespace tutti::engine {
 
-using census_inbox = std::variant<count_workflow, resume_entity, timer_fired, open_change_log,
+using census_inbox = message_list<count_workflow, resume_entity, timer_fired, open_change_log,
                                   resume_shard, put_sinks, advance_sink>;
 
 /// Each decision reads a bounded slice of the workflows at most.

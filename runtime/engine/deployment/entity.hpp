@@ -7,7 +7,7 @@
 
 namespace tutti::engine {
 
-using deployment_inbox = std::variant<accept_deployment, object_deployed, forget_deployments,
+using deployment_inbox = message_list<accept_deployment, object_deployed, forget_deployments,
                                       count_bundle_uses, put_blob_rows, timer_fired>;
 
 result<outcome> decide(deployments_memory& memory, const message& what, const surroundings& ctx);

@@ -167,7 +167,7 @@ private:
     const auto request = decode_envelope(write.request);
     if (!request)
       return request.error();
-    auto push = std::get<push_definition>(*request->what);
+    auto push = request->what->get<push_definition>();
     for (const auto& [step_id, child_id] : write.pins) {
       const auto child = reported_ && reported_->workflow_id == child_id
                            ? reported_

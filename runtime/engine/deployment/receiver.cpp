@@ -5,7 +5,7 @@
 namespace tutti::engine {
 
 void report_to_deployment(const deploy_object& write, const envelope& request, outcome& out) {
-  if (!out.answer && std::holds_alternative<await_triggers>(*request.what))
+  if (!out.answer && request.what->is<await_triggers>())
     out.not_yet = true;
   if (out.not_yet)
     return;

@@ -7,7 +7,7 @@
 /// For the entities that deployments write to.
 namespace tutti::engine {
 
-using deployed_inbox = std::variant<deploy_object>;
+using deployed_inbox = message_list<deploy_object>;
 
 /// Replaces the response to `request` by a report to its deployment.
 void report_to_deployment(const deploy_object& write, const envelope& request, outcome& out);

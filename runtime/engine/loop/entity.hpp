@@ -6,7 +6,7 @@
 
 namespace tutti::engine {
 
-using loop_inbox = std::variant<run_ended, report_iterations, run_iterations, run_iteration_again,
+using loop_inbox = message_list<run_ended, report_iterations, run_iterations, run_iteration_again,
                                 terminate_iterations, ask_values>;
 
 result<outcome> decide(loop_part_memory& memory, const message& what, const surroundings& ctx);

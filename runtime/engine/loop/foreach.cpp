@@ -292,7 +292,7 @@ void launch_iterations(step_memory& mem, const surroundings& ctx, outcome& out) 
     loop.next += n;
     slots -= n;
     const auto& order = out.sends.back();
-    if (slots > 0 && loop.next < loop.total && std::get<run_iterations>(*order.what).spec
+    if (slots > 0 && loop.next < loop.total && order.what->get<run_iterations>().spec
         && specs++ == 0)
       spec_bytes = encode_envelope(order).size();
   }

@@ -17,7 +17,7 @@ namespace tutti::engine {
 /// The base of every state machine. A processor lives for one decision: it changes the memory of
 /// its entity in place and collects the consequences in an `outcome`.
 ///
-/// A derived class names its messages, `using inbox = std::variant<...>`, and has a public
+/// A derived class names its messages, `using inbox = message_list<...>`, and has a public
 /// `status on(const M&)` for each. An error voids the decision, and the memory is loaded again.
 /// A handler that has no error to return may be `void`.
 class processor {
@@ -91,7 +91,7 @@ void send(outcome& out, entity_id to, Message what) {
 namespace detail {
 
 template <class Processor, class... Messages>
-status dispatch(Processor& self, const message& what, const std::variant<Messages...>*) {
+status dispatch(Processor& self, const message& what, const message_list<Messages...>*) {
   status handled = unit{};
   auto offer = [&](const auto* one) {
     if (!one)
@@ -102,7 +102,7 @@ status dispatch(Processor& self, const message& what, const std::variant<Message
       handled = self.on(*one);
     return true;
   };
-  if ((offer(std::get_if<Messages>(&what)) || ...))
+  if ((offer(what.get_if<Messages>()) || ...))
     return handled;
   return self.on_foreign(what);
 }

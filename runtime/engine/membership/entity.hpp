@@ -6,7 +6,7 @@
 
 namespace tutti::engine {
 
-using membership_inbox = std::variant<cluster_order>;
+using membership_inbox = message_list<cluster_order>;
 
 /// Processes a `cluster_order` and folds the consequences into `memory`; other messages change
 /// nothing. Answers `cluster_changed`.

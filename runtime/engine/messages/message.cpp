@@ -2,28 +2,29 @@
 
 #include <algorithm>
 #include <array>
-#include <tuple>
-#include <type_traits>
 
 namespace tutti::engine {
 
 template <class T>
 message_ptr make_message(T x) {
-  return std::make_shared<const message>(std::move(x));
+  return std::make_shared<typed_message<T>>(std::move(x));
 }
 
-template <class Message>
+template <class T>
+struct message_maker {
+  message_ptr (*make)(T) = &make_message<T>;
+};
+
+template <class List>
 struct message_makers;
 
 template <class... Ts>
-struct message_makers<std::variant<Ts...>> {
-  std::tuple<message_ptr (*)(Ts)...> all{&make_message<Ts>...};
-};
+struct message_makers<message_list<Ts...>> : message_maker<Ts>... {};
 
-/// Makes the compiler define `make_message` of every alternative. Not in an unnamed namespace:
-/// there it would see that nobody asks for them.
-extern const message_makers<message> all_message_makers;
-const message_makers<message> all_message_makers;
+/// Makes the compiler define `make_message` of every type. Not in an unnamed namespace: there it
+/// would see that nobody asks for them.
+extern const message_makers<all_messages> all_message_makers;
+const message_makers<all_messages> all_message_makers{};
 
 std::string_view to_string(stop_kind x) {
   switch (x) {
@@ -42,28 +43,32 @@ std::string_view to_string(stop_kind x) {
 namespace {
 
 template <class... Ts>
-constexpr auto traits_by_index(std::type_identity<std::variant<Ts...>> /*variant*/) {
+constexpr auto traits_by_index(message_list<Ts...> /*list*/) {
   return std::array{Ts::traits...};
 }
 
-constexpr auto all_message_traits = traits_by_index(std::type_identity<message>{});
+constexpr auto all_message_traits = traits_by_index(all_messages{});
 
-/// A node that supports a protocol knows the variant up to some index, and nothing after it.
+/// A node that supports a protocol knows the list up to some index, and nothing after it.
 constexpr bool is_ordered_by_protocol() {
   return std::is_sorted(all_message_traits.begin(), all_message_traits.end(),
                         [](const auto& a, const auto& b) { return a.protocol < b.protocol; });
 }
 
-constexpr bool has_unique_names() {
-  return std::all_of(all_message_traits.begin(), all_message_traits.end(), [](const auto& one) {
-    return std::count_if(all_message_traits.begin(), all_message_traits.end(),
-                         [&](const auto& other) { return other.name == one.name; })
-           == 1;
-  });
+static_assert(is_ordered_by_protocol(), "append new messages, with the newest protocol");
+
+template <class T>
+bool is_idempotent_message([[maybe_unused]] const message& x) {
+  if constexpr (requires { &T::is_idempotent; })
+    return x.get<T>().is_idempotent();
+  else
+    return T::traits.idempotent;
 }
 
-static_assert(is_ordered_by_protocol(), "append new messages, with the newest protocol");
-static_assert(has_unique_names(), "two messages declare the same name");
+template <class... Ts>
+constexpr auto idempotence_by_index(message_list<Ts...> /*list*/) {
+  return std::array{&is_idempotent_message<Ts>...};
+}
 
 } // namespace
 
@@ -72,14 +77,8 @@ const message_traits& traits_of(const message& x) {
 }
 
 bool repeatable(const message& x) {
-  return std::visit(
-    [](const auto& request) {
-      if constexpr (requires { request.is_idempotent(); })
-        return request.is_idempotent();
-      else
-        return std::remove_cvref_t<decltype(request)>::traits.idempotent;
-    },
-    x);
+  static constexpr auto checks = idempotence_by_index(all_messages{});
+  return checks[x.index()](x);
 }
 
 std::string_view name_of(const message& x) {

@@ -47,13 +47,33 @@
 #include <string_view>
 #include <variant>
 
+namespace tutti::model {
+class byte_reader;
+class byte_writer;
+} // namespace tutti::model
+
 /// Everything that one entity may say to another, and what clients and executors ask.
-/// All of it can be stored (outbox, pending messages), so: append members and alternatives only.
+/// All of it can be stored (outbox, pending messages), so: append members and messages only.
 /// Members without a field are short cuts of memory and are made again from rows after a restart.
 namespace tutti::engine {
 
-// Stored: append alternatives only.
-using message = std::variant<
+template <class... Ts>
+struct message_list {
+  static constexpr std::size_t size = sizeof...(Ts);
+
+  /// `size` if `T` is not in the list.
+  template <class T>
+  static consteval std::size_t index_of() {
+    const bool matches[] = {__is_same(T, Ts)..., true};
+    std::size_t index = 0;
+    while (!matches[index])
+      ++index;
+    return index;
+  }
+};
+
+// The position of a message is stored: append only.
+using all_messages = message_list<
   push_definition, start_run, restart_instance, admit_restart, change_activation, stop_workflow,
   stop_instance, create_run, launch_run, terminate_run, run_ended, start_step, terminate_step,
   step_ended, run_iterations, iterations_ended, terminate_iterations, report_iterations,
@@ -75,16 +95,72 @@ using message = std::variant<
   update_bulk_item, cancel_bulk_action, expire_bulk_action, start_trial, extend_timeouts,
   seek_source, review_source_messages, count_source_rejections, offer_key, advance_key, follow_key,
   producer_changed, report_step, rerun_keys, describe_run, run_described, declare_signal,
-  replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed,
-  accept_deployment, deploy_object, object_deployed, count_bundle_uses, forget_deployments,
-  change_state_entry, save_checkpoint, release_blob,
-  cache_inputs_read, look_up_cache, cache_looked_up, release_cache_key, clear_cache,
-  submit_calls, call_finished, look_up_approvals, approvals_looked_up>;
+  replay_signal, signal_replayed, probe_key, erase_signal, loop_progressed, accept_deployment,
+  deploy_object, object_deployed, count_bundle_uses, forget_deployments, change_state_entry,
+  save_checkpoint, release_blob, cache_inputs_read, look_up_cache, cache_looked_up,
+  release_cache_key, clear_cache, submit_calls, call_finished, look_up_approvals,
+  approvals_looked_up>;
+
+template <class T>
+inline constexpr std::size_t message_index = all_messages::index_of<T>();
+
+template <class T>
+struct typed_message;
+
+/// One of `all_messages`, as the base of `typed_message`. A `std::variant` of so many types is slow to
+/// compile, and as large as the largest.
+class message {
+public:
+  message(const message&) = delete;
+  message& operator=(const message&) = delete;
+
+  std::size_t index() const { return index_; }
+
+  template <class T>
+  bool is() const {
+    static_assert(message_index<T> < all_messages::size, "this type is not in all_messages");
+    return index_ == message_index<T>;
+  }
+
+  template <class T>
+  const T* get_if() const {
+    return is<T>() ? &static_cast<const typed_message<T>*>(this)->content : nullptr;
+  }
+
+  /// @pre `is<T>()`
+  template <class T>
+  const T& get() const {
+    assert(is<T>());
+    return static_cast<const typed_message<T>*>(this)->content;
+  }
+
+  /// The stored form is that of a variant.
+  void store(model::byte_writer& w) const;
+  static std::shared_ptr<const message> load_shared(model::byte_reader& r);
+
+protected:
+  explicit message(std::size_t index) : index_(index) {}
+
+  ~message() = default;
+
+private:
+  std::size_t index_;
+};
+
+template <class T>
+struct typed_message final : message {
+  static_assert(message_index<T> < all_messages::size, "this type is not in all_messages");
+
+  explicit typed_message(const T& x) : message(message_index<T>), content(x) {}
+
+  explicit typed_message(T&& x) : message(message_index<T>), content(std::move(x)) {}
+
+  T content;
+};
 
 using message_ptr = std::shared_ptr<const message>;
 
-/// Wraps a message for sending. Defined for each alternative in `message.cpp`, so that others need
-/// not compile what the variant does.
+/// Wraps a message for sending. It is compiled once for each type, in `message.cpp`.
 template <class T>
 message_ptr make_message(T x);
 

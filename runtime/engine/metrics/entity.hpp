@@ -7,7 +7,7 @@
 
 namespace tutti::engine {
 
-using metrics_inbox = std::variant<save_samples>;
+using metrics_inbox = message_list<save_samples>;
 
 result<outcome> decide(metrics_memory& memory, const message& what, const surroundings& ctx);
 

@@ -7,7 +7,7 @@
 namespace tutti::engine {
 
 using permit_inbox
-  = std::variant<ask_permits, return_permits, change_tag_permit, resume_entity, timer_fired>;
+  = message_list<ask_permits, return_permits, change_tag_permit, resume_entity, timer_fired>;
 
 /// Processes a message and folds the consequences into `memory`. `rows` must show what this entity
 /// wrote before, applied or not.

@@ -626,7 +626,7 @@ private:
 } // namespace
 
 result<outcome> decide(permits_memory& memory, const message& what, const surroundings& ctx) {
-  if (const auto* write = std::get_if<deploy_object>(&what))
+  if (const auto* write = what.get_if<deploy_object>())
     return decide_deployed(memory, *write, ctx);
   return process(permit_processor{memory, ctx}, what);
 }

@@ -8,7 +8,7 @@ namespace {
 
 template <class Message>
 void set_precondition(message_ptr& what, const precondition& guard) {
-  if (const auto* request = std::get_if<Message>(what.get())) {
+  if (const auto* request = what->get_if<Message>()) {
     auto copy = *request;
     copy.expected = guard;
     what = make_message(std::move(copy));
@@ -48,15 +48,15 @@ action_command guarded(action_command command, const precondition& guard) {
   set_precondition<restart_instance>(command.what, guard);
   set_precondition<act_on_step>(command.what, guard);
   set_precondition<stop_workflow>(command.what, guard);
-  if (const auto* stop = std::get_if<stop_instance>(command.what.get()); stop && stop->run_id != 0)
+  if (const auto* stop = command.what->get_if<stop_instance>(); stop && stop->run_id != 0)
     set_precondition<stop_instance>(command.what, guard);
   return command;
 }
 
 std::string receiving_step(const action_command& command) {
-  if (const auto* action = std::get_if<act_on_step>(command.what.get()))
+  if (const auto* action = command.what->get_if<act_on_step>())
     return action->step_id;
-  const auto* request = std::get_if<restart_instance>(command.what.get());
+  const auto* request = command.what->get_if<restart_instance>();
   if (!request || !request->restart || request->restart->restart_path.empty())
     return {};
   return request->restart->restart_path.back().step_id.value_or("");

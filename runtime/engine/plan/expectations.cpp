@@ -51,7 +51,7 @@ std::string author_of_attempt(const step_state& attempt, std::int64_t seen) {
 
 result<std::int64_t> version_used(const shard_reader& from, const action_command& command,
                                   const views::run_view& receiver) {
-  const auto* restart = std::get_if<restart_instance>(command.what.get());
+  const auto* restart = command.what->get_if<restart_instance>();
   if (!restart || !restart->version)
     return receiver.run->version_id();
   const auto workflow = views::read_workflow(from, command.to.workflow_id);

@@ -45,7 +45,7 @@ admission admission_of(const create_run& request) {
 std::string request_fingerprint(const action_command& command) {
   auto out = fmt::format("{} {} [{}][{}][{}]", to_string(command.kind), to_string(command.to),
                          command.target.workflow_id, command.target.instance_id, command.step_id);
-  if (const auto* restart = std::get_if<restart_instance>(command.what.get())) {
+  if (const auto* restart = command.what->get_if<restart_instance>()) {
     restart_instance request;
     request.policy = restart->policy;
     request.run_params = restart->run_params;

@@ -34,7 +34,7 @@ error outdated_plan(const shard_reader& from, const action_command& command,
 
 /// A repeated request is answered as the first one was, whatever has changed since.
 bool is_repeated_request(const shard_reader& from, const action_command& command) {
-  const auto* restart = std::get_if<restart_instance>(command.what.get());
+  const auto* restart = command.what->get_if<restart_instance>();
   if (!restart)
     return false;
   if (views::run_of_request(from, command.to.workflow_id, restart->uuid))
@@ -48,9 +48,9 @@ bool is_repeated_request(const shard_reader& from, const action_command& command
 
 status check_called_approvals(const shard_reader& from, const action_command& command) {
   const views::run_name receiver{command.to.workflow_id, command.to.instance_id, command.to.run_id};
-  if (const auto* restart = std::get_if<restart_instance>(command.what.get()))
+  if (const auto* restart = command.what->get_if<restart_instance>())
     return views::check_subworkflow_approvals(from, receiver, *restart);
-  const auto* action = std::get_if<act_on_step>(command.what.get());
+  const auto* action = command.what->get_if<act_on_step>();
   return action ? views::check_subworkflow_approvals(from, receiver, *action) : unit{};
 }
 

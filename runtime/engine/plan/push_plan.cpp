@@ -54,7 +54,7 @@ result<std::vector<std::string>> assume_bundles(const push_definition& request, 
 result<std::optional<schedule_state>> schedule_after(const outcome& sent, schedule_memory schedule,
                                                      const surroundings& around) {
   for (const auto& letter : sent.sends)
-    if (std::holds_alternative<set_schedule>(*letter.what))
+    if (letter.what->is<set_schedule>())
       if (const auto out = decide(schedule, *letter.what, around); !out)
         return out.error();
   return std::move(schedule.state);
@@ -63,9 +63,7 @@ result<std::optional<schedule_state>> schedule_after(const outcome& sent, schedu
 /// Follows the messages that the workflow sends to itself to start more queued runs.
 status release_queue(workflow_memory& workflow, outcome last, own_rows& rows,
                      const surroundings& around) {
-  const auto resumes = [](const envelope& letter) {
-    return std::holds_alternative<resume_entity>(*letter.what);
-  };
+  const auto resumes = [](const envelope& letter) { return letter.what->is<resume_entity>(); };
   for (int pass = 0; pass < release_passes_max && std::ranges::any_of(last.sends, resumes);
        ++pass) {
     rows.wrote(last.rows, 1);

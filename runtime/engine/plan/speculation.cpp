@@ -27,11 +27,11 @@ constexpr std::uint64_t speculating_client = 1;
 
 template <class... Messages>
 bool is_one_of(const message& what) {
-  return (std::holds_alternative<Messages>(what) || ...);
+  return (what.is<Messages>() || ...);
 }
 
 bool passes_action_on(const message& what) {
-  if (const auto* launch = std::get_if<run_iterations>(&what))
+  if (const auto* launch = what.get_if<run_iterations>())
     return launch->retry == iteration_retry::none && launch->first >= launch->last;
   return is_one_of<restart_instance, admit_restart, start_run, act_on_step, restart_iteration,
                    run_iteration_again>(what);
@@ -40,15 +40,15 @@ bool passes_action_on(const message& what) {
 /// Notes a message at which the speculation ends.
 void note_consequence(const envelope& letter, consequences& found) {
   const auto& what = *letter.what;
-  if (const auto* create = std::get_if<create_run>(&what); create && !found.created) {
+  if (const auto* create = what.get_if<create_run>(); create && !found.created) {
     found.created = *create;
-  } else if (const auto* start = std::get_if<start_step>(&what); start && start->again) {
+  } else if (const auto* start = what.get_if<start_step>(); start && start->again) {
     found.again = start->again;
-  } else if (const auto* news = std::get_if<child_news>(&what)) {
+  } else if (const auto* news = what.get_if<child_news>()) {
     if (news->phase == child_news::phase_type::refused)
       found.child_refused = *news;
     found.child_adopted = found.child_adopted || news->phase == child_news::phase_type::ended;
-  } else if (std::holds_alternative<terminate_run>(what)) {
+  } else if (what.is<terminate_run>()) {
     ++found.stopped_run_count;
     if (found.stopped_runs.size() < listed_runs_max)
       found.stopped_runs.push_back(letter.to);
@@ -100,8 +100,7 @@ result<consequences> speculation::follow(std::vector<envelope> messages) {
     if (const auto* run = out->answer ? std::get_if<started>(&*out->answer) : nullptr)
       found.warnings = run->warnings;
     // A step that gets an action goes on with its work, which is no part of the speculation.
-    if (messages[next].to.kind == entity_kind::step
-        && std::holds_alternative<act_on_step>(*messages[next].what))
+    if (messages[next].to.kind == entity_kind::step && messages[next].what->is<act_on_step>())
       continue;
     for (auto& letter : out->sends)
       if (passes_action_on(*letter.what))
@@ -133,8 +132,8 @@ result<outcome> speculation::deliver(const envelope& letter, consequences& found
 
 result<outcome> speculation::deliver_to_workflow(const envelope& letter, consequences& found) {
   const auto& id = letter.to;
-  const auto* restart = std::get_if<admit_restart>(letter.what.get());
-  const auto stops_all = std::holds_alternative<stop_workflow>(*letter.what);
+  const auto* restart = letter.what->get_if<admit_restart>();
+  const auto stops_all = letter.what->is<stop_workflow>();
   if (restart)
     if (auto ok = report_end(restart->spec); !ok)
       return ok.error();
@@ -185,7 +184,7 @@ result<outcome> speculation::deliver_to_step(const envelope& letter, consequence
   auto step = load_step(letter.to, nullptr, rows_of(letter.to));
   if (!step)
     return step.error();
-  if (!std::holds_alternative<restart_iteration>(*letter.what))
+  if (!letter.what->is<restart_iteration>())
     return decide_on_overlay(letter.to, *step, *letter.what);
   const auto before = step->state.loop;
   auto out = decide_on_overlay(letter.to, *step, *letter.what);
@@ -194,7 +193,7 @@ result<outcome> speculation::deliver_to_step(const envelope& letter, consequence
   found.loop_change.emplace(*before, *step->state.loop);
   // The loop may also launch iterations that have not run yet.
   std::erase_if(out->sends, [](const envelope& x) {
-    const auto* launch = std::get_if<run_iterations>(x.what.get());
+    const auto* launch = x.what->get_if<run_iterations>();
     return launch && launch->first <= launch->last;
   });
   return out;
@@ -217,9 +216,9 @@ result<bool> speculation::may_call_approval(const run_context& run, std::size_t 
       return out.error();
     const auto index = request.index;
     for (const auto& sent : out->sends) {
-      if (const auto* response = std::get_if<approvals_looked_up>(sent.what.get()))
+      if (const auto* response = sent.what->get_if<approvals_looked_up>())
         return !response->finding.empty();
-      if (const auto* next = std::get_if<look_up_approvals>(sent.what.get()))
+      if (const auto* next = sent.what->get_if<look_up_approvals>())
         request = *next;
     }
     if (request.index == index)

@@ -62,9 +62,9 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
 
 /// The protocol that the step types and settings of a definition or a job template require.
 std::uint64_t protocol_of_types(const message& request) {
-  if (const auto* push = std::get_if<push_definition>(&request))
+  if (const auto* push = request.get_if<push_definition>())
     return protocol_of_steps(push->request.workflow.steps);
-  const auto* put = std::get_if<put_job_template>(&request);
+  const auto* put = request.get_if<put_job_template>();
   if (!put || !put->what.definition)
     return 1;
   // All releases can store a template for any of the older types.
@@ -76,8 +76,8 @@ std::uint64_t protocol_of_types(const message& request) {
 /// Older nodes would run a hook at the start, drop secrets, stop a loop early, or restart with the
 /// old version.
 bool needs_newer_runs(const message& x) {
-  const auto* push = std::get_if<push_definition>(&x);
-  const auto* restart = std::get_if<restart_instance>(&x);
+  const auto* push = x.get_if<push_definition>();
+  const auto* restart = x.get_if<restart_instance>();
   return (push && has_failure_rules(push->request.workflow.steps)) || (restart && restart->version);
 }
 
@@ -112,7 +112,7 @@ bool sets_newer_properties(const message& x) {
            && (order->request.properties->retention || order->request.properties->due
                || order->request.properties->access_control);
   };
-  return sets(std::get_if<push_definition>(&x)) || sets(std::get_if<change_properties>(&x));
+  return sets(x.get_if<push_definition>()) || sets(x.get_if<change_properties>());
 }
 
 /// An older leader would drop the list, and let the role `run` set any declared param.
@@ -121,12 +121,12 @@ bool sets_allowed_params(const message& x) {
     return request && request->request.properties && request->request.properties->access_control
            && request->request.properties->access_control->allowed_params;
   };
-  return sets(std::get_if<push_definition>(&x)) || sets(std::get_if<change_properties>(&x));
+  return sets(x.get_if<push_definition>()) || sets(x.get_if<change_properties>());
 }
 
 /// An older leader would omit the run.
 bool runs_in_gaps(const message& x) {
-  const auto* push = std::get_if<push_definition>(&x);
+  const auto* push = x.get_if<push_definition>();
   if (!push || !push->request.workflow.time_triggers)
     return false;
   const auto& all = *push->request.workflow.time_triggers;
@@ -135,7 +135,7 @@ bool runs_in_gaps(const message& x) {
 
 /// An older leader would fail the step for an unknown function.
 bool calls_function(const message& x, std::string_view function) {
-  const auto* push = std::get_if<push_definition>(&x);
+  const auto* push = x.get_if<push_definition>();
   if (!push)
     return false;
   const auto& steps = push->request.workflow.steps;
@@ -154,8 +154,8 @@ bool has_loop_rows(const std::vector<model::step>& steps) {
 
 /// An older leader would stop the step instead of retrying it, or run the queue.
 bool is_newer_action(const message& request) {
-  const auto* action = std::get_if<act_on_step>(&request);
-  const auto* resume = std::get_if<pause_workflow>(&request);
+  const auto* action = request.get_if<act_on_step>();
+  const auto* resume = request.get_if<pause_workflow>();
   return (action && action->action == model::step_instance_action::restart)
          || (resume && resume->discard_queued);
 }
@@ -185,7 +185,7 @@ bool needs_pipeline_settings(const model::workflow& definition) {
 
 /// An older leader would treat it as a plain signal trigger.
 bool has_start_on(const message& request) {
-  const auto* push = std::get_if<push_definition>(&request);
+  const auto* push = request.get_if<push_definition>();
   return push && push->request.workflow.signal_triggers
          && std::ranges::any_of(*push->request.workflow.signal_triggers,
                                 [](const auto& trigger) { return trigger.key_params.has_value(); });
@@ -193,7 +193,7 @@ bool has_start_on(const message& request) {
 
 /// An older leader would start a run for each period of the window.
 bool has_rollup(const message& request) {
-  const auto* push = std::get_if<push_definition>(&request);
+  const auto* push = request.get_if<push_definition>();
   const auto has_window = [](const model::signal_trigger& trigger) {
     return trigger.definitions && std::ranges::any_of(*trigger.definitions, [](const auto& entry) {
              return entry.second.within.has_value();
@@ -205,7 +205,7 @@ bool has_rollup(const message& request) {
 
 /// An older leader would drop these settings.
 bool has_trigger_rules(const message& request) {
-  const auto* push = std::get_if<push_definition>(&request);
+  const auto* push = request.get_if<push_definition>();
   return push
          && (push->request.workflow.result_from
              || std::ranges::any_of(push->request.workflow.steps, model::has_rule_settings));
@@ -219,10 +219,10 @@ bool needs_protocol_4(const model::workflow& definition) {
 
 bool has_fields_of_protocol_5(const message& request) {
   // An older leader would store the limit as if a client had set it.
-  if (const auto* change = std::get_if<change_tag_permit>(&request))
+  if (const auto* change = request.get_if<change_tag_permit>())
     return change->limit_time != 0;
   // An older leader would start a production run.
-  const auto* start = std::get_if<start_run>(&request);
+  const auto* start = request.get_if<start_run>();
   return (start && !start->trial_user.empty()) || has_rollup(request) || has_trigger_rules(request);
 }
 
@@ -230,7 +230,7 @@ bool has_fields_of_protocol_5(const message& request) {
 std::uint64_t protocol_of_content(const message& x) {
   if (has_fields_of_protocol_5(x))
     return protocol_5;
-  if (const auto* push = std::get_if<push_definition>(&x);
+  if (const auto* push = x.get_if<push_definition>();
       push && needs_protocol_4(push->request.workflow))
     return protocol_4;
   if (sets_allowed_params(x) || calls_function(x, "getFromWhile") || is_newer_action(x)
@@ -238,17 +238,17 @@ std::uint64_t protocol_of_content(const message& x) {
     return protocol_4;
   if (sets_newer_properties(x) || needs_newer_runs(x) || runs_in_gaps(x))
     return 3;
-  if (auto* order = std::get_if<cluster_order>(&x))
+  if (auto* order = x.get_if<cluster_order>())
     return std::holds_alternative<cluster::set_cluster>(order->what) ? 2 : 1;
   // Older nodes would restart all failed iterations.
-  if (auto* again = std::get_if<restart_instance>(&x);
+  if (auto* again = x.get_if<restart_instance>();
       again && again->restart && !again->restart->iterations.empty())
     return 3;
   // Older nodes would run what is to be skipped.
-  if (auto* again = std::get_if<restart_instance>(&x))
+  if (auto* again = x.get_if<restart_instance>())
     return again->restart && again->restart->skip_steps ? 2 : 1;
   // Its steps and triggers will speak in newer kinds.
-  auto* push = std::get_if<push_definition>(&x);
+  auto* push = x.get_if<push_definition>();
   if (!push)
     return 1;
   if (!push->request_id.empty())
@@ -274,7 +274,7 @@ bool has_newer_job_settings(const model::step& step) {
 
 /// An older leader would drop these settings, or look for a secret with `*` in its name.
 std::uint64_t protocol_of_job_settings(const message& request) {
-  const auto* push = std::get_if<push_definition>(&request);
+  const auto* push = request.get_if<push_definition>();
   if (push == nullptr)
     return 1;
   const auto is_newer = [](const model::time_trigger& trigger) {

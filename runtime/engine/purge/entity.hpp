@@ -7,7 +7,7 @@
 
 namespace tutti::engine {
 
-using purge_inbox = std::variant<purge_shard, purge_runs, timer_fired>;
+using purge_inbox = message_list<purge_shard, purge_runs, timer_fired>;
 
 /// Each decision looks at no more than `deletion_rows_max` rows.
 result<outcome> decide(purge_memory& memory, const message& what, const surroundings& ctx);

@@ -7,7 +7,7 @@
 
 namespace tutti::engine {
 
-using record_inbox = std::variant<change_records>;
+using record_inbox = message_list<change_records>;
 
 result<outcome> decide(records_memory& memory, const message& what, const surroundings& ctx);
 

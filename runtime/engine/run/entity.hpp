@@ -6,7 +6,7 @@
 
 namespace tutti::engine {
 
-using run_inbox = std::variant<step_ended, create_run, launch_run, terminate_run, timer_fired,
+using run_inbox = message_list<step_ended, create_run, launch_run, terminate_run, timer_fired,
                                act_on_step, restart_instance, await_end, note_run, ask_values,
                                check_past_step, start_event_hooks, extend_timeouts, describe_run,
                                loop_progressed, approvals_looked_up>;

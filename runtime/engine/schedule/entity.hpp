@@ -7,7 +7,7 @@
 
 namespace tutti::engine {
 
-using schedule_inbox = std::variant<set_schedule, timer_fired, scheduled_started>;
+using schedule_inbox = message_list<set_schedule, timer_fired, scheduled_started>;
 
 /// A schedule has either a timer or one request to its workflow under way, so it never runs ahead
 /// of the workflow.

@@ -406,7 +406,7 @@ private:
 } // namespace
 
 result<outcome> decide(signal_memory& memory, const message& what, const surroundings& ctx) {
-  if (const auto* write = std::get_if<deploy_object>(&what))
+  if (const auto* write = what.get_if<deploy_object>())
     return decide_deployed(memory, *write, ctx);
   return process(signal_processor{memory, ctx}, what);
 }

@@ -1,6 +1,5 @@
 #include "runtime/engine/step/child_run.hpp"
 
-#include "runtime/base/overload.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/run/spec.hpp"
 
@@ -42,24 +41,15 @@ struct order_place {
 };
 
 order_place place_of(const message& order) {
-  return std::visit(
-    overload{
-      [](const start_run& x) {
-        return x.child ? order_place{&x.request.initiator, x.child->request} : order_place{};
-      },
-      [](const start_trial& x) {
-        return x.start.child ? order_place{&x.start.request.initiator, x.start.child->request}
-                             : order_place{};
-      },
-      [](const restart_instance& x) {
-        return x.child ? order_place{&x.initiator, x.child->request} : order_place{};
-      },
-      [](const admit_restart& x) {
-        return x.spec.is_child ? order_place{&x.spec.initiator, x.spec.uuid} : order_place{};
-      },
-      [](const auto&) { return order_place{}; },
-    },
-    order);
+  if (const auto* x = order.get_if<start_run>(); x && x->child)
+    return {&x->request.initiator, x->child->request};
+  if (const auto* x = order.get_if<start_trial>(); x && x->start.child)
+    return {&x->start.request.initiator, x->start.child->request};
+  if (const auto* x = order.get_if<restart_instance>(); x && x->child)
+    return {&x->initiator, x->child->request};
+  if (const auto* x = order.get_if<admit_restart>(); x && x->spec.is_child)
+    return {&x->spec.initiator, x->spec.uuid};
+  return {};
 }
 
 } // namespace

@@ -7,7 +7,7 @@
 namespace tutti::engine {
 
 using step_inbox
-  = std::variant<start_step, terminate_step, act_on_step, hold_attempt, timer_fired, job_update,
+  = message_list<start_step, terminate_step, act_on_step, hold_attempt, timer_fired, job_update,
                  pod_update, output_data_told, http_answered, iterations_ended, restart_iteration,
                  child_news, ask_values, values_told, resume_entity, signal_came, signal_announced,
                  bypass_signals, permits_given, worker_report, past_step_checked, answer_approval,

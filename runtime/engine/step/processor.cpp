@@ -153,42 +153,38 @@ result<outcome> decide(step_memory& memory, const message& what, const surroundi
 
 std::optional<outcome> decide_without_step(const entity_id& id, const message& what) {
   // A keeper may have read a timer from the rows just before the end of its step called it off.
-  if (std::holds_alternative<timer_fired>(what) || std::holds_alternative<extend_timeouts>(what))
+  if (what.is<timer_fired>() || what.is<extend_timeouts>())
     return outcome{};
-  if (std::holds_alternative<signal_came>(what) || std::holds_alternative<signal_announced>(what)
-      || std::holds_alternative<pod_update>(what) || std::holds_alternative<output_data_told>(what)
-      || std::holds_alternative<http_answered>(what))
+  if (what.is<signal_came>() || what.is<signal_announced>() || what.is<pod_update>()
+      || what.is<output_data_told>() || what.is<http_answered>())
     return outcome{};
-  if (std::holds_alternative<child_news>(what) || std::holds_alternative<values_told>(what)
-      || std::holds_alternative<iterations_ended>(what)
-      || std::holds_alternative<call_finished>(what)
-      || std::holds_alternative<past_step_checked>(what))
+  if (what.is<child_news>() || what.is<values_told>() || what.is<iterations_ended>()
+      || what.is<call_finished>() || what.is<past_step_checked>())
     return outcome{};
-  if (std::holds_alternative<cache_inputs_read>(what)
-      || std::holds_alternative<cache_looked_up>(what))
+  if (what.is<cache_inputs_read>() || what.is<cache_looked_up>())
     return outcome{};
-  if (std::holds_alternative<worker_report>(what)) {
+  if (what.is<worker_report>()) {
     outcome out;
     out.answer = worker_receipt{report_verdict::refused, "there is no such job"};
     out.at_rest = true;
     return out;
   }
-  if (std::holds_alternative<save_checkpoint>(what)) {
+  if (what.is<save_checkpoint>()) {
     outcome out;
     out.refusal = outdated_checkpoint_attempt(id);
     return out;
   }
-  if (std::holds_alternative<answer_approval>(what)) {
+  if (what.is<answer_approval>()) {
     outcome out;
     out.refusal = no_open_approval(id);
     return out;
   }
-  if (auto* given = std::get_if<permits_given>(&what)) {
+  if (auto* given = what.get_if<permits_given>()) {
     outcome out;
     send(out, permits_entity(), return_permits{{id, given->attempt}});
     return out;
   }
-  auto* news = std::get_if<job_update>(&what);
+  auto* news = what.get_if<job_update>();
   if (!news)
     return std::nullopt;
   outcome out;

@@ -6,7 +6,7 @@
 
 namespace tutti::engine {
 
-using template_inbox = std::variant<put_job_template, remove_job_template, copy_job_template>;
+using template_inbox = message_list<put_job_template, remove_job_template, copy_job_template>;
 
 /// Processes a message and folds the consequences into `memory`. Time and author of a version are
 /// in the message.

@@ -6,7 +6,7 @@
 
 namespace tutti::engine {
 
-using trigger_inbox = std::variant<set_signal_triggers, signal_watched, signal_came, await_triggers,
+using trigger_inbox = message_list<set_signal_triggers, signal_watched, signal_came, await_triggers,
                                    tidy_trigger, hold_start, timer_fired, signal_duplicated,
                                    continue_join, signal_replayed, probe_key>;
 

@@ -269,7 +269,7 @@ status trigger_processor::start_held() {
 }
 
 result<outcome> decide(triggers_memory& memory, const message& what, const surroundings& ctx) {
-  if (const auto* write = std::get_if<deploy_object>(&what))
+  if (const auto* write = what.get_if<deploy_object>())
     return decide_deployed(memory, *write, ctx);
   return process(trigger_processor{memory, ctx}, what);
 }

@@ -22,8 +22,7 @@ result<std::optional<create_run>> order_of(const shard_reader& from, const run_n
   auto left = letters_read_max;
   auto ok = reader.scan_back(begin, end, [&](std::string_view, std::string_view value) {
     auto letter = decode_envelope(value);
-    auto* order = letter && letter->to == run ? std::get_if<create_run>(letter->what.get())
-                                              : nullptr;
+    auto* order = letter && letter->to == run ? letter->what->get_if<create_run>() : nullptr;
     if (order)
       found = *order;
     return !found && --left > 0;

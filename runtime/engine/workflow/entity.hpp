@@ -8,7 +8,7 @@
 namespace tutti::engine {
 
 using workflow_inbox
-  = std::variant<push_definition, start_run, restart_instance, admit_restart, change_activation,
+  = message_list<push_definition, start_run, restart_instance, admit_restart, change_activation,
                  pause_workflow, stop_workflow, stop_instance, run_ended, change_properties,
                  change_tag, unblock_runs, delete_workflow, change_breakpoint, timer_fired,
                  shard_purged, terminate_child, resume_entity, start_scheduled, runs_purged,

@@ -29,7 +29,7 @@ void cache_running_summaries(workflow_memory& memory, std::map<run_ref, run_summ
 } // namespace
 
 result<outcome> decide(workflow_memory& memory, const message& what, const surroundings& ctx) {
-  if (const auto* write = std::get_if<deploy_object>(&what))
+  if (const auto* write = what.get_if<deploy_object>())
     return decide_deployed(memory, *write, ctx);
   auto out = process(workflow_processor{memory, ctx}, what);
   if (out)

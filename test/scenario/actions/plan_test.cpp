@@ -261,9 +261,9 @@ TEST_CASE("a plan is right while the workflow has not heard that the run has fin
   fail_in_diamond(w);
   std::optional<engine::envelope> held;
   w.hold_back = [&](const engine::entity_id& to, const engine::message& what) {
-    if (const auto* end = std::get_if<engine::run_ended>(&what))
+    if (const auto* end = what.get_if<engine::run_ended>())
       held = {to, engine::make_message(*end)};
-    return std::holds_alternative<engine::run_ended>(what);
+    return what.is<engine::run_ended>();
   };
   w.done("c");
   const auto early = plan_for(w, restart_request{});

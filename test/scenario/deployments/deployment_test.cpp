@@ -113,9 +113,7 @@ TEST_CASE("a deployment is rejected while another is applied, and after it") {
   deployment_world w;
   const auto first = w.prepare({file("p.a")});
   const auto second = w.prepare({file("p.b")});
-  w.hold_back = [](const entity_id&, const message& what) {
-    return std::holds_alternative<object_deployed>(what);
-  };
+  w.hold_back = [](const entity_id&, const message& what) { return what.is<object_deployed>(); };
   REQUIRE(w.ask(w.project, first));
   CHECK(w.ask(w.project, second).error().reason == error_reason::deployment_in_progress);
   CHECK_FALSE(w.ask(w.project, forget_deployments{}));

@@ -241,7 +241,7 @@ TEST_CASE("a deleted workflow leaves no cached result") {
 TEST_CASE("a definition with a cache waits until all members are upgraded") {
   push_definition push;
   push.request = definition(one_job());
-  CHECK(protocol_of(push) < 5);
+  CHECK(protocol_of(typed_message{push}) < 5);
   push.request.workflow.steps[0].cache.emplace();
-  CHECK(protocol_of(push) == 5);
+  CHECK(protocol_of(typed_message{push}) == 5);
 }

@@ -50,13 +50,21 @@ void push_diamonds(keyed_world& w, int count) {
   }
 }
 
+message_ptr copy_of(const message& what) {
+  model::byte_writer writer;
+  what.store(writer);
+  const auto bytes = std::move(writer).take();
+  model::byte_reader reader{bytes};
+  return message::load_shared(reader);
+}
+
 /// Keeps the messages to one entity until they are released, in their order.
 class slow_route {
 public:
   slow_route(world& w, entity_id to) : w_(w), to_(std::move(to)) {
     w.hold_back = [this](const entity_id& receiver, const message& what) {
       if (receiver == to_)
-        held_.push_back(std::make_shared<const message>(what));
+        held_.push_back(copy_of(what));
       return receiver == to_;
     };
   }
@@ -79,11 +87,10 @@ class slow_history {
 public:
   explicit slow_history(world& w) : w_(w) {
     w.hold_back = [this](const entity_id&, const message& what) {
-      const auto* event = std::get_if<signal_came>(&what);
-      if (!(event ? event->replayed_time != 0 : std::holds_alternative<signal_replayed>(what))
-          || is_passing_)
+      const auto* event = what.get_if<signal_came>();
+      if (!(event ? event->replayed_time != 0 : what.is<signal_replayed>()) || is_passing_)
         return false;
-      held_.push_back(std::make_shared<const message>(what));
+      held_.push_back(copy_of(what));
       return true;
     };
   }

@@ -140,7 +140,7 @@ TEST_CASE("a changed declaration offers a complete key once, and not for each of
   send_hours(w, "2026-01-05", 0, 23);
   auto offers = 0;
   w.hold_back = [&](const entity_id&, const message& what) {
-    offers += std::holds_alternative<offer_key>(what) ? 1 : 0;
+    offers += what.is<offer_key>() ? 1 : 0;
     return false;
   };
   declare(w, "name: raw, timezone: Europe/Berlin, partitions: {hour: hourly}");

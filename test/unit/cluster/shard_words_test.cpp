@@ -20,7 +20,7 @@ TEST_CASE("a question and its answer cross the wire") {
   REQUIRE(there);
   CHECK(there->number == 7);
   CHECK(there->what.to == asked.what.to);
-  auto* got = std::get_if<engine::start_run>(there->what.what.get());
+  auto* got = there->what.what->get_if<engine::start_run>();
   REQUIRE(got);
   CHECK(got->uuid == "u");
 

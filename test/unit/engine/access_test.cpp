@@ -77,7 +77,7 @@ TEST_CASE("a step gets no output data that was uploaded for another workflow") {
     test::engine_world world;
     auto got_params = false;
     world.hold_back = [&](const engine::entity_id&, const engine::message& what) {
-      const auto* told = std::get_if<engine::output_data_told>(&what);
+      const auto* told = what.get_if<engine::output_data_told>();
       got_params = got_params || (told && told->what.params);
       return told != nullptr;
     };

@@ -88,7 +88,7 @@ TEST_CASE("messages about children are stored and read again") {
   news.details = {"a", "b"};
   auto read = decode_envelope(encode_envelope({step_entity("w", 1, 1, "s"), make_message(news)}));
   REQUIRE(read);
-  auto* x = std::get_if<child_news>(read->what.get());
+  auto* x = read->what->get_if<child_news>();
   REQUIRE(x);
   CHECK(x->phase == child_news::phase_type::refused);
   CHECK(x->details == news.details);

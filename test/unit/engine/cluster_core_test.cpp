@@ -56,7 +56,7 @@ TEST_CASE("the members are rows, and come back from them") {
   surroundings around;
   around.now = 1000;
   auto ask = [&](cluster::membership_command what) {
-    auto out = decide(memory, message{cluster_order{std::move(what)}}, around);
+    auto out = decide(memory, typed_message{cluster_order{std::move(what)}}, around);
     REQUIRE(out);
     rows.take(*out);
     auto again = load_cluster(rows);
@@ -98,8 +98,9 @@ TEST_CASE("where links are in the clear nodes join without a token") {
   cluster::found_cluster found;
   found.cluster.name = "c";
   found.first = record("a:1");
-  REQUIRE(decide(memory, message{cluster_order{found}}, around));
-  auto out = decide(memory, message{cluster_order{cluster::join_node{"", record("b:1")}}}, around);
+  REQUIRE(decide(memory, typed_message{cluster_order{found}}, around));
+  auto out = decide(memory, typed_message{cluster_order{cluster::join_node{"", record("b:1")}}},
+                    around);
   REQUIRE(out);
   CHECK_FALSE(out->refusal);
   CHECK(memory.members.nodes.size() == 2);

@@ -6,6 +6,8 @@
 #include "runtime/model/step_types/descriptor.hpp"
 #include "test/support/engine_world.hpp"
 
+#include <set>
+
 using namespace tutti;
 using namespace tutti::engine;
 
@@ -18,7 +20,7 @@ public:
   std::uint64_t protocol = 1;
 
   template <class Memory>
-  outcome decide_with(result<Memory> mem, const entity_id& id, message what) {
+  outcome decide_with(result<Memory> mem, const entity_id& id, const message& what) {
     REQUIRE(mem);
     surroundings around{world.now, [this] { return world.make_uuid(); }, &world.options(),
                         &rows_of(id)};
@@ -58,12 +60,12 @@ TEST_CASE("an iteration begins again in its running loop only if all nodes know 
   order.uuid = c.world.make_uuid();
   order.restart.emplace();
   order.restart->restart_path = {{"any", 1, "a"}, {"w", 1, "f"}};
-  auto refused = c.decide_with(load_instance(id, c.rows_of(id)), id, order);
+  auto refused = c.decide_with(load_instance(id, c.rows_of(id)), id, typed_message{order});
   REQUIRE(refused.refusal);
   CHECK(refused.refusal->code == ec::unavailable);
   CHECK(refused.sends.empty());
   c.protocol = 2;
-  auto taken = c.decide_with(load_instance(id, c.rows_of(id)), id, order);
+  auto taken = c.decide_with(load_instance(id, c.rows_of(id)), id, typed_message{order});
   CHECK_FALSE(taken.refusal);
   CHECK(taken.sends.size() == 1);
 }
@@ -73,18 +75,19 @@ TEST_CASE("a deletion says nothing that an older node does not know") {
   c.world.protocol = [] { return 1; };
   c.world.push(R"({"id":"w","steps":[{"step":{"id":"a","type":"NoOp"}}]})");
   auto id = workflow_entity("w");
-  auto out = c.decide_with(load_workflow("w", c.rows_of(id)), id, delete_workflow{"ann"});
+  auto out = c.decide_with(load_workflow("w", c.rows_of(id)), id,
+                           typed_message{delete_workflow{"ann"}});
   CHECK(out.answer);
   CHECK(newest_sent(out) <= 1);
 }
 
 TEST_CASE("a restart that skips a step is for newer nodes") {
   restart_instance order;
-  CHECK(protocol_of(order) == 1);
+  CHECK(protocol_of(typed_message{order}) == 1);
   order.restart.emplace();
-  CHECK(protocol_of(order) == 1);
+  CHECK(protocol_of(typed_message{order}) == 1);
   order.restart->skip_steps.emplace();
-  CHECK(protocol_of(order) == 2);
+  CHECK(protocol_of(typed_message{order}) == 2);
 }
 
 TEST_CASE("a definition with pod fields waits for nodes that apply them") {
@@ -95,7 +98,7 @@ TEST_CASE("a definition with pod fields waits for nodes that apply them") {
     job.params = model::param_map{{"kubernetes", model::make_param(model::value{settings})}};
     push_definition push;
     push.request.workflow.steps.emplace_back().steps = std::vector<model::step>{job};
-    return protocol_of(push);
+    return protocol_of(typed_message{push});
   };
   CHECK(protocol_with("env") < protocol_4);
   CHECK(protocol_with("pod") == protocol_4);
@@ -106,7 +109,7 @@ TEST_CASE("a definition with a step condition or a data interval waits for nodes
   const auto protocol_with_job = [&] {
     push_definition push;
     push.request.workflow.steps.emplace_back().steps = std::vector<model::step>{job};
-    return protocol_of(push);
+    return protocol_of(typed_message{push});
   };
   CHECK(protocol_with_job() == 1);
   job.run_if = "true";
@@ -123,7 +126,7 @@ TEST_CASE("settings and functions that are new since 0.3.0 wait for nodes that k
     REQUIRE_MESSAGE(request, keys);
     push_definition push;
     push.request = std::move(*request);
-    return protocol_of(push);
+    return protocol_of(typed_message{push});
   };
   const std::string copy = "copy: {to: {connection: c, table: t}, from: {path: a.csv";
   CHECK(protocol_with(copy + "}, mode: replace}") == protocol_4);
@@ -140,17 +143,23 @@ TEST_CASE("settings and functions that are new since 0.3.0 wait for nodes that k
 namespace {
 
 template <class... Message>
-std::vector<message_traits> all_traits(const std::variant<Message...>*) {
+std::vector<message_traits> all_traits(message_list<Message...> /*list*/) {
   return {Message::traits...};
 }
 
 } // namespace
 
+TEST_CASE("no two messages have the same name") {
+  std::set<std::string_view> names;
+  for (const auto& traits : all_traits(all_messages{}))
+    CHECK_MESSAGE(names.insert(traits.name).second, traits.name);
+}
+
 TEST_CASE("a new message or step type does not claim the protocol of an earlier release") {
   const auto check_release = [](auto protocol, std::string_view last_message,
                                 model::step_type last_type) {
     auto is_new = false;
-    for (const auto& traits : all_traits(static_cast<const message*>(nullptr))) {
+    for (const auto& traits : all_traits(all_messages{})) {
       CHECK_MESSAGE((traits.protocol > protocol) == is_new, traits.name);
       is_new = is_new || traits.name == last_message;
     }

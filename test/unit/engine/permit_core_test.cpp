@@ -62,7 +62,7 @@ private:
   void handle(T what) {
     auto mem = load_permits(permits_entity(), rows);
     REQUIRE(mem);
-    auto out = decide(*mem, message{std::move(what)}, around_);
+    auto out = decide(*mem, typed_message{std::move(what)}, around_);
     REQUIRE(out);
     said = out->answer;
     for (auto& x : out->rows)

@@ -60,10 +60,13 @@ private:
     return {engine::step_entity("w", id, 1, "s"), 1};
   }
 
-  void handle(engine::message what) {
-    for (auto resumes = true; std::exchange(resumes, false); what = engine::resume_entity{}) {
+  template <class Message>
+  void handle(Message request) {
+    auto what = engine::make_message(std::move(request));
+    for (auto resumes = true; std::exchange(resumes, false);
+         what = engine::make_message(engine::resume_entity{})) {
       auto memory = engine::load_permits(engine::permits_entity(), rows_).value();
-      const auto out = engine::decide(memory, what, around_).value();
+      const auto out = engine::decide(memory, *what, around_).value();
       for (const auto& row : out.rows)
         if (row.value)
           rows_.items[row.key] = *row.value;

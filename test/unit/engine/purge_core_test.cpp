@@ -39,7 +39,7 @@ public:
 private:
   template <class T>
   void handle(T what) {
-    auto out = decide(mem_, message{std::move(what)}, around_);
+    auto out = decide(mem_, typed_message{std::move(what)}, around_);
     REQUIRE(out);
     done = done || !out->sends.empty();
     written_.insert(written_.end(), out->rows.begin(), out->rows.end());

@@ -21,7 +21,7 @@ struct uploads {
   std::string fetch(const std::string& workflow_id) {
     std::string names;
     world.hold_back = [&](const engine::entity_id&, const engine::message& what) {
-      const auto* response = std::get_if<engine::output_data_told>(&what);
+      const auto* response = what.get_if<engine::output_data_told>();
       if (response)
         names += response->what.params ? response->what.params->begin()->first : "none";
       return response != nullptr;

@@ -88,7 +88,7 @@ TEST_CASE("a page of a running loop has the newest iterations that exist") {
   world.push(workflow_of_steps("w", foreach_step("f", 20, sleeping_step)));
   std::string inline_id;
   world.hold_back = [&](const entity_id& to, const message& what) {
-    if (!std::holds_alternative<create_run>(what))
+    if (!what.is<create_run>())
       return false;
     inline_id = to.workflow_id;
     return to.instance_id > 10;

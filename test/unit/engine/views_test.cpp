@@ -280,7 +280,7 @@ TEST_CASE("a run whose order is still a letter of its workflow's shard is told a
   world.push(chain);
   std::optional<envelope> letter;
   world.hold_back = [&](const entity_id& to, const message& what) {
-    if (auto* order = std::get_if<create_run>(&what))
+    if (auto* order = what.get_if<create_run>())
       letter = envelope{to, make_message(*order)};
     return letter.has_value();
   };

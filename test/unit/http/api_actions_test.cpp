@@ -48,7 +48,7 @@ TEST_CASE("the caller is the user of a manual start, whoever the body names") {
   api.world.push(sleeper);
   api.send("POST", base + "/w/versions/latest/actions/start",
            R"({"initiator":{"type":"MANUAL","user":"someone"}})");
-  auto& order = std::get<engine::start_run>(*api.asked_message);
+  auto& order = api.asked_message->get<engine::start_run>();
   CHECK(order.request.initiator.user->name == "tester");
   CHECK(order.uuid.size() == 36);
 }

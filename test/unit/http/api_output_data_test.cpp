@@ -31,7 +31,7 @@ TEST_CASE("output data is stored by the id of the job, without a caller") {
   CHECK(got.status == 200);
   CHECK(got.body.empty());
   CHECK(api.asked_entity == engine::output_data_entity("Kubernetes", "j1"));
-  auto& order = std::get<engine::put_output_data>(*api.asked_message);
+  auto& order = api.asked_message->get<engine::put_output_data>();
   CHECK(order.workflow_id == "w");
   CHECK(order.what.params->contains("foo"));
 }

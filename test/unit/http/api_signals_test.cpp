@@ -145,7 +145,7 @@ TEST_CASE("a push answers when its triggers hear of their signals") {
                       + triggers + R"(,"steps":[{"step":{"id":"a","type":"NoOp"}}]}})");
   };
   CHECK(push(R"([{"definitions":{"s":{}}}])").status == 200);
-  CHECK(std::holds_alternative<engine::await_triggers>(*api.asked_message));
+  CHECK(api.asked_message->is<engine::await_triggers>());
   api.send("POST", base, R"({"name":"s"})");
   auto told = api.get("/api/v3/workflows/w/signal-triggers").body;
   CHECK(contains(told, R"("used_signals":{"s":1},"matches":1,"skipped":0)"));

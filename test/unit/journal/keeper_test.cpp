@@ -387,9 +387,9 @@ TEST_CASE("a run that is loaded does not tell a step that it has no rows") {
   x.start(one_expression);
   // The first order is still with the step, which may be over before the second one comes.
   auto run = engine::load_instance(engine::instance_entity("w", 1, 1), *x.rows).value();
-  const auto todo = engine::decide(run, engine::resume_entity{},
+  const auto todo = engine::decide(run, engine::typed_message{engine::resume_entity{}},
                                    {1, {}, x.deps.entity.options.get(), x.rows.get()});
-  CHECK_FALSE(std::get<engine::start_step>(*todo->sends.at(0).what).fresh);
+  CHECK_FALSE(todo->sends.at(0).what->get<engine::start_step>().fresh);
 }
 
 TEST_CASE("a message that waits for rows writes no entries, and is not given up") {

@@ -20,7 +20,7 @@ public:
   http_caller::tell_fn tell() {
     return [this](const engine::entity_id&, const engine::message_ptr& news) {
       const std::lock_guard guard{lock_};
-      heard_.push_back(std::get<http_answered>(*news));
+      heard_.push_back(news->get<http_answered>());
     };
   }
 

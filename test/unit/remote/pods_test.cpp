@@ -35,7 +35,7 @@ public:
     deps.tell = [this](const engine::entity_id& to, const engine::message_ptr& what) {
       CHECK(to == step);
       const std::lock_guard guard{lock_};
-      told_.push_back(std::get<engine::pod_update>(*what));
+      told_.push_back(what->get<engine::pod_update>());
       changed_.notify_all();
     };
     deps.leads = [this](const engine::entity_id&, std::uint64_t) {

@@ -174,19 +174,17 @@ private:
 
   void pass_on(engine::entity_id to, engine::message_ptr what, response_handler done) {
     // The actions of other features have their own drivers.
-    if (const auto* update = std::get_if<engine::update_bulk_item>(what.get());
-        update ? std::ranges::count(ids_, update->id) == 0
-               : std::holds_alternative<engine::rerun_keys>(*what))
+    if (const auto* update = what->get_if<engine::update_bulk_item>();
+        update ? std::ranges::count(ids_, update->id) == 0 : what->is<engine::rerun_keys>())
       return done(error{ec::unavailable, "not an action of this feature"});
-    if (const auto* restart = std::get_if<engine::restart_instance>(what.get())) {
+    if (const auto* restart = what->get_if<engine::restart_instance>()) {
       if (bug_ == bug::lost_restart)
         return done(engine::answer{engine::started{}});
       auto copy = *restart;
       copy.expected->spares_other_runs = bug_ != bug::unguarded_restart;
       if (is_broken())
         what = engine::make_message(std::move(copy));
-    } else if (bug_ == bug::unguarded_pause
-               && std::holds_alternative<engine::pause_workflow>(*what)) {
+    } else if (bug_ == bug::unguarded_pause && what->is<engine::pause_workflow>()) {
       what = engine::make_message(engine::pause_workflow{.paused = true, .caller = "sim"});
     }
     send(std::move(to), std::move(what), [this, done = std::move(done)](const response& received) {

@@ -112,7 +112,7 @@ private:
     --rounds_left_;
     auto comparison = std::make_shared<plan_comparison>(reader(), *ready->plan);
     applied_ = {.comparison = comparison,
-                .request = std::get<engine::restart_instance>(*command->what).uuid,
+                .request = command->what->get<engine::restart_instance>().uuid,
                 .run = run};
     if (dice(2) == 0)
       interfere(run, step_id);

@@ -121,10 +121,10 @@ private:
   }
 
   void pass_on(engine::entity_id to, engine::message_ptr what, response_handler done) {
-    if (const auto* command = std::get_if<engine::rerun_keys>(what.get()))
+    if (const auto* command = what->get_if<engine::rerun_keys>())
       commands_.push_back(*command);
     // The actions of other features have their own drivers.
-    if (const auto* update = std::get_if<engine::update_bulk_item>(what.get());
+    if (const auto* update = what->get_if<engine::update_bulk_item>();
         update && std::ranges::count(ids_, update->id) == 0)
       return done(error{ec::unavailable, "not an action of this feature"});
     send(std::move(to), std::move(what), std::move(done));
