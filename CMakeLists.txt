@@ -7,13 +7,14 @@ project(tutti VERSION ${release_number} LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 
-# Warnings are errors only with the compiler that CI uses, so that a newer one cannot break a user's build.
+# Warnings are errors only with the compilers that CI uses, so that a newer one cannot break a user's build.
 set(tested_compiler OFF)
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12\\.2\\.")
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12\\.2|Clang 22)\\.")
   set(tested_compiler ON)
 endif()
 option(TUTTI_WERROR "Treat warnings as errors" ${tested_compiler})
@@ -24,9 +25,6 @@ if(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/cached ${PROJECT_SOURCE_DIR} ${CCACHE})
   # assert() would put the checkout's path into the code, and then no other clone could use the cached result.
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    add_compile_options(-fpch-preprocess)
-  endif()
 endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
@@ -66,6 +64,7 @@ find_package(CAF REQUIRED)
 find_library(PROMETHEUS_CORE prometheus-cpp-core REQUIRED)
 
 include(TuttiTargets)
+include(TuttiPrecompiled)
 include(TuttiEmbed)
 
 # Lowest layer first: a folder may only use folders above its own line.

@@ -30,6 +30,4 @@ tutti_library(tutti_actors
     OpenSSL::SSL OpenSSL::Crypto CURL::libcurl ZLIB::ZLIB tutti_web_files tutti_openapi_files
     tutti_python_files tutti_bundle_exclusion_files tutti_version
   UNITS "api|http|security|admin" executors
-  # A third of the time of a file that knows actors.
-  PRECOMPILE <actors/shard/messages/shard_messages.hpp> <caf/actor_system.hpp> <caf/send.hpp>
-    <caf/typed_event_based_actor.hpp>)
+  PRECOMPILED engine)

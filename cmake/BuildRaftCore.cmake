@@ -29,7 +29,7 @@ if(NOT DEFINED ENV{PROTOC})
 endif()
 set(ENV{CARGO_TARGET_DIR} ${TARGET_DIR})
 if(NOT BUILD_TYPE STREQUAL Release)
-  set(ENV{CARGO_PROFILE_RELEASE_OPT_LEVEL} 1)
+  set(ENV{CARGO_PROFILE_RELEASE_OPT_LEVEL} 0)
   set(ENV{CARGO_PROFILE_RELEASE_LTO} off)
 endif()
 execute_process(COMMAND ${CARGO} build --release --locked --quiet

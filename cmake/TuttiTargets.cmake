@@ -11,7 +11,21 @@ target_compile_options(tutti_flags INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local -Wno-maybe-uninitialized -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread
     -Wno-array-bounds -Wno-free-nonheap-object
     # Files that are compiled together are included by one that CMake writes.
-    -Wno-subobject-linkage>)
+    -Wno-subobject-linkage>
+  $<$<CXX_COMPILER_ID:Clang>:-Wno-unknown-warning-option
+    # GCC does not count these as part of -Wconversion and -Wextra.
+    -Wno-sign-conversion -Wno-string-concatenation
+    # These are raised for std::stable_sort of libstdc++ 12, and for the macros of doctest.
+    -Wno-deprecated-declarations -Wno-c2y-extensions>)
+if(CMAKE_BUILD_TYPE STREQUAL Dev AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CCACHE AND NOT TUTTI_SANITIZE)
+  file(REAL_PATH ${CMAKE_CXX_COMPILER} optimizer)
+  cmake_path(REPLACE_FILENAME optimizer opt)
+  if(EXISTS ${optimizer})
+    # cmake/inline_only runs its own passes instead, which need neither lifetimes nor alias information.
+    target_compile_options(tutti_flags INTERFACE
+      -O1 "SHELL:-Xclang -disable-llvm-passes" "SHELL:-Xclang -disable-lifetime-markers" -fno-strict-aliasing)
+  endif()
+endif()
 option(TUTTI_FUZZ "Build test/fuzz with libFuzzer (Clang)" OFF)
 if(TUTTI_FUZZ)
   target_compile_options(tutti_flags INTERFACE -fsanitize=fuzzer-no-link)
@@ -32,19 +46,19 @@ if(TUTTI_SANITIZE)
   endif()
 endif()
 
-# tutti_library(NAME SOURCES ... USES ... [UNITS pattern...] [PRECOMPILE ...])
+# tutti_library(NAME SOURCES ... USES ... [UNITS pattern...] [PRECOMPILED header])
 #
-# UNITS applies with TUTTI_LARGE_UNITS, and PRECOMPILE without it.
+# UNITS applies with TUTTI_LARGE_UNITS. For PRECOMPILED, see tutti_precompiled.
 function(tutti_library name)
-  cmake_parse_arguments(arg "" "" "SOURCES;USES;UNITS;PRECOMPILE" ${ARGN})
+  cmake_parse_arguments(arg "" "PRECOMPILED" "SOURCES;USES;UNITS" ${ARGN})
   add_library(${name} STATIC ${arg_SOURCES})
   target_link_libraries(${name} PUBLIC tutti_flags ${arg_USES})
   if(TUTTI_LARGE_UNITS)
     tutti_batch_by_pattern(${name} "${arg_UNITS}" ${arg_SOURCES})
-    return()
+  else()
+    tutti_batch_by_folder(${name} ${arg_SOURCES})
   endif()
-  tutti_batch_by_folder(${name} ${arg_SOURCES})
-  if(arg_PRECOMPILE)
-    target_precompile_headers(${name} PRIVATE ${arg_PRECOMPILE})
+  if(arg_PRECOMPILED)
+    tutti_precompiled(${name} ${arg_PRECOMPILED})
   endif()
 endfunction()

@@ -1,4 +1,5 @@
 file(GLOB config_sources CONFIGURE_DEPENDS options/*.cpp load/*.cpp)
 tutti_library(tutti_config
   SOURCES ${config_sources}
-  USES tutti_runtime cxxopts::cxxopts tomlplusplus::tomlplusplus)
+  USES tutti_runtime cxxopts::cxxopts tomlplusplus::tomlplusplus
+  PRECOMPILED libraries)

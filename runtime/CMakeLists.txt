@@ -11,7 +11,7 @@ tutti_library(tutti_runtime
   SOURCES ${runtime_sources}
   USES tutti_base Boost::json yaml-cpp date::date-tz ${FMT_LIBRARY}
   UNITS model
-  PRECOMPILE <algorithm> <memory> <optional> <string> <string_view> <variant> <vector>)
+  PRECOMPILED libraries)
 
 # All files of the engine see its messages, which take longer to read than most files; who only reads definitions and
 # evaluates params does without.
@@ -19,9 +19,4 @@ tutti_library(tutti_engine
   SOURCES ${engine_sources}
   USES tutti_runtime ${FMT_LIBRARY} OpenSSL::Crypto
   UNITS engine/views "engine/(messages|rows)"
-  PRECOMPILE <algorithm> <runtime/engine/messages/outcome.hpp> <runtime/engine/rows/rows.hpp>)
-# They know all messages in and out, and take as long as several others.
-if(NOT TUTTI_LARGE_UNITS)
-  set_source_files_properties(engine/messages/message.cpp engine/messages/stored_message.cpp
-    engine/messages/stored_answer.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-endif()
+  PRECOMPILED engine)

@@ -12,9 +12,11 @@ add_library(tutti_fuzz_kit STATIC kit.cpp
   ${PROJECT_SOURCE_DIR}/storage/journal/row_batch.cpp
   ${PROJECT_SOURCE_DIR}/storage/journal/checksum.cpp)
 target_link_libraries(tutti_fuzz_kit PUBLIC tutti_flags tutti_codec tutti_runtime)
+tutti_precompiled(tutti_fuzz_kit engine)
 
 add_executable(tutti-fuzz-seeds seeds.cpp)
 target_link_libraries(tutti-fuzz-seeds PRIVATE tutti_fuzz_kit tutti_engine)
+tutti_precompiled(tutti-fuzz-seeds engine)
 target_compile_definitions(tutti-fuzz-seeds PRIVATE TUTTI_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 tutti_add_test(fuzz_seeds fuzz SLOTS 1 COMMAND $<TARGET_FILE:tutti-fuzz-seeds> ${fuzz_seeds})
 set_tests_properties(fuzz_seeds PROPERTIES FIXTURES_SETUP fuzz_seeds)
@@ -36,6 +38,7 @@ foreach(source ${fuzz_targets})
     target_link_libraries(${name} PRIVATE tutti_fuzz_driver)
   endif()
   target_link_libraries(${name} PRIVATE tutti_fuzz_kit)
+  tutti_precompiled(${name} engine)
   add_dependencies(fuzz ${name})
   file(MAKE_DIRECTORY ${fuzz_work}/${name})
   # The time limit is real, so at the lowest priority the test would try almost nothing.

@@ -33,7 +33,9 @@ tutti_embed(starter_files ${CMAKE_CURRENT_SOURCE_DIR}/project/starter)
 # A library of its own, so that tests can call what the program calls.
 tutti_library(tutti_ctl
   SOURCES ${ctl_sources}
-  USES tutti_actors tutti_manual_files tutti_starter_files tutti_config tutti_runtime cxxopts::cxxopts Boost::json Threads::Threads ${EDIT_LIBRARY})
+  USES tutti_actors tutti_manual_files tutti_starter_files tutti_config tutti_runtime cxxopts::cxxopts Boost::json Threads::Threads ${EDIT_LIBRARY}
+  PRECOMPILED engine)
 
 add_executable(tutti main.cpp)
 target_link_libraries(tutti PRIVATE tutti_ctl)
+tutti_precompiled(tutti libraries)

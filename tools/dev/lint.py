@@ -7,6 +7,7 @@ import argparse
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 
@@ -14,6 +15,8 @@ import clang_tidy
 
 EXEMPT = pathlib.Path("tools/dev/lint_exempt.txt")
 TOOLS = pathlib.Path("build/lint/bin")
+# Other versions format some lines differently.
+FORMATTER = "clang-format-14"
 EXTENSIONS = ("sdk/airflow/src/", "sdk/metaflow/src/", "sdk/jupyter/src/")
 SDK_USERS = ("sdk/python/src/", "examples/python/")
 
@@ -31,7 +34,7 @@ def new_files() -> list[str] | None:
 
 
 def check_format(files: list[str]) -> list[str]:
-    done = subprocess.run(["clang-format-14", "--dry-run", "--Werror", "--ferror-limit=1", *files],
+    done = subprocess.run([FORMATTER, "--dry-run", "--Werror", "--ferror-limit=1", *files],
                           input="", capture_output=True, text=True, check=False)
     return [done.stderr]
 
@@ -66,26 +69,36 @@ def is_python(name: str) -> bool:
         return bool(re.match(rb"#!.*\bpython3?\b", file.readline(200)))
 
 
+def skip(reason: str) -> int:
+    print(f"skipped: {reason}")
+    return 1 if os.environ.get("TUTTI_STRICT_SKIPS") else 77
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", nargs="?", default="build/dev", type=pathlib.Path, help="a configured build directory")
     parser.add_argument("--analyze", action="store_true", help="run Clang's path analysis instead, which takes much longer")
+    parser.add_argument("--linter", choices=["format", "python", "tidy"], help="run only this one; `python` is ruff and mypy")
     parser.add_argument("--only", metavar="REGEX", default="", help="check only the files whose path starts with a match")
     args = parser.parse_args()
     files = new_files()
     if files is None:
-        print("skipped: this is not a git checkout, so the source files cannot be listed")
-        return 1 if os.environ.get("TUTTI_STRICT_SKIPS") else 77
+        return skip("this is not a git checkout, so the source files cannot be listed")
+    linter = "tidy" if args.analyze else args.linter
+    if linter in (None, "format") and not shutil.which(FORMATTER):
+        return skip(f"{FORMATTER} is not installed")
     os.nice(19)  # Tests that wait for real time run beside this one.
     all_cpp = [x for x in files if x.endswith((".cpp", ".hpp"))]
     files = [x for x in files if re.match(args.only, x)]
-    cpp = [x for x in files if x.endswith((".cpp", ".hpp"))]
-    python = [] if args.analyze else [x for x in files if is_python(x)]
+    cpp = [] if linter == "python" else [x for x in files if x.endswith((".cpp", ".hpp"))]
+    python = [] if linter in ("format", "tidy") else [x for x in files if is_python(x)]
     if not cpp + python:
         parser.error(f"no file to check starts with {args.only!r}")
-    found = clang_tidy.check(all_cpp, args.only, args.build, clang_tidy.ANALYSIS if args.analyze else clang_tidy.LINT)
-    if not args.analyze:
-        found += "".join(check_format(cpp) + lint_python(python, args.build))
+    found = "".join(lint_python(python, args.build))
+    if linter in (None, "format"):
+        found += "".join(check_format(cpp))
+    if linter in (None, "tidy"):
+        found += clang_tidy.check(all_cpp, args.only, args.build, clang_tidy.ANALYSIS if args.analyze else clang_tidy.LINT)
     print(found or f"nothing found in {len(cpp)} files of C++ and {len(python)} of Python")
     return 1 if found else 0
 

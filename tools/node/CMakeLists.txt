@@ -1,5 +1,6 @@
 add_executable(tuttid main.cpp)
 target_link_libraries(tuttid PRIVATE tutti_actors)
+tutti_precompiled(tuttid engine)
 
 # Actors free on one thread what they allocated on another, which the C library does slowly.
 # Sanitizers bring their own allocator.
