@@ -117,6 +117,11 @@ def save_table(copy, lines, form):
     ("name,city,/Cy,Bern,/Ana,Oslo,new/Bo,Rome,4", 3),
     ("Stock//name,city,/Ana,Oslo,new/Bo,Rome,4", 3),
     ("sku,/K1,new/K2,4", 2),
+    ("name,/Ana,none/Bo,4/Cy,5", 2),
+    (",Ozone,Solar/Mon,NA,NA/Tue,36,118", 1),
+    (",price/apple,2000/pear,1500", 1),
+    ("name,score,/Ana,absent,ill/Bo,4,/Cy,5,", 3),
+    ("product,city,/iPad,Oslo,new/Kindle,Rome,4", 3),
     ("sku,city,,//K9,Oslo,new,old/K10,Rome,4,5", 3),
 ])
 def test_a_row_of_data_does_not_replace_a_header_that_lacks_a_name(copy, lines, column, form):
@@ -131,6 +136,10 @@ def test_a_row_of_data_does_not_replace_a_header_that_lacks_a_name(copy, lines, 
 def test_details_and_group_names_above_a_narrow_table_are_skipped(copy, lines, form):
     [record] = copy.records(save_table(copy, lines, form))
     assert list(record) == lines.split("/")[-2].split(",")
+
+
+def test_a_title_with_a_comma_is_skipped(copy):
+    assert copy.records(copy.file("Sales report,January\nName,City,Total\nAna,Oslo,4\n")) == [{"Name": "Ana", "City": "Oslo", "Total": 4}]
 
 
 def test_late_rows_decide_types_and_conventions(copy, monkeypatch):

@@ -34,6 +34,11 @@ class _Row:
         return self.cells[index] if index < len(self.cells) else ""
 
     @property
+    def has_only_identifiers(self) -> bool:
+        """Programs write column names so, and people do not write titles so."""
+        return all(cell.isidentifier() and cell.islower() for cell in self.cells if cell)
+
+    @property
     def has_values(self) -> bool:
         """Years can be column names."""
         return any(_value_kind(cell) and not re.fullmatch(r"(?:19|20)\d\d", cell) for cell in self.cells)
@@ -137,14 +142,26 @@ def _check_incomplete_header(grid: Rows, above: list[_Row], header: _Row, body: 
         named = [index for index, cell in enumerate(row.cells) if cell]
         if row.has_values or row.cells[named[0]].startswith("#") or row.cells[named[0]].endswith(":"):
             continue
-        columns = [(header.cell(index), cells) for index in named if (cells := [other.cell(index) for other in body if other.cell(index)])]
-        could_be_header = row.filled > max(1, header.filled // 2) and header.number == above[-1].number + 1
-        if any(_is_same_series(cell, cells[0]) for cell, cells in columns) or (could_be_header and all(
-                cell in ("", *grid.location.null_values) or _shape(cell) in map(_shape, cells) for cell, cells in columns)):
-            unnamed = next((index for index, cell in enumerate(header.cells) if cell and not row.cell(index)), None)
-            if unnamed is not None:
-                raise DataError(f"{grid.name}: it is ambiguous whether row {row.number} or row {header.number} has the column names, because "
-                                f"column {unnamed + 1} has no name in row {row.number}. Name the column, or set from.header_row")
+        unnamed = next((index for index, cell in enumerate(header.cells) if cell and not row.cell(index)), None)
+        is_adjacent = header.number == above[-1].number + 1
+        if unnamed is not None and _could_be_data_of(row, header, body, is_adjacent, grid.location.null_values):
+            raise DataError(f"{grid.name}: it is ambiguous whether row {row.number} or row {header.number} has the column names, because "
+                            f"column {unnamed + 1} has no name in row {row.number}. Name the column, or set from.header_row to "
+                            f"{header.number} if row {row.number} is a title")
+
+
+def _could_be_data_of(upper: _Row, lower: _Row, body: list[_Row], is_adjacent: bool, null_values: Iterable[str]) -> bool:
+    columns = [(lower.cell(index), cells) for index, name in enumerate(upper.cells)
+               if name and (cells := [row.cell(index) for row in body if row.cell(index)])]
+    if any(_is_same_series(cell, cells[0]) for cell, cells in columns):
+        return True
+    is_short_phrase = len(upper.cells) < len(lower.cells) and " " in upper.cells[0]
+    if not is_adjacent or is_short_phrase or upper.filled * 2 < lower.filled:
+        return False
+    if upper.has_only_identifiers and not lower.has_only_identifiers:
+        return True
+    missing = {"", "NA", "N/A", "NULL", "NaN", *null_values}
+    return upper.filled * 2 > lower.filled and all(cell in missing or _shape(cell) in map(_shape, cells) for cell, cells in columns)
 
 
 def _is_same_series(first: str, second: str) -> bool:
