@@ -10,6 +10,7 @@
 #include "runtime/engine/run/signal_events.hpp"
 #include "runtime/engine/run/supplied_params.hpp"
 #include "runtime/engine/step/child_run.hpp"
+#include "runtime/engine/trigger/key_defaults.hpp"
 #include "runtime/engine/trigger/key_params.hpp"
 #include "runtime/model/hooks/conditions.hpp"
 #include "runtime/params/alerting.hpp"

@@ -1,7 +1,6 @@
 #include "runtime/engine/trigger/key_params.hpp"
 
 #include "runtime/access/run_params.hpp"
-#include "runtime/base/text.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/engine/run/spec.hpp"
 #include "runtime/model/access/param_origin.hpp"
@@ -27,35 +26,12 @@ model::param key_param(const model::signal_value& value) {
   return param;
 }
 
-/// Empty unless the param is a string or an integer.
-std::string literal_key(const model::param* param) {
-  if (!param || !param->literal)
-    return {};
-  if (const auto* number = param->literal->as<std::int64_t>())
-    return std::to_string(*number);
-  const auto* text = param->literal->as<std::string>();
-  return text ? *text : std::string{};
-}
-
 /// As in a backfill: the first moment at which both UTC and the workflow's zone have that date.
 time_ms start_of_key_day(std::int64_t day, const model::workflow& definition) {
   const auto midnight = day * key_day_s;
   const auto& name = first_timezone_of(definition);
   const auto zone = cron::find_zone(name.empty() ? "UTC" : name);
   return std::max(midnight, zone ? cron::find_wall_time(*zone, midnight, 0).epoch_s() : 0) * 1000;
-}
-
-/// Writes the date like the param's default, or else like the value that the start has.
-model::value format_date_key(std::int64_t day, const model::param* declared,
-                             const std::string& supplied) {
-  const auto by_default = literal_key(declared);
-  const auto has_format = model::day_of_key(by_default)
-                          || by_default.find('$') != std::string::npos;
-  const auto& example = has_format ? by_default : supplied;
-  const auto is_iso = example.find('-') != std::string::npos
-                      || example.find("_ISO") != std::string::npos;
-  const auto is_number = declared && declared->type == model::param_type::integer;
-  return model::value{is_iso && !is_number ? model::iso_date_of(day) : model::compact_date_of(day)};
 }
 
 /// The day of `2026-01-05T00:00:00`, with any offset. Databases and data frames write days so.
@@ -106,6 +82,27 @@ void take_key_from_date(run_spec& spec, const model::workflow& definition, const
 }
 
 } // namespace
+
+std::string literal_key(const model::param* param) {
+  if (!param || !param->literal)
+    return {};
+  if (const auto* number = param->literal->as<std::int64_t>())
+    return std::to_string(*number);
+  const auto* text = param->literal->as<std::string>();
+  return text ? *text : std::string{};
+}
+
+model::value format_date_key(std::int64_t day, const model::param* declared,
+                             const std::string& supplied) {
+  const auto by_default = literal_key(declared);
+  const auto has_format = model::day_of_key(by_default)
+                          || by_default.find('$') != std::string::npos;
+  const auto& example = has_format ? by_default : supplied;
+  const auto is_iso = example.find('-') != std::string::npos
+                      || example.find("_ISO") != std::string::npos;
+  const auto is_number = declared && declared->type == model::param_type::integer;
+  return model::value{is_iso && !is_number ? model::iso_date_of(day) : model::compact_date_of(day)};
+}
 
 model::param_map key_params_of(const model::signal_trigger& trigger, const trigger_match& match) {
   model::param_map values;
@@ -170,60 +167,6 @@ std::optional<std::string> unset_keys_warning(const model::workflow& definition,
                           fmt::join(unset, ", "), unset.front());
   }
   return warning;
-}
-
-std::vector<std::string> constant_keys(const model::workflow& definition,
-                                       const model::param_map& run_params) {
-  std::vector<std::string> keys;
-  if (!definition.signal_triggers)
-    return keys;
-  const auto windows = long_window_keys(definition);
-  for (const auto& trigger : *definition.signal_triggers) {
-    const auto* date_key = model::date_key_of(trigger);
-    auto own = trigger.key_params.value_or(std::vector<std::string>{});
-    std::erase_if(own, [&](const std::string& name) {
-      const auto* declared = definition.params ? definition.params->find(name) : nullptr;
-      return (date_key && name == *date_key) || windows.contains(name) || run_params.contains(name)
-             || (declared && !declared->literal)
-             || !params::references_in(literal_key(declared)).empty();
-    });
-    if (own.empty())
-      return own;
-    keys.insert(keys.end(), own.begin(), own.end());
-  }
-  return keys;
-}
-
-bool is_file_of_other_day(std::string value, std::int64_t day) {
-  if (value.find_first_of("./") == std::string::npos)
-    return false;
-  std::ranges::replace(value, '/', '-');
-  std::ranges::replace(value, '_', '-');
-  auto has_date = false;
-  for (std::size_t at = 0; at < value.size(); ++at) {
-    if (at > 0 && is_digit(value[at - 1]))
-      continue;
-    for (const std::string_view form : {"YYYYMMDD", "YYYY-MM-DD"}) {
-      const auto found = model::day_of_key(value.substr(at, form.size()));
-      if (found == day)
-        return false;
-      has_date = has_date || found.has_value();
-    }
-  }
-  return has_date;
-}
-
-std::optional<std::string> default_file_warning(const model::workflow& definition,
-                                                const model::param_map& run_params) {
-  const auto* run_ts = run_params.find("RUN_TS");
-  const auto* time = run_ts && run_ts->literal ? run_ts->literal->as<std::int64_t>() : nullptr;
-  if (!time || !definition.params)
-    return std::nullopt;
-  for (const auto& name : constant_keys(definition, run_params))
-    if (is_file_of_other_day(literal_key(definition.params->find(name)), *time / 1000 / key_day_s))
-      return fmt::format(
-        "the default of [{0}], which is a file of another date; set it with -p {0}=VALUE", name);
-  return std::nullopt;
 }
 
 void align_run_date(run_spec& spec, const model::workflow& definition, time_ms now) {

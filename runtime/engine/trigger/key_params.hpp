@@ -20,17 +20,12 @@ ordered_map<model::period_unit> long_window_keys(const model::workflow& definiti
 std::optional<std::string> unset_keys_warning(const model::workflow& definition,
                                               const model::param_map& run_params);
 
-/// For a start without events: the keys that do not follow its date, because they get a fixed
-/// default or no value. Empty if a trigger has no such key.
-std::vector<std::string> constant_keys(const model::workflow& definition,
-                                       const model::param_map& run_params);
+/// Empty unless the param is a string or an integer.
+std::string literal_key(const model::param* param);
 
-/// Whether a value is a path or file name that contains dates, and none of them is that day.
-bool is_file_of_other_day(std::string value, std::int64_t day);
-
-/// For a start with a date and without events: names a key whose default is another day's file.
-std::optional<std::string> default_file_warning(const model::workflow& definition,
-                                                const model::param_map& run_params);
+/// Writes the date like the param's default, or else like the value that the start has.
+model::value format_date_key(std::int64_t day, const model::param* declared,
+                             const std::string& supplied);
 
 /// Keeps `RUN_TS` and the date key of `start_on` in agreement: a start that sets one of them gets
 /// the other. So a signal, a backfill and a manual start produce the same run for a date.

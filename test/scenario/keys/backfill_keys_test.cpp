@@ -50,18 +50,38 @@ TEST_CASE("a default file with a date is not used for another date") {
     CAPTURE(file);
     loader_world w{"file: " + file};
     CHECK(!w.rejects(1));
-    CHECK(w.rejects(2, "a file of another date"));
+    CHECK(w.rejects(2, "not a file of that date"));
     const auto* day = R"(, "day": {"type": "STRING", "value": "20230102"})";
-    CHECK(w.tells("a file of another date", w.start_day(2, day)));
+    CHECK(w.tells("not a file of that date", w.start_day(2, day)));
   }
 }
 
-TEST_CASE("a backfill uses a default that follows the date, or that the schedule uses") {
+TEST_CASE("a date without an event is not filled from a fixed file") {
   for (const auto* settings :
-       {"day: '20230101'\nfile: /in/$day/a.csv", "file: a.csv\nschedule: '0 2 * * *'"}) {
-    loader_world w{settings};
-    w.land(1, "b.csv");
-    CHECK(!w.rejects(1));
+       {"file: /in/sample.csv", "file: 01-01-2023.csv", "root: /in\nfile: $root/20230101.csv"})
+    CHECK_MESSAGE(loader_world{settings}.rejects(2, "not a file of that date"), settings);
+}
+
+TEST_CASE("a backfill uses a default that follows the date, unless the date has another file") {
+  loader_world w{"day: '2023-01-01'\nroot: /in\nfile: $root/${day}.csv"};
+  w.land(1, "/in/2023-01-01.csv");
+  w.land(2, "/in/2023-01-02.csv");
+  w.land(2, "/in/2023-01-02_v2.csv");
+  CHECK(!w.rejects(1));
+  CHECK(w.rejects(2, "has [/in/2023-01-02_v2.csv]"));
+  w.backfill(3, 3);
+  CHECK(!w.rejects(3, "", "again"));
+}
+
+TEST_CASE("a file that a schedule or several dates use does not replace the file of a date") {
+  loader_world scheduled{"file: a.csv\nschedule: '0 2 * * *'"};
+  loader_world shared{"file: a.csv"};
+  shared.land(3, "a.csv");
+  shared.land(4, "a.csv");
+  for (auto* w : {&scheduled, &shared}) {
+    w->land(1, "b.csv");
+    CHECK(w->rejects(1, "has [b.csv]"));
+    CHECK(!w->rejects(2));
   }
 }
 

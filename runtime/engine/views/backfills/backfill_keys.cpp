@@ -2,102 +2,114 @@
 
 #include "runtime/engine/keys/key_rule.hpp"
 #include "runtime/engine/rows/read_row.hpp"
-#include "runtime/engine/trigger/key_params.hpp"
+#include "runtime/engine/trigger/key_defaults.hpp"
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <map>
 #include <set>
 
 namespace tutti::engine::views {
 
 namespace {
 
-/// A word such as `eu` names a part of every date, unlike a file name or a batch number.
-bool is_category_word(const std::string& value) {
-  return !value.empty() && value.find_first_of("0123456789./") == std::string::npos;
-}
-
-class event_key_check {
+/// The values that the runs of a workflow have had for one key.
+class key_history {
 public:
-  event_key_check(const shard_reader& from, const std::string& workflow_id, std::string name)
+  key_history(const shard_reader& from, const std::string& workflow_id, std::string name)
     : reader_(from.of(workflow_entity(workflow_id))),
       prefix_(rows::key_prefix(workflow_id, key_row::record)),
       name_(std::move(name)) {}
 
-  /// Why the value of the planned key is not that of its date. Empty if nothing says so.
-  result<std::string> conflict_of(const work_key& planned) const {
-    constexpr time_ms one_day_ms = 86'400'000;
-    const auto* own = planned.values.find(name_);
-    std::string conflict;
-    if (own && planned.is_dated() && is_file_of_other_day(*own, planned.time / one_day_ms))
-      conflict = fmt::format("its default [{}] is a file of another date", *own);
-    auto left = records_of_date_max;
-    const auto visit = [&](std::string_view, const key_record& record) {
-      if (has_event_with(record, own)) {
-        conflict.clear();
-        return false;
-      }
-      const auto* value = record.key.values.find(name_);
-      if (value && (!own || (*value != *own && !is_category_word(*value))))
-        conflict = fmt::format("that date has [{}], but the run would get {}", *value,
-                               own ? "the default [" + *own + "]" : "no value");
-      return --left > 0;
-    };
-    const auto ok = scan_rows<key_record>(reader_, prefix_ + first_key_id(planned.time),
-                                          prefix_ + first_key_id(planned.time + 1), visit);
-    return ok ? result<std::string>{std::move(conflict)} : ok.error();
-  }
-
-  /// Whether events have had the planned value on several dates, so that it belongs to none.
-  result<bool> recurs(const work_key& planned) const {
-    std::set<time_ms> dates;
+  status read_recent_events() {
     auto left = recent_records_max;
     const auto visit = [&](std::string_view, const key_record& record) {
-      if (has_event_with(record, planned.values.find(name_)))
-        dates.insert(record.key.time);
-      return dates.size() < 2 && --left > 0;
+      if (const auto* value = record.key.values.find(name_); value && record.has_offers())
+        dates_by_value_[*value].insert(record.key.time);
+      return --left > 0;
     };
-    const auto ok = scan_rows_back<key_record>(reader_, prefix_,
-                                               prefix_ + work_key{.kind = key_kind::sequence}.id(),
-                                               visit);
-    return ok ? result<bool>{dates.size() > 1} : ok.error();
+    return scan_rows_back<key_record>(reader_, prefix_,
+                                      prefix_ + work_key{.kind = key_kind::sequence}.id(), visit);
   }
+
+  /// Why `planned` is not the value of that day. Empty if nothing says so. The runs of a schedule
+  /// use the default too, so for those only another file of that day counts.
+  result<std::string> conflict_of(std::int64_t day, const std::string& planned,
+                                  bool is_scheduled) const {
+    std::vector<std::string> others;
+    auto has_event = false;
+    auto left = records_of_date_max;
+    const auto visit = [&](std::string_view, const key_record& record) {
+      const auto* value = record.key.values.find(name_);
+      if (value && *value == planned)
+        has_event = has_event || record.has_offers();
+      else if (value && (record.has_offers() || value->find('$') == std::string::npos))
+        others.push_back(*value);
+      return --left > 0;
+    };
+    const auto ok = scan_rows<key_record>(reader_, prefix_ + first_key_id(day * day_length_ms),
+                                          prefix_ + first_key_id(day * day_length_ms + 1), visit);
+    if (!ok)
+      return ok.error();
+    const auto is_plausible = is_scheduled || has_event || recurs(planned);
+    for (const auto& value : others)
+      if ((planned.empty() || !is_part_of_every_date(value))
+          && (is_file_name(value) || !is_plausible))
+        return fmt::format("that date has [{}], but the run would get {}", value,
+                           planned.empty() ? "no value" : "the default [" + planned + "]");
+    if (!is_plausible && is_file_without_day(planned, day))
+      return fmt::format("its default [{}] is not a file of that date", planned);
+    return std::string{};
+  }
+
+  static constexpr time_ms day_length_ms = 86'400'000;
 
 private:
   static constexpr int records_of_date_max = 100;
   static constexpr int recent_records_max = 10'000;
 
-  bool has_event_with(const key_record& record, const std::string* value) const {
-    const auto* recorded = record.key.values.find(name_);
-    return record.has_offers() && value && recorded && *recorded == *value;
+  bool recurs(const std::string& value) const {
+    const auto found = dates_by_value_.find(value);
+    return found != dates_by_value_.end() && found->second.size() > 1;
+  }
+
+  /// True for a region or a store, and false for a dated file or a batch number.
+  bool is_part_of_every_date(const std::string& value) const {
+    return recurs(value) || value.find_first_of("0123456789./") == std::string::npos;
   }
 
   const row_reader& reader_;
   std::string prefix_;
   std::string name_;
+  std::map<std::string, std::set<time_ms>> dates_by_value_;
 };
 
-status check_event_key(const shard_reader& from, backfill_plan& plan, const key_rule& rule,
-                       const std::string& name) {
+status check_event_key(const shard_reader& from, backfill_plan& plan,
+                       const model::workflow& definition, const std::string& name) {
   const auto& request = plan.asked;
-  const event_key_check check{from, request.workflow_id, name};
+  const key_rule rule{definition};
+  key_history history{from, request.workflow_id, name};
+  if (auto ok = history.read_recent_events(); !ok)
+    return ok;
   for (const auto& slot : plan.slots) {
     const auto start = slot.missing() ? rule.key_of(slot.time, request.run_params, request.daily)
                                       : std::nullopt;
-    const auto conflict = start ? check.conflict_of(start->key) : std::string{};
+    if (!start || !start->key.is_dated())
+      continue;
+    const auto day = start->key.time / key_history::day_length_ms;
+    const auto planned = default_of_key(definition, request.run_params, name, day);
+    const auto conflict = planned ? history.conflict_of(day, *planned, !request.daily)
+                                  : std::string{};
     if (!conflict)
       return conflict.error();
     if (conflict->empty())
       continue;
-    const auto recurs = check.recurs(start->key);
-    if (!recurs)
-      return recurs.error();
-    if (!*recurs)
-      plan.refusal = bad_request(fmt::format(
-        "cannot backfill {0} of workflow [{1}]: start_on takes [{2}] from an event, and {3}; "
-        "restart the runs of those dates, or backfill only dates that share one value, with -p "
-        "{2}=VALUE",
-        slot.time.label, request.workflow_id, name, *conflict));
+    plan.refusal = bad_request(fmt::format(
+      "cannot backfill {0} of workflow [{1}]: start_on takes [{2}] from an event, and {3}; set it "
+      "with -p {2}=VALUE, which may refer to the date, or restart the runs that those dates have",
+      slot.time.label, request.workflow_id, name, *conflict));
+    plan.warnings.push_back(plan.refusal->message);
     break;
   }
   return unit{};
@@ -107,17 +119,9 @@ status check_event_key(const shard_reader& from, backfill_plan& plan, const key_
 
 status check_event_keys(const shard_reader& from, backfill_plan& plan,
                         const model::workflow& definition) {
-  // The times of a schedule get the same values as its own runs.
-  if (!plan.asked.daily)
-    return unit{};
-  for (const auto& name : constant_keys(definition, plan.asked.run_params)) {
-    if (auto ok = check_event_key(from, plan, key_rule{definition}, name); !ok)
+  for (const auto& name : defaulted_keys(definition, plan.asked.run_params))
+    if (auto ok = check_event_key(from, plan, definition, name); !ok || plan.refusal)
       return ok;
-    if (plan.refusal) {
-      plan.warnings.push_back(plan.refusal->message);
-      break;
-    }
-  }
   return unit{};
 }
 
