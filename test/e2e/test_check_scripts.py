@@ -24,8 +24,7 @@ def test_every_nightly_test_file_belongs_to_a_part():
 def test_the_scheduled_workflow_runs_every_build_part():
     builds = [name for name in run(NIGHTLY, "--list").stdout.split() if name.startswith("build-")]
     assert builds
-    # Only the part `upgrade`, which the workflow leaves out, needs the previous release.
-    assert set(builds) - {"build-previous"} == set(re.findall(r"build-\w[\w-]*", (ROOT / ".github/workflows/nightly.yml").read_text()))
+    assert set(builds) == set(re.findall(r"build-\w[\w-]*", (ROOT / ".github/workflows/nightly.yml").read_text()))
 
 
 def test_an_unknown_part_is_rejected():

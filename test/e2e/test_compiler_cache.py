@@ -1,18 +1,21 @@
 """The compiler launcher cmake/cached, with the real compiler and ccache."""
 
 import os
+import shutil
 import subprocess
 
 from harness import ROOT
 
 
-def test_a_precompiled_header_follows_a_change_of_a_comment(tmp_path):
-    environment = os.environ | {"CCACHE_DIR": str(tmp_path / "cache")}
-    launcher = [ROOT / "cmake/cached", tmp_path, "ccache", "c++", "-fpch-preprocess", "-MD", "-MF", "dependencies", "-c"]
-    (tmp_path / "all.hpp").write_text('#include "point.hpp"\n')
-    for comment in ("first", "second"):
-        (tmp_path / "point.hpp").write_text(f"#pragma once\nstruct point {{}}; // {comment}\n")
-        (tmp_path / "main.cpp").write_text(f'#include "point.hpp"\npoint {comment};\n')
-        for arguments in (["-x", "c++-header", "all.hpp", "-o", "all.hpp.gch"], ["-include", "all.hpp", "main.cpp"]):
-            done = subprocess.run([*launcher, *arguments], cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
-            assert done.returncode == 0, done.stderr
+def test_a_program_follows_each_change_of_its_precompiled_header(tmp_path):
+    clang = shutil.which("clang++-22") or "clang++-19"
+    launcher = [ROOT / "cmake/cached", tmp_path, "ccache", clang, "-O1", "-Xclang", "-disable-llvm-passes", "-MD", "-MF", "dependencies", "-c"]
+    (tmp_path / "all.hpp").write_text('#include "code.hpp"\n')
+    (tmp_path / "main.cpp").write_text('#include "code.hpp"\nint main() { return exit_code(); }\n')
+    for code, comment in ((3, "first"), (3, "second"), (4, "second"), (3, "first")):
+        (tmp_path / "code.hpp").write_text(f"#pragma once\ninline int exit_code() {{ return {code}; }} // {comment}\n")
+        for command in ([*launcher, "-Xclang", "-emit-pch", "-Xclang", "-fno-pch-timestamp", "-x", "c++-header", "all.hpp", "-o", "all.pch"],
+                        [*launcher, "-Xclang", "-include-pch", "-Xclang", "all.pch", "main.cpp", "-o", "main.o"], [clang, "main.o"]):
+            subprocess.run(command, cwd=tmp_path, env=os.environ | {"CCACHE_DIR": str(tmp_path / "cache")}, check=True)
+        assert subprocess.run([tmp_path / "a.out"], check=False).returncode == code
+        assert b"exit_code" not in (tmp_path / "main.o").read_bytes(), "the function was not inlined"
