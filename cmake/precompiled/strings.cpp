@@ -1,7 +1,5 @@
 // The programs spend much of their time in these classes, so this file is always optimized.
-#include <string>
-#include <string_view>
-#include <vector>
+#include "libraries.hpp"
 
 template class std::basic_string<char>;
 template class std::basic_string_view<char>;
