@@ -1,3 +1,4 @@
+#include "runtime/engine/messages/protocol.hpp"
 #include "storage/raft/membership.hpp"
 #include "tools/sim/checks.hpp"
 #include "tools/sim/cluster_world.hpp"
@@ -183,6 +184,9 @@ verdict cluster_world::run() {
   joins_wanted_ = options_.nodes - 1 + (dice(3) == 0 ? 1 : 0);
   // Without dice, so that the other seeds do what they always did.
   next_speaks_ = options_.seed % 3 == 0 ? cluster::spoken.max - 1 : cluster::spoken.max;
+  // Only the runs from before protocol 5 need their keys migrated.
+  if (options_.seed % 6 == 3)
+    next_speaks_ = engine::protocol_4;
   net_.watch = [this](node_no to, link::frame_kind kind, std::string_view payload) {
     check_words(to, kind, payload);
     check_size(kind, payload);
