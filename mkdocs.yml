@@ -31,6 +31,8 @@ markdown_extensions:
 
 not_in_nav: /develop/decisions/0*.md
 
+exclude_docs: /plan.md
+
 nav:
   - Get started:
       - Overview: index.md
