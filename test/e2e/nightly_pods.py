@@ -10,6 +10,7 @@ from harness import PATIENCE, Cluster, Node, eventually, free_address
 from kubernetes_harness import Namespace
 from pod_harness import ONE_RETRY, attempt_of, pod_job, result_of, running_kubelet, running_platform, wait_for_log
 from pod_images import SHELL_IMAGE
+from skips import not_applicable
 from test_kubernetes import OUTPUT, RESTRICTED, TEMPLATE
 
 # It exits with 0 on SIGTERM, which must not count as a success. Only its first attempt waits.
@@ -143,7 +144,7 @@ def test_a_container_without_memory_fails_its_step(pod_node, kubelet, template, 
 
 def test_a_pipeline_that_loses_a_process_for_memory_fails(pod_node):
     if pathlib.Path("/sys/fs/cgroup/cgroup.controllers").exists():
-        pytest.skip("needs cgroup v1, where the kernel kills only one process")
+        not_applicable("needs cgroup v1, where the kernel kills only one process")
     run = Run(pod_node(), pod_job("rows=$(seq 100000000) | cat", pod={"memory": "256Mi"}))
     assert "killed for memory" in run.failure()[1]
 

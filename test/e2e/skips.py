@@ -14,7 +14,7 @@ NOT_APPLICABLE = "not applicable: "
 
 
 def not_applicable(reason):
-    """Skips for a reason that no setup can remove: ../shared is absent, or the build has a sanitizer."""
+    """Skips for a reason that no setup can remove: ../shared is absent, the kernel has cgroup v2, or the build has a sanitizer."""
     pytest.skip(NOT_APPLICABLE + reason)
 
 
