@@ -56,7 +56,7 @@ status workflow_processor::on(const delete_workflow& x) {
   return unit{};
 }
 
-/// Empties the state, except what the next workflow of this id goes on with.
+/// Empties the state, except what the next workflow with this ID inherits.
 void workflow_processor::begin_deletion(const std::string& author) {
   const auto last_end = retention_.close();
   if (state_.backfills.armed)

@@ -42,7 +42,7 @@ status workflow_processor::on(const timer_fired& event) {
   return unit{};
 }
 
-/// The workflow sends this to itself to go on with a long queue. Its census sends it so that
+/// The workflow sends this to itself to continue a long queue. Its census sends it so that
 /// `finish` applies a new protocol or new options.
 status workflow_processor::on(const resume_entity&) {
   return state_.backfills.unfinished.empty() ? queue_.dequeue() : backfills_.launch_by_priority();

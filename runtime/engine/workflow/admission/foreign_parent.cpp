@@ -5,7 +5,7 @@
 #include "runtime/engine/params/restricted_preflight.hpp"
 #include "runtime/engine/workflow/admission/admission.hpp"
 
-/// Behind a login, a step starts a workflow with the rights of its own workflow's owner.
+/// With authentication, a step starts a workflow with the rights of its own workflow's owner.
 namespace tutti::engine {
 
 namespace {

@@ -99,7 +99,7 @@ status run_admission::start(const start_run& x, const start_origin& origin) {
     twin.workflow_id = state_.workflow_id;
     twin.uuid = x.uuid;
     twin.version_id = *number;
-    // The ids of the first run are not told again, as in Maestro.
+    // The IDs of the first run are not returned again, as in Maestro.
     respond_duplicate(twin, *known, x.request.initiator);
     return unit{};
   }

@@ -5,12 +5,12 @@
 /// What each run strategy does when a new run arrives:
 ///
 ///   strategy            the new run                      queued runs  running runs
-///   SEQUENTIAL          waits for all earlier ones       stay         go on
-///   STRICT_SEQUENTIAL   also waits while one has failed  stay         go on
-///   PARALLEL            waits for a free slot            stay         go on
-///   FIRST_ONLY          is stopped if there is another   stay         go on
+///   SEQUENTIAL          waits for all earlier ones       stay         continue
+///   STRICT_SEQUENTIAL   also waits while one has failed  stay         continue
+///   PARALLEL            waits for a free slot            stay         continue
+///   FIRST_ONLY          is stopped if there is another   stay         continue
 ///   LAST_ONLY           waits until the others stop      are stopped  are stopped
-///   SERIAL_LATEST_ONLY  waits for the running one        are stopped  go on
+///   SERIAL_LATEST_ONLY  waits for the running one        are stopped  continue
 namespace tutti::engine {
 
 using model::run_rule;

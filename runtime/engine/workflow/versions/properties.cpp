@@ -98,7 +98,7 @@ status workflow_editor::on(const change_properties& x) {
 
 namespace {
 
-/// Who made a tag, and when, is told by the server.
+/// The server sets the author and time of a tag.
 model::tag signed_tag(const change_tag& x, time_ms now) {
   auto tag = *x.tag;
   tag.name_space = "PLATFORM";
