@@ -73,8 +73,10 @@ error refusal_of(unsigned status, std::string_view body) {
     made.fields = compact(member(said, "fields"));
   made.message = said.is_object() ? server_text(said, status) : stranger_text(body, status);
   // Only the client knows that it asked for a route that a current server has.
-  if (made.reason == error_reason::route_not_found)
-    made.message = "the server does not support this request; it may be an older version";
+  if (made.reason == error_reason::route_not_found
+      || made.reason == error_reason::method_not_allowed)
+    made.message = "the server does not support this request; it may be an older version. Upgrade "
+                   "the server, or use the CLI of its release";
   for (const auto& x : elements_of(said, "errors"))
     if (x.is_string())
       made.details.push_back(one_line(x.get_string()));

@@ -1,6 +1,8 @@
 #include "tools/ctl/api/server_link.hpp"
 
+#include "actors/node/version.hpp"
 #include "tools/ctl/api/answer.hpp"
+#include "tools/ctl/api/older_server.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -44,7 +46,7 @@ server_link::server_link(std::string url, std::string user, on_delay delayed,
     client_(std::make_shared<std::optional<client::http_client>>()) {}
 
 result<json_value> server_link::get(const std::string& target, patience timeout) const {
-  auto answer = answer_of(call({"GET", target, {}, {}, timeout}));
+  auto answer = send("GET", target, {}, {}, timeout);
   const auto* list = answer ? answer->if_object() : nullptr;
   if (list && list->contains("missing_shards") && incomplete_)
     incomplete_();
@@ -54,13 +56,27 @@ result<json_value> server_link::get(const std::string& target, patience timeout)
 result<json_value> server_link::send(std::string_view method, const std::string& target,
                                      const std::string& body, std::string_view content_type,
                                      patience timeout) const {
-  return answer_of(call({method, target, body, content_type, timeout}));
+  const request what{method, target, body, content_type, timeout};
+  return with_remedy(what, answer_of(call(what)));
 }
 
 result<json_value> server_link::send_again(std::string_view method, const std::string& target,
                                            const std::string& body,
                                            std::string_view content_type) const {
-  return answer_of(call_with_retries({method, target, body, content_type}));
+  const request what{method, target, body, content_type};
+  return with_remedy(what, answer_of(call_with_retries(what)));
+}
+
+/// Adds the remedy to the rejection of a field or parameter that the server is too old for.
+result<json_value> server_link::with_remedy(const request& what, result<json_value> answer) const {
+  if (answer || answer.error().code != ec::bad_request)
+    return answer;
+  const auto read_openapi = [this] {
+    auto document = answer_of(call({.method = "GET", .target = "/api/v3/openapi.json"}));
+    return document ? std::move(*document) : json_value{};
+  };
+  return explain_older_server(answer.error(), {what.method, what.target, what.body},
+                              actors::program_version, read_openapi);
 }
 
 result<std::string> server_link::get_range(const std::string& target, std::int64_t offset,
@@ -140,7 +156,7 @@ status server_link::require_environments() const {
     return unit{};
   auto plain = *this;
   plain.environment_.clear();
-  const auto response = plain.get("/api/v3/capabilities");
+  const auto response = answer_of(plain.call({.method = "GET", .target = "/api/v3/capabilities"}));
   if (!response && response.error().code != ec::not_found)
     return response.error();
   has_environments_ = response && std::ranges::count(strings_of(*response, "capabilities"), "environments") > 0;

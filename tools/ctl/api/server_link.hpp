@@ -84,6 +84,7 @@ private:
     std::string_view range{};
   };
 
+  result<json_value> with_remedy(const request& what, result<json_value> answer) const;
   status require_environments() const;
   result<client::client_response> call(const request& what) const;
   result<client::client_response> call_with_retries(const request& what) const;
