@@ -1,6 +1,6 @@
 #include "runtime/engine/bulk/rerun_sweep.hpp"
 
-#include "runtime/engine/index/run_days.hpp"
+#include "runtime/engine/keys/expected_keys.hpp"
 #include "runtime/engine/views/survey/record_dates.hpp"
 
 #include <algorithm>
@@ -13,16 +13,11 @@ namespace {
 
 constexpr std::size_t swept_keys_per_page = 100;
 constexpr time_ms swept_day_ms = 86'400'000;
-/// The schedule may be about to start a time that is more recent.
-constexpr time_ms scheduled_start_delay_ms = 60'000;
 
-/// A time without a record may have run all the same, if its day has lost records to retention.
-bool may_have_run(views::survey::reader& read, const std::string& workflow_id,
-                  const std::string& partition) {
-  const auto day = model::first_day_of_value(partition).value_or(0);
-  const auto counts = read.row<run_day>(workflow_entity(workflow_id),
-                                        run_day_key(workflow_id, day));
-  return counts && counts->lacks_records() && counts->succeeded > 0;
+/// For a time without a record. If a backfill has it as failed or stopped, no run is left of it.
+result<bool> lacks_run(expected_keys& expected, const missing_time& time) {
+  const auto key = TUTTI_TRY(expected.at({.run_ts = time.run_ts, .trigger = time.trigger}));
+  return key.missing() ? !key.may_have_run : key.failed();
 }
 
 } // namespace
@@ -49,11 +44,9 @@ key_need need_of(const views::survey::key_state& key, const rerun_scope& scope) 
 }
 
 /// Without a lower bound, the times start with the first one that has had a run.
-std::vector<keyed_time> rerun_sweep::next_times(views::survey::reader& read, time_ms now) {
-  const auto state = scope_.missing && scope_.has_history ? read.workflow(workflow_id_)
-                                                          : std::nullopt;
-  const auto definition = state ? read.definition(*state) : std::nullopt;
-  if (!definition || !definition->time_triggers)
+std::vector<keyed_time> rerun_sweep::next_times(views::survey::reader& read,
+                                                const model::workflow& definition, time_ms now) {
+  if (!definition.time_triggers)
     return {};
   const auto first = views::survey::days_of_value(scope_.from);
   const auto last = views::survey::days_of_value(scope_.to);
@@ -67,10 +60,9 @@ std::vector<keyed_time> rerun_sweep::next_times(views::survey::reader& read, tim
     });
     times_after_ = oldest != records.end() ? oldest->run_ts : now;
   }
-  const auto until = std::min(now - scheduled_start_delay_ms,
-                              last ? (last->last + 2) * swept_day_ms : now);
+  const auto until = std::min(now, last ? (last->last + 2) * swept_day_ms : now);
   for (;;) {
-    auto times = scheduled_keys(*definition, *times_after_, until, swept_keys_per_page);
+    auto times = scheduled_keys(definition, *times_after_, until, swept_keys_per_page);
     const auto is_visited = [this](const keyed_time& time) { return time.key.id() <= cursor_; };
     const auto next = std::ranges::find_if_not(times, is_visited);
     // Several triggers can have the same time, so the last one that was visited is read again.
@@ -83,11 +75,20 @@ std::vector<keyed_time> rerun_sweep::next_times(views::survey::reader& read, tim
 std::vector<swept_key> rerun_sweep::next(views::survey::reader& read,
                                          views::survey::key_states& states, time_ms now) {
   const views::survey::key_range range{.from = scope_.from, .to = scope_.to};
-  const auto scanned
-    = widened_for_inputs(range, read.workflow(workflow_id_).value_or(workflow_state{}).keys);
+  const auto workflow = read.workflow(workflow_id_).value_or(workflow_state{});
+  const auto scanned = widened_for_inputs(range, workflow.keys);
   const auto zone = calendar_zone_of(read, workflow_id_);
   auto records = read_key_records(read, workflow_id_, scanned, cursor_, swept_keys_per_page);
-  const auto times = next_times(read, now);
+  const auto has_times = scope_.missing && scope_.has_history && workflow.latest_version != 0;
+  const auto definition
+    = (has_times ? read.definition(workflow) : std::nullopt).value_or(model::workflow{});
+  const auto times = next_times(read, definition, now);
+  const key_source source{.rows = read.from.of(workflow_entity(workflow_id_)),
+                          .workflow = workflow,
+                          .definition = definition,
+                          .now = now};
+  auto expected = times.empty() ? std::nullopt
+                                : read.take(expected_keys::open(source, regular_keys(definition)));
   // Beyond the end of a full list, the other one has nothing to be compared with.
   std::optional<std::string> end;
   if (records.size() == swept_keys_per_page)
@@ -106,7 +107,7 @@ std::vector<swept_key> rerun_sweep::next(views::survey::reader& read,
     has_met_dates_ = has_met_dates_ || record.key.is_dated();
     if (id <= cursor_ || (end && id > *end) || !range.contains(partition)
         || (!scope_.keys.empty() && !std::ranges::binary_search(scope_.keys, id))
-        || (time && may_have_run(read, workflow_id_, partition)))
+        || (time && !(expected && read.take(lacks_run(*expected, *time)).value_or(false))))
       continue;
     const auto& state = states.of(workflow_id_, std::move(record));
     if (scope_.stale)

@@ -49,7 +49,8 @@ public:
   void rewind_to(const swept_key& key);
 
 private:
-  std::vector<keyed_time> next_times(views::survey::reader& read, time_ms now);
+  std::vector<keyed_time> next_times(views::survey::reader& read, const model::workflow& definition,
+                                     time_ms now);
 
   std::string workflow_id_;
   rerun_scope scope_;

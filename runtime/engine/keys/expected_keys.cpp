@@ -181,6 +181,12 @@ result<std::optional<expected_key>> expected_keys::next() {
   return key;
 }
 
+result<expected_key> expected_keys::at(key_cursor time) {
+  auto key = walk_->times.at(time);
+  TUTTI_TRY(walk_->resolve(key));
+  return key;
+}
+
 void expected_keys::seek(time_ms begin, time_ms end) {
   walk_->selection.begin = begin;
   walk_->selection.end = end;

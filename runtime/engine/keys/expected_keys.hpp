@@ -9,7 +9,7 @@
 #include <string>
 
 /// The keys that a workflow should have, and their states (decision 65). The calendar, backfills,
-/// partitions and the catalog all read them here.
+/// reruns, partitions and the catalog all read them here.
 namespace tutti::engine {
 
 struct key_selection {
@@ -93,6 +93,10 @@ public:
 
   /// Nothing at the end.
   result<std::optional<expected_key>> next();
+
+  /// The key of one time, whatever the range. It does not move the iterator.
+  /// @pre the time is of a trigger of the definition, and the selection is not `daily`
+  result<expected_key> at(key_cursor time);
 
   /// Starts again with another range.
   void seek(time_ms begin, time_ms end);

@@ -1,5 +1,6 @@
 #include "runtime/engine/keys/expected_times.hpp"
 
+#include "runtime/base/invariant.hpp"
 #include "runtime/cron/data_interval.hpp"
 #include "runtime/cron/periods.hpp"
 #include "runtime/cron/wall_time.hpp"
@@ -149,6 +150,12 @@ std::optional<expected_key> expected_times::next() {
   upcoming_.erase(upcoming_.begin());
   enqueue(index, run_ts, true);
   return time_of(sources_[index], run_ts);
+}
+
+expected_key expected_times::at(key_cursor time) const {
+  const auto from = std::ranges::find(sources_, time.trigger, &source::position);
+  invariant(from != sources_.end(), "the time belongs to a trigger of the selection");
+  return time_of(*from, time.run_ts);
 }
 
 void expected_times::drop_trigger(std::int64_t position) {

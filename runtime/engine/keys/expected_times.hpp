@@ -23,6 +23,9 @@ public:
   /// that fire together.
   std::optional<expected_key> next();
 
+  /// As `expected_keys::at`.
+  expected_key at(key_cursor time) const;
+
   /// Leaves out the further times of the trigger at this position, until the next `seek`.
   void drop_trigger(std::int64_t position);
 
