@@ -205,11 +205,13 @@ result<backfill_sweep> plan_backfill_start(const planning_context& context,
   const auto is_covered = std::ranges::any_of(backfills, [&](const backfill_record& other) {
     return other.is_open() && range.owners.contains(other.id) && other.spec.to == plan.asked.to;
   });
-  const auto missing = range.count(key_status::missing) + (is_covered ? 0 : range.unchecked_count);
-  const auto count = missing
-                     + (options.action == backfill_action::retry ? range.failed_count() : 0);
+  const auto is_retry = options.action == backfill_action::retry;
+  const auto missing = range.count(key_status::missing);
+  const auto count = missing + (is_retry ? range.failed_count() : 0);
+  // Only a sweep finds out what the unchecked times need. That of another backfill restarts none.
+  const auto has_unknown_work = range.unchecked_count > 0 && (is_retry || !is_covered);
   backfill_sweep sweep{.creation = new_backfill_sweep(plan.workflow, range.owners, options)};
-  if (count == 0)
+  if (count == 0 && !has_unknown_work)
     return sweep;
   if (auto conflict = backfill_strategy_conflict(plan.workflow))
     return std::move(*conflict);
@@ -221,11 +223,11 @@ result<backfill_sweep> plan_backfill_start(const planning_context& context,
                                       : std::vector<backfill_time>{};
     start.feed = {.cursor = plan.slots.front().cursor.run_ts - 1,
                   .until = range.until,
-                  .unlisted = missing,
+                  .unlisted = missing + (missing == 0 || is_covered ? 0 : range.unchecked_count),
                   .by_run_time = plan.asked.by_run_time};
     add_backfill_selector(creation, {id, start.start.uuid, options.action}, 1, options.page_size,
-                          fmt::format("{} {} {}", plan.workflow.internal_id,
-                                      plan.workflow.backfills.latest_id,
+                          fmt::format("{} {} {} {} {}", plan.workflow.internal_id, plan.version,
+                                      plan.asked.by_run_time, plan.workflow.backfills.latest_id,
                                       model::encode(start.spec)));
     sweep.later_count = count;
   } else {

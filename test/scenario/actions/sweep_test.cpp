@@ -2,7 +2,7 @@
 #include "runtime/engine/bulk/driver.hpp"
 #include "runtime/engine/bulk/targets.hpp"
 #include "runtime/engine/views/rows.hpp"
-#include "test/scenario/support/world.hpp"
+#include "test/scenario/support/partition_world.hpp"
 
 /// Sweeps with pages of two: their cursors, their back pressure, and their ends.
 namespace tutti::scenario {
@@ -73,12 +73,39 @@ struct sweeps {
             .page_size = 2};
   }
 
-  create_bulk_action nine_days() {
+  /// From the first of January. A request checks the states of five pages.
+  backfill_sweep days_until(const std::string& last,
+                            backfill_action change = backfill_action::update,
+                            std::size_t page_size = 2) {
     const auto range = views::survey_backfill_range(
-      shards, {.workflow_id = "wf", .from = "20230101", .to = "20230109", .page_size = 2}, w.now);
-    return plan_backfill_start(context(), {}, range.value(), options(backfill_action::update))
+      shards, {.workflow_id = "wf", .from = "20230101", .to = last, .page_size = page_size}, w.now);
+    return plan_backfill_start(context(), {}, range.value(), options(change)).value();
+  }
+
+  create_bulk_action nine_days() { return days_until("20230109").creation; }
+
+  /// Lets the runs of all backfills succeed, apart from one instance.
+  void finish_all(std::int64_t failing = 0) {
+    drive();
+    for (auto turn = 0; turn < 40 && !workflow().backfills.unfinished.empty(); ++turn) {
+      for (auto instance = 1; instance <= workflow().latest_instance_id; ++instance) {
+        if (w.run(instance) != "IN_PROGRESS")
+          continue;
+        if (instance == failing)
+          w.user_error("a", instance);
+        else
+          w.done("a", instance);
+      }
+      drive();
+    }
+  }
+
+  std::size_t listed_count() const {
+    return views::backfill_list(shards, "wf", 10, backfill_key_max)
       .value()
-      .creation;
+      .at("elements")
+      .as_array()
+      .size();
   }
 
   void resume(backfill_action change = backfill_action::resume) {
@@ -265,18 +292,88 @@ TEST_CASE_FIXTURE(sweeps, "the backfills of an old and a new schedule run each t
     REQUIRE(w.ask(bulk_entity(), nine_days()));
     drive();
   }
-  for (auto turn = 0; turn < 40 && !workflow().backfills.unfinished.empty(); ++turn) {
-    for (auto instance = 1; instance <= workflow().latest_instance_id; ++instance)
-      if (w.run(instance) == "IN_PROGRESS")
-        w.done("a", instance);
-    drive();
-  }
+  finish_all();
   CHECK(workflow().latest_instance_id == 18);
   const auto plan = views::plan_backfill(
                       shards, {.workflow_id = "wf", .from = "20230101", .to = "20230109"}, w.now)
                       .value();
   for (const auto& slot : plan.slots)
     CHECK_MESSAGE(slot.status == key_status::done, slot.time.label);
+}
+
+TEST_CASE("backfills that are planned at once share a time only if its params are the same") {
+  for (const std::size_t page_size : {2, 10})
+    for (const std::string region : {"eu", "us"})
+      for (const std::string last : {"20230104", "2023-01-04"}) {
+        INFO(page_size, " ", region, " ", last);
+        sweeps s;
+        s.push("schedule: [{cron: '0 6 * * *', params: {region: eu}}]");
+        const auto first = s.days_until("20230104", backfill_action::update, page_size);
+        s.push("schedule: [{cron: '0 6 * 1 *', params: {region: " + region + "}}]");
+        const auto second = s.days_until(last, backfill_action::update, page_size);
+        REQUIRE(s.w.ask(bulk_entity(), first.creation));
+        REQUIRE(s.w.ask(bulk_entity(), second.creation));
+        s.finish_all();
+        CHECK(s.workflow().latest_instance_id == (region == "eu" ? 4 : 8));
+        CHECK(s.days_until(last).creation.items.empty());
+      }
+}
+
+TEST_CASE_FIXTURE(sweeps, "a large backfill that only restarts runs is listed until it is done") {
+  push();
+  REQUIRE(w.ask(bulk_entity(), nine_days()));
+  finish_all(7);
+  const auto retry = days_until("20230109", backfill_action::retry);
+  CHECK(retry.later_count == 1);
+  REQUIRE(w.ask(bulk_entity(), retry.creation));
+  drive(3);
+  CHECK(listed_count() == 2);
+  finish_all();
+  CHECK(backfill().at("status") == "SUCCEEDED");
+  CHECK(listed_count() == 1);
+  CHECK(views::read_backfill(shards, "wf", 2));
+}
+
+TEST_CASE_FIXTURE(sweeps, "a repeated range does not count its unchecked times as started") {
+  push();
+  REQUIRE(w.ask(bulk_entity(), days_until("20230112").creation));
+  finish_all();
+  for (const auto days : {12, 13}) {
+    const auto again = days_until("202301" + std::to_string(days));
+    CHECK(again.later_count == 0);
+    REQUIRE(w.ask(bulk_entity(), again.creation));
+    finish_all();
+    CHECK(workflow().latest_instance_id == days);
+    CHECK(listed_count() == (days == 12 ? 1U : 2U));
+  }
+}
+
+TEST_CASE_FIXTURE(sweeps, "a retry reaches an unchecked failure of a backfill in progress") {
+  push();
+  REQUIRE(w.ask(bulk_entity(), days_until("20230120").creation));
+  for (auto instance = 1; instance <= 10; ++instance) {
+    drive();
+    w.done("a", instance);
+  }
+  w.user_error("a", 11);
+  REQUIRE(w.ask(bulk_entity(), days_until("20230120", backfill_action::retry).creation));
+  finish_all();
+  CHECK(backfill().at("counts").at("done") == 20);
+}
+
+TEST_CASE_FIXTURE(sweeps, "a rerun leaves a backfill the times that it has yet to queue") {
+  push("schedule: 0 6 * * *");
+  const auto missing_count = [&] {
+    const auto plan = plan_rerun_of(
+      w, R"("focus": "workflow:wf", "history": true, "from": "20230101", "to": "20230110")");
+    return plan.items.at(0).keys.missing_count;
+  };
+  CHECK(missing_count() == 10);
+  REQUIRE(w.ask(bulk_entity(), nine_days()));
+  drive();
+  CHECK(missing_count() == 1);
+  w.stop_all();
+  CHECK(missing_count() == 6);
 }
 
 TEST_CASE_FIXTURE(sweeps, "a stop by a filter ends a large backfill") {

@@ -56,6 +56,10 @@ json_result backfill_list(const shard_reader& from, const std::string& workflow_
   json::array elements;
   json::object info{{"end_cursor", nullptr}, {"has_next_page", false}};
   const auto collect = [&](std::string_view, backfill_record&& backfill) {
+    // Its sweep has found no missing time. The row remains for the clients that wait for it.
+    if (const auto& feed = backfill.feed;
+        feed && !feed->is_open && feed->cursor >= feed->until && backfill.total() == 0)
+      return true;
     if (std::ssize(elements) == count) {
       info["has_next_page"] = true;
       return false;

@@ -86,7 +86,8 @@ void backfill_progress_response::describe(response_fields<backfill_progress_resp
       total += count.second;
     return total;
   });
-  out.field("started", &self::started, "The times that this request gives a run.");
+  out.field("started", &self::started,
+            "The times that this request gives a run, apart from `unchecked` ones.");
   out.field("blocked", &self::blocked,
             "A failed run blocks the queue, so the queued times cannot start.");
   out.field("message", &self::message, "Why queued times do not start, or why times were stopped.")

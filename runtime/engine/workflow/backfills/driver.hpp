@@ -45,6 +45,10 @@ private:
   status cancel_pending_times(backfill_record& backfill);
   status resume_backfill(backfill_record& backfill, const change_backfill& request);
   status append_page(backfill_record& backfill, const feed_backfill& request);
+  result<std::vector<backfill_time>> unowned_times(std::vector<backfill_time> times,
+                                                   const backfill_record& backfill,
+                                                   const start_run& common,
+                                                   const std::vector<backfill_record>& all);
   status use_default_version(backfill_record& backfill);
   result<start_run> backfill_request_of(const backfill_record& backfill) const;
   terminate_run backfill_termination(const backfill_record& backfill) const;

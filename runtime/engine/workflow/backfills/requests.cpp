@@ -1,3 +1,4 @@
+#include "runtime/engine/keys/time_owners.hpp"
 #include "runtime/engine/start/build.hpp"
 #include "runtime/engine/workflow/backfills/driver.hpp"
 
@@ -12,25 +13,24 @@ namespace {
 /// Times of all backfills of a workflow that wait for their run to be created.
 constexpr std::int64_t pending_times_max = 30'000;
 
-/// The requested times that no earlier backfill owns.
-result<std::vector<backfill_time>> unserved_times(std::vector<backfill_time> out,
+/// The keys that backfills of the same work use within the span of `times`.
+result<std::set<std::int64_t>> used_backfill_keys(const std::vector<backfill_time>& times,
                                                   const backfill_spec& spec,
-                                                  const std::vector<backfill_record>& earlier,
+                                                  const std::vector<backfill_record>& all,
                                                   const row_reader& reader,
                                                   const std::string& workflow_id) {
-  if (out.empty())
-    return out;
-  const auto [first, last] = std::ranges::minmax_element(out, {}, &backfill_time::key);
-  std::set<std::int64_t> served;
+  std::set<std::int64_t> used;
+  if (times.empty())
+    return used;
+  const auto [first, last] = std::ranges::minmax_element(times, {}, &backfill_time::key);
   const auto collect = [&](backfill_time&& time) {
-    served.insert(time.key);
+    used.insert(time.key);
     return true;
   };
-  for (const auto& other : earlier)
+  for (const auto& other : all)
     if (other.spec.variant == spec.variant && other.spec.daily == spec.daily)
       TUTTI_TRY(scan_backfill_times(reader, workflow_id, other, first->key, last->key, collect));
-  std::erase_if(out, [&](const backfill_time& time) { return served.contains(time.key); });
-  return out;
+  return used;
 }
 
 bool has_times_to_backfill(const model::workflow& definition) {
@@ -49,8 +49,8 @@ status backfill_driver::on(const start_backfill& request) {
     out_.answer = backfill_changed{.id = same->id, .started = same->total()};
     return unit{};
   }
-  auto times = TUTTI_TRY(
-    unserved_times(request.times, request.spec, earlier, *ctx_.rows, state_.workflow_id));
+  auto times
+    = TUTTI_TRY(unowned_times(request.times, {.spec = request.spec}, request.start, earlier));
   if (times.empty() && !request.feed) {
     out_.answer = backfill_changed{};
     return unit{};
@@ -112,8 +112,8 @@ status backfill_driver::on(const feed_backfill& request) {
 
 status backfill_driver::append_page(backfill_record& backfill, const feed_backfill& request) {
   const auto all = TUTTI_TRY(read_backfills(*ctx_.rows, state_.workflow_id));
-  auto times
-    = TUTTI_TRY(unserved_times(request.times, backfill.spec, all, *ctx_.rows, state_.workflow_id));
+  const auto common = TUTTI_TRY(backfill_request_of(backfill));
+  auto times = TUTTI_TRY(unowned_times(request.times, backfill, common, all));
   if (times.empty())
     return unit{};
   if (auto why = backfill_refusal(std::ssize(times)))
@@ -121,6 +121,41 @@ status backfill_driver::append_page(backfill_record& backfill, const feed_backfi
   TUTTI_TRY(forget_old_backfills(all, std::ssize(times), false));
   ledger_.append(backfill, std::move(times));
   return unit{};
+}
+
+/// Each time had a free key when it was planned. If another backfill has taken that key since, the
+/// time is either owned now, or has other params and needs another key.
+result<std::vector<backfill_time>>
+backfill_driver::unowned_times(std::vector<backfill_time> times, const backfill_record& backfill,
+                               const start_run& common, const std::vector<backfill_record>& all) {
+  const auto& spec = backfill.spec;
+  const auto used = TUTTI_TRY(used_backfill_keys(times, spec, all, *ctx_.rows, state_.workflow_id));
+  std::vector<backfill_time> contested;
+  for (auto& time : std::exchange(times, {}))
+    (used.contains(time.key) ? contested : times).push_back(std::move(time));
+  const auto version = versions_.resolve(
+    backfill.schedule_version != 0 ? std::to_string(backfill.schedule_version) : common.version);
+  if (contested.empty() || !version)
+    return times;
+  const auto planned = TUTTI_TRY(versions_.definition_of(*version));
+  const key_source source{.rows = *ctx_.rows, .workflow = state_, .definition = planned->workflow};
+  const key_selection selection{.daily = spec.daily,
+                                .name = spec.name,
+                                .run_params
+                                = common.request.run_params.value_or(model::param_map{})};
+  time_owners owners{source, selection};
+  TUTTI_TRY(owners.load());
+  for (auto& time : contested) {
+    if (time.time_trigger == 0 || !has_times_to_backfill(source.definition))
+      continue;
+    // `find` adds the position of the trigger again.
+    time.key -= time.time_trigger - 1;
+    const auto claim = TUTTI_TRY(owners.find(time));
+    time.key = claim.free_key;
+    if (claim.backfill_id == 0 && !used.contains(time.key))
+      times.push_back(std::move(time));
+  }
+  return times;
 }
 
 /// Why backfills may not get `count` more runs now.
