@@ -74,6 +74,11 @@ void rule_evaluation::take_kept_steps() {
       steps_[at] = {.status = kept.status, .details = kept.details};
 }
 
+void rule_evaluation::assume(std::size_t at, step_brief result) {
+  steps_[at] = std::move(result);
+  settle(at, false);
+}
+
 void rule_evaluation::settle(std::size_t at, bool is_dormant) {
   const auto& step = steps_[at];
   outcome_set repeated = 0;

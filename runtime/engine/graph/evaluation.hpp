@@ -49,6 +49,12 @@ public:
   /// Why the step does not run, as a clause.
   std::string reason(std::size_t at) const;
 
+  /// For forecasts: gives a step of this run a result that it does not have yet.
+  void assume(std::size_t at, step_brief result);
+
+  /// Evaluates one step. After `assume`, call this for the downstream steps, parents first.
+  void settle(std::size_t at, bool is_dormant);
+
 private:
   enum class approval_presence : std::uint8_t {
     absent,
@@ -57,7 +63,6 @@ private:
   };
 
   void take_kept_steps();
-  void settle(std::size_t at, bool is_dormant);
   /// Whether the step stands for an approval that has not been granted.
   approval_presence missing_approval(std::size_t at) const;
   step_verdict judge_step(std::size_t at);

@@ -171,6 +171,9 @@ status run_planner::describe_step(planned_step& step, run_in_plan& run, const ru
                           is_named && !found.again);
   } else if (step.effect == step_effect::stop || step.effect == step_effect::skip) {
     ok = describe_stop(step, memory);
+  } else if (step.will_fail) {
+    warn_of_failure(step, bad_request("an approval in a loop or subworkflow cannot be skipped. "
+                                      "Restart that step by name to ask."));
   }
   const auto waits = definition.type != model::step_type::subworkflow
                      || definition.sync.value_or(true);

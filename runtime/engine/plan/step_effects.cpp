@@ -60,6 +60,7 @@ public:
         (found ? lookups.with_approval : lookups.without_approval)
           .add(static_cast<std::int64_t>(at) + 1);
       }
+    expected_.emplace(*rules_);
     return unit{};
   }
 
@@ -67,13 +68,17 @@ public:
     for (const auto at : parents_first(graph_)) {
       if (steps_[at].runs_on)
         continue;
-      auto ok = plan_step(at);
-      if (ok)
-        ok = describe(planned_[at]);
-      TUTTI_TRY(ok);
-      if (planned_[at].conditional || has_mode(at, model::failure_mode::ignore_failure))
-        planned_[at].will_fail = false;
-      forecasts_[at].blocks = forecasts_[at].blocks || planned_[at].will_fail;
+      if (expected_)
+        expected_->settle(at, run_.steps[at].dormant);
+      auto& step = planned_[at];
+      TUTTI_TRY(plan_step(at));
+      TUTTI_TRY(describe(step));
+      if (step.effect != step_effect::none
+          && (step.conditional || has_mode(at, model::failure_mode::ignore_failure)))
+        step.will_fail = false;
+      forecasts_[at].blocks = forecasts_[at].blocks || step.will_fail;
+      if (auto outcome = expected_ ? expected_result(at) : std::nullopt)
+        expected_->assume(at, std::move(*outcome));
     }
     std::vector<planned_step> out;
     for (std::size_t at = 0; at < steps_.size(); ++at)
@@ -195,9 +200,7 @@ private:
       return selected.error();
     forecast.selected = !selected || *selected ? selection_forecast::yes
                                                : selection_by_pending_parents(at);
-    if (rules_ && std::ranges::any_of(graph_.parents[at], [this](auto parent) {
-          return may_be_skipped(parent);
-        }))
+    if (rules_ && rules_for(at).verdict(at).decision != rule_decision::run)
       forecast.selected = std::min(forecast.selected, selection_forecast::maybe);
     if (forecast.selected == selection_forecast::no)
       set(at, step_effect::none, plan_reason::not_selected, "No transition selects it.");
@@ -206,14 +209,22 @@ private:
     return unit{};
   }
 
-  bool may_be_skipped(std::size_t at) const {
-    return forecasts_[at].is_pending ? forecasts_[at].selected != selection_forecast::yes
-                                     : rules_->outcome_of(at) == outcome_bit::skipped;
+  /// The evaluation that has the most definite verdict. A step that does not run after successes
+  /// may still run after a failure, unless it is held back by a step whose outcome cannot change.
+  const rule_evaluation& rules_for(std::size_t at) const {
+    if (rules_->verdict(at).decision != rule_decision::wait)
+      return *rules_;
+    const auto& verdict = expected_->verdict(at);
+    const auto is_final = verdict.cause != compiled_workflow::npos
+                          && (!forecasts_[verdict.cause].is_pending
+                              || planned_[verdict.cause].effect == step_effect::none);
+    return is_final || verdict.decision == rule_decision::run ? *expected_ : *rules_;
   }
 
   /// False if the step is planned like one in a workflow without rules.
   bool plan_by_rules(std::size_t at) {
-    const auto& verdict = rules_->verdict(at);
+    const auto& rules = rules_for(at);
+    const auto& verdict = rules.verdict(at);
     const auto rule = model::rule_of(steps_[at]);
     const auto is_open = verdict.decision == rule_decision::wait;
     const auto runs = verdict.decision == rule_decision::run;
@@ -223,33 +234,45 @@ private:
     auto& forecast = forecasts_[at];
     forecast.blocks = verdict.decision == rule_decision::upstream_failed;
     if (runs || is_open) {
-      forecast.selected = runs || runs_after_successes(at, *rule) ? selection_forecast::yes
-                                                                  : selection_forecast::maybe;
+      forecast.selected = runs ? selection_forecast::yes : selection_forecast::maybe;
       plan_start(at);
     } else {
       set(at, step_effect::none,
           forecast.blocks ? plan_reason::upstream_incomplete : plan_reason::not_selected,
-          fmt::format("It does not run, because {}.", rules_->reason(at)));
+          fmt::format("It does not run, because {}.", rules.reason(at)));
+      planned_[at].will_fail = !forecast.blocks && rules.hides_approval(at);
     }
     return true;
   }
 
-  /// Whether the step is certain to run if all planned steps succeed.
-  bool runs_after_successes(std::size_t at, model::trigger_rule rule) const {
-    const auto upstream = upstream_steps(graph_, at);
-    for (std::size_t other = 0; other < upstream.size(); ++other)
-      if (upstream[other]
-          && (forecasts_[other].blocks || may_be_skipped(other) || steps_[other].steps))
-        return false;
-    return apply_rule(rule, outcome_bit::succeeded) == rule_decision::run;
+  /// The result that the step gets if all planned work succeeds. Empty if that is uncertain.
+  std::optional<step_brief> expected_result(std::size_t at) const {
+    const auto& forecast = forecasts_[at];
+    if (planned_[at].will_fail && planned_[at].effect == step_effect::none)
+      return step_brief{.status = step_status::fatally_failed};
+    if (!forecast.is_pending || forecast.blocks || forecast.selected == selection_forecast::maybe)
+      return std::nullopt;
+    if (forecast.selected == selection_forecast::yes) {
+      // The iterations of a successful foreach may be skipped, or there may be none.
+      const auto iterations = steps_[at].type == model::step_type::foreach ? outcome_bit::pending
+                                                                           : 0;
+      return step_brief{.status = step_status::succeeded,
+                        .details = outcome_details{.iterations = iterations}};
+    }
+    const auto decision = rules_for(at).verdict(at).decision;
+    if (decision == rule_decision::wait)
+      return std::nullopt;
+    return step_brief{.status = step_status::unsatisfied,
+                      .details
+                      = outcome_details{.propagates_skip = decision == rule_decision::skip}};
   }
 
   void plan_start(std::size_t at) {
+    planned_[at].conditional = forecasts_[at].selected == selection_forecast::maybe;
     const auto* skipped = skipped_steps(*run_.run, std::nullopt);
     if (skipped && skipped->contains(steps_[at].id) && !contains_approval(steps_[at]))
       return set(at, step_effect::skip, plan_reason::requested, "The action names it.");
-    planned_[at].conditional = forecasts_[at].selected == selection_forecast::maybe
-                               || steps_[at].run_if.has_value();
+    planned_[at].conditional = planned_[at].conditional || steps_[at].run_if.has_value();
     if (change_.decisions.empty())
       set(at, step_effect::run, plan_reason::not_started, "It has not run yet.");
     else
@@ -263,7 +286,8 @@ private:
   const std::vector<model::step>& steps_;
   const dag& graph_;
   bool stops_all_ = false;
-  std::optional<rule_evaluation> rules_;
+  std::optional<rule_evaluation> rules_;    ///< of the results that exist
+  std::optional<rule_evaluation> expected_; ///< also of the expected results of planned steps
   std::vector<successor_forecast> forecasts_;
   std::vector<planned_step> planned_;
 };

@@ -23,27 +23,50 @@ void apply_and_check(restart_world& w, const engine::prepared_action& action) {
     FAIL_CHECK(violation);
 }
 
+/// Returns the reasons that the plans and rejections have.
+std::set<std::string_view> check_generated_restarts(std::uint64_t seed) {
+  std::set<std::string_view> reasons;
+  restart_world w{seed};
+  REQUIRE(w.begin());
+  for (int round = 1; round <= 6; ++round) {
+    CAPTURE(round);
+    const auto action = w.plan_restart();
+    if (!action) {
+      CHECK(action.error().code == ec::bad_request);
+      reasons.insert(action.error().reason);
+      continue;
+    }
+    for (const auto& step : action->plan->run->steps)
+      reasons.insert(step.reason);
+    apply_and_check(w, *action);
+  }
+  return reasons;
+}
+
 } // namespace
 
 TEST_CASE("generated restarts do what their plans say, and keep only valid results") {
   std::set<std::string_view> reasons;
   const auto has_usual_seeds = run_model_seeds("1..20", [&](std::uint64_t seed) {
-    restart_world w{seed};
-    REQUIRE(w.begin());
-    for (int round = 1; round <= 6; ++round) {
-      CAPTURE(round);
-      const auto action = w.plan_restart();
-      if (!action) {
-        CHECK(action.error().code == ec::bad_request);
-        reasons.insert(action.error().reason);
-        continue;
-      }
-      for (const auto& step : action->plan->run->steps)
-        reasons.insert(step.reason);
-      apply_and_check(w, *action);
-    }
+    reasons.merge(check_generated_restarts(seed));
   });
   for (const std::string_view reason : {"complete", "incomplete", "upstream_runs",
                                         "definition_changed", "approval_required", "invalid_state"})
     CHECK_MESSAGE((!has_usual_seeds || reasons.contains(reason)), reason);
+}
+
+TEST_CASE("a plan follows the skip of an approval past a step that is restarted by name") {
+  check_generated_restarts(1297);
+}
+
+TEST_CASE("a plan shows that an approval in an iteration fails if its rule skips it") {
+  check_generated_restarts(1406);
+}
+
+TEST_CASE("a plan does not promise the steps after a setup loop whose iterations may be skipped") {
+  check_generated_restarts(1438);
+}
+
+TEST_CASE("the planned skip of a step that may not be reached is conditional") {
+  check_generated_restarts(2338);
 }

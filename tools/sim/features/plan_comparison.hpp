@@ -103,8 +103,9 @@ private:
     const auto before = plan.is_new ? engine::step_state{} : before_[step.step_id];
     const auto after = latest(id);
     const auto status = after.state.status;
+    const auto fails_as_planned = step.will_fail && after.skip && after.skip->skips_approval;
     const auto has_run = after.attempt > before.attempt && status != step_status::unsatisfied
-                         && status != step_status::skipped;
+                         && status != step_status::skipped && !fails_as_planned;
     const auto restarts_iterations = step.iterations && before.loop
                                      && !is_terminal(before.state.status);
     if (restarts_iterations)
@@ -116,7 +117,7 @@ private:
              && run.state.ended_by.empty())
       differ(id, "it has run");
     else if (step.effect == step_effect::skip && status != step_status::skipped
-             && !is_cut_off(run, plan, step.step_id))
+             && (has_run || !step.conditional) && !is_cut_off(run, plan, step.step_id))
       differ(id, fmt::format("it is {}, not skipped", to_string(status)));
     else if (step.effect == step_effect::run && !has_run && !step.conditional
              && !is_cut_off(run, plan, step.step_id))
