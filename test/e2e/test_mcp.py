@@ -100,6 +100,10 @@ def test_an_agent_restarts_the_runs_of_a_list_as_planned(bob):
                                                    ("restart_runs", {"runs": ["sales.many/1"]}), ("stop_runs", {"runs": runs[0]}),
                                                    ("stop_runs", {"runs": [{"workflow_id": "sales.many"}]}), flags=["--allow-write"])
     assert (json.loads(stop)["counts"]["skipped"], [failed for failed, _ in rejected]) == (2, [True] * 3)
+    by_filter = {"filter": {"workflow": "sales.many"}, "dry_run": True}
+    _, [(_, filtered), *rejected] = session(bob, ("restart_runs", by_filter | {"version": "active"}), ("stop_runs", by_filter | {"runs": runs}),
+                                            ("stop_runs", {}), ("stop_runs", {"filter": {}}), flags=["--allow-write"])
+    assert (json.loads(filtered)["items"], [failed for failed, _ in rejected]) == (json.loads(plan)["items"], [True] * 3)
     planned = {"plan_id": json.loads(plan)["plan_id"]}
     _, [(_, conflict), (_, stored)] = session(bob, ("restart_runs", planned | {"runs": runs}), ("restart_runs", planned | request),
                                               flags=["--allow-write"])
@@ -112,6 +116,19 @@ def test_an_agent_restarts_the_runs_of_a_list_as_planned(bob):
     missing = {"workflow_id": "sales.nothing", "workflow_instance_id": 1, "workflow_run_id": 1}
     _, [(_, mixed)] = session(bob, ("stop_runs", {"runs": [*runs, missing], "dry_run": True}), flags=["--allow-write"])
     assert [item["state"] for item in json.loads(mixed)["items"]] == ["failed", "skipped", "skipped"]
+
+
+def test_an_agent_gets_the_failed_items_of_all_pages_first(bob):
+    bob.push("sales.paged", FAILING)
+    instance = bob.start("sales.paged")
+    assert eventually(lambda: bob.wait(instance) == "FAILED")
+    runs = [{"workflow_id": "sales.paged", "workflow_instance_id": number + 1, "workflow_run_id": 1} for number in range(1001)]
+    _, [(_, stored)] = session(bob, ("stop_runs", {"runs": runs}), flags=["--allow-write"])
+    number = json.loads(stored).get("result", json.loads(stored))["bulk_action_id"]
+    eventually(lambda: bob.get(f"/bulk-actions/{number}")["status"] == "COMPLETED")
+    _, [(_, text)] = session(bob, ("get_bulk_action", {"bulk_action_id": number}))
+    action = json.loads(text)["result"]
+    assert (action["item_count"], action["items"][0]["state"], "next_cursor" in action) == (1001, "failed", False)
 
 
 def test_an_agent_validates_the_files_of_its_project_and_no_others(bob, tmp_path):

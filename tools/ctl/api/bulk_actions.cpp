@@ -47,6 +47,11 @@ result<json_value> await_bulk_action(const server_link& link, json_value action,
       break;
     action = TUTTI_TRY(link.send_again("GET", with_wait(route, wait_ms), {}, {}));
   }
+  return with_all_bulk_items(link, std::move(action));
+}
+
+result<json_value> with_all_bulk_items(const server_link& link, json_value action) {
+  const auto route = bulk_action_route(text_of(action, "bulk_action_id"));
   for (auto cursor = text_of(action, "next_cursor"); !cursor.empty();) {
     const auto page = TUTTI_TRY(
       link.send_again("GET", route + "?cursor=" + client::percent_encode(cursor), {}, {}));

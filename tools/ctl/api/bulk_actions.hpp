@@ -25,4 +25,7 @@ result<json_value> post_bulk_action(const server_link& link, boost::json::object
 result<json_value> await_bulk_action(const server_link& link, json_value action,
                                      std::optional<std::chrono::milliseconds> timeout);
 
+/// Appends the items of the later pages to the first page of an action.
+result<json_value> with_all_bulk_items(const server_link& link, json_value action);
+
 } // namespace tutti::ctl

@@ -206,12 +206,19 @@ result<json_value> with_problems_first(result<json_value> action) {
   return action;
 }
 
-result<json_value> act_on_listed_runs(const session& agent, const json_value& arguments,
-                                      std::string_view action) {
+result<json_value> act_on_selected_runs(const session& agent, const json_value& arguments,
+                                        std::string_view action) {
+  const auto& filter = member(arguments, "filter");
+  if (filter.is_null() == member(arguments, "runs").is_null())
+    return error{ec::bad_request, "set exactly one of the arguments runs and filter"};
   boost::json::array runs;
   for (const auto& run : elements_of(arguments, "runs"))
     runs.emplace_back(bulk_run_entry(run));
-  boost::json::object body{{"action", action}, {"runs", std::move(runs)}};
+  boost::json::object body{{"action", action}};
+  if (filter.is_null())
+    body["runs"] = std::move(runs);
+  else
+    body["filter"] = filter;
   if (!member(arguments, "version").is_null())
     body["version"] = argument_text(member(arguments, "version"));
   const auto query = with_plan_options(agent.link, {}, plan_arguments(arguments));
@@ -219,22 +226,23 @@ result<json_value> act_on_listed_runs(const session& agent, const json_value& ar
                : query.error();
 }
 
-result<json_value> restart_listed_runs(const session& agent, const json_value& arguments) {
-  return act_on_listed_runs(agent, arguments, "RESTART");
+result<json_value> restart_selected_runs(const session& agent, const json_value& arguments) {
+  return act_on_selected_runs(agent, arguments, "RESTART");
 }
 
-result<json_value> stop_listed_runs(const session& agent, const json_value& arguments) {
-  return act_on_listed_runs(agent, arguments, "STOP");
+result<json_value> stop_selected_runs(const session& agent, const json_value& arguments) {
+  return act_on_selected_runs(agent, arguments, "STOP");
 }
 
 result<json_value> get_stored_bulk_action(const session& agent, const json_value& arguments) {
-  return with_problems_first(
-    agent.link.get(bulk_action_route(text_of(arguments, "bulk_action_id"))));
+  auto action = TUTTI_TRY(agent.link.get(bulk_action_route(text_of(arguments, "bulk_action_id"))));
+  return with_problems_first(with_all_bulk_items(agent.link, std::move(action)));
 }
 
 result<json_value> cancel_stored_bulk_action(const session& agent, const json_value& arguments) {
   const auto route = bulk_action_route(text_of(arguments, "bulk_action_id"));
-  return with_problems_first(agent.link.send("POST", route + "/actions/cancel"));
+  auto action = TUTTI_TRY(agent.link.send("POST", route + "/actions/cancel"));
+  return with_problems_first(with_all_bulk_items(agent.link, std::move(action)));
 }
 
 std::vector<tool> inspection_tools() {
@@ -368,9 +376,12 @@ std::vector<tool> run_control_tools() {
 
 std::vector<tool> bulk_action_tools() {
   constexpr tool_argument runs{"runs", "array",
-                               "Up to 1,000 runs, each with the workflow_id, workflow_instance_id "
-                               "and workflow_run_id that list_runs shows",
-                               true};
+                               "The runs, each with the workflow_id, workflow_instance_id "
+                               "and workflow_run_id that list_runs shows"};
+  constexpr tool_argument filter{
+    "filter", "object",
+    "In place of runs: all runs that match fields such as workflow, tag, owner, status and since. "
+    "Use dry_run first. If none match, the result is an empty plan"};
   constexpr tool_argument id{"bulk_action_id", "integer", "From restart_runs or stop_runs", true};
   return {
     {"restart_runs",
@@ -378,15 +389,16 @@ std::vector<tool> bulk_action_tools() {
      "later run has "
      "completed. Returns immediately; get_bulk_action has the results.",
      {runs,
+      filter,
       {"version", "string", "A number, latest or active. Default: each run's own version"},
       dry_run_argument,
       plan_argument},
-     restart_listed_runs,
+     restart_selected_runs,
      "allow-write"},
     {"stop_runs",
      "Stop many runs as a bulk action. Returns immediately; get_bulk_action has the results.",
-     {runs, dry_run_argument, plan_argument},
-     stop_listed_runs,
+     {runs, filter, dry_run_argument, plan_argument},
+     stop_selected_runs,
      "allow-write"},
     {"get_bulk_action",
      "Get the status of a bulk action and the result of each of its items.",
