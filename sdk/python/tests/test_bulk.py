@@ -43,7 +43,28 @@ def test_an_action_has_the_items_of_all_pages(node):
     number = node.start_bulk_action("pause", names)["bulk_action_id"]
     action = node.wait_for_bulk_action(number, PATIENCE)
     assert [item["workflow_id"] for item in action["items"]] == names
-    assert node.get_bulk_action(number) == action
+    assert node.get_bulk_action(number) == node.cancel_bulk_action(number) == action
+
+
+def test_a_filter_selects_the_targets(node):
+    for name in ("bulk-chosen", "bulk-other"):
+        node.push_definition({"properties": {"owner": name}, "workflow": {"id": name, "steps": [{"step": {"id": "a", "type": "NoOp"}}]}})
+    chosen = {"owner": "bulk-chosen"}
+    plan = node.plan_bulk_action("pause", filter=chosen)
+
+    async def pause():
+        async with tutti.AsyncClient(node.url) as client:
+            return await client.start_bulk_action("pause", filter=chosen, plan_id=plan["plan_id"])
+
+    action = node.wait_for_bulk_action(asyncio.run(pause())["bulk_action_id"], PATIENCE)
+    assert [(item["workflow_id"], item["state"]) for item in action["items"]] == [("bulk-chosen", "done")]
+    assert node.start_bulk_action("restart", filter=chosen)["bulk_action_id"] is None
+    for arguments in ({}, {"targets": [], "filter": chosen}):
+        with pytest.raises(TypeError, match="exactly one"):
+            node.start_bulk_action("pause", **arguments)
+    for unset in ({}, chosen | {"tag": None}):
+        with pytest.raises(errors.ApiError, match="filter"):
+            node.start_bulk_action("pause", filter=unset)
 
 
 def test_a_rerun_runs_a_declared_partition_from_before_the_trigger(node):

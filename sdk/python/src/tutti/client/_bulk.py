@@ -37,15 +37,27 @@ def _entry(target: BulkTarget) -> Any:
     return dict(zip(_RUN_FIELDS, (target.workflow_id, target.instance_id, target.run_id), strict=True))
 
 
-def request_body(action: BulkKind, targets: Iterable[BulkTarget], version: int | str | None, request_id: str | None = None) -> dict[str, Any]:
+def request_body(action: BulkKind, targets: Iterable[BulkTarget] | None, conditions: Mapping[str, object] | None, version: int | str | None,
+                 request_id: str | None = None) -> dict[str, Any]:
+    body = {"action": action, "version": version, "request_id": request_uuid(request_id)}
+    if targets is None and conditions is not None:
+        return {**body, "filter": dict(conditions)}
+    if targets is None or conditions is not None:
+        raise TypeError("pass exactly one of targets and filter")
     if isinstance(targets, str | Mapping):
         raise TypeError("targets must be a list of runs or workflow IDs, not a single one")
     field = "workflows" if action.lower() in ("pause", "resume") else "runs"
-    return {"action": action, field: [_entry(target) for target in targets], "version": version, "request_id": request_uuid(request_id)}
+    return {**body, field: [_entry(target) for target in targets]}
 
 
 def post(api: Api, body: Mapping[str, Any], **query: object) -> Operation[dict[str, Any]]:
     return _plans.call(api, "POST", api_path("bulk-actions", **query), body)
+
+
+def create(api: Api, body: Mapping[str, Any], plan_id: str | None) -> Operation[dict[str, Any]]:
+    action = yield from post(api, body, plan_id=plan_id)
+    # If nothing matches, the server stores no action and returns the empty plan.
+    return {"bulk_action_id": None, "status": "COMPLETED", **action}
 
 
 def _with_all_items(api: Api, action: dict[str, Any]) -> Operation[dict[str, Any]]:
@@ -62,7 +74,8 @@ def get(api: Api, bulk_action_id: int) -> Operation[dict[str, Any]]:
 
 
 def cancel(api: Api, bulk_action_id: int) -> Operation[dict[str, Any]]:
-    return api.call("POST", api_path("bulk-actions", bulk_action_id, "actions", "cancel"))
+    action = yield from api.call("POST", api_path("bulk-actions", bulk_action_id, "actions", "cancel"))
+    return (yield from _with_all_items(api, action))
 
 
 def wait(api: Api, bulk_action_id: int, timeout: float | None) -> Operation[dict[str, Any]]:

@@ -230,12 +230,13 @@ class AsyncClient:
         body = _partitions.rerun_body(focus, start, end, states, history, partitions, params, request_id)
         return await self._connection.run(_bulk.post(self._api, body, plan_id=plan_id))
 
-    async def plan_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None) -> dict[str, Any]:
-        return await self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version), dry_run=True))
+    async def plan_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget] | None = None, *, filter: Mapping[str, object] | None = None,
+                               version: int | str | None = None) -> dict[str, Any]:
+        return await self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, filter, version), dry_run=True))
 
-    async def start_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None,
-                                plan_id: str | None = None, request_id: str | None = None) -> dict[str, Any]:
-        return await self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version, request_id), plan_id=plan_id))
+    async def start_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget] | None = None, *, filter: Mapping[str, object] | None = None,
+                                version: int | str | None = None, plan_id: str | None = None, request_id: str | None = None) -> dict[str, Any]:
+        return await self._connection.run(_bulk.create(self._api, _bulk.request_body(action, targets, filter, version, request_id), plan_id))
 
     async def get_bulk_action(self, bulk_action_id: int) -> dict[str, Any]:
         return await self._connection.run(_bulk.get(self._api, bulk_action_id))

@@ -315,25 +315,29 @@ class Client:
         body = _partitions.rerun_body(focus, start, end, states, history, partitions, params, request_id)
         return self._connection.run(_bulk.post(self._api, body, plan_id=plan_id))
 
-    def plan_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None) -> dict[str, Any]:
+    def plan_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget] | None = None, *, filter: Mapping[str, object] | None = None,
+                         version: int | str | None = None) -> dict[str, Any]:
         """Returns what `start_bulk_action` would do, and changes nothing: a `summary`, the `items` and a `plan_id`.
 
         Args:
             action: "restart", "stop", "kill" or "acknowledge" for runs; "pause" or "resume" for workflows.
             targets: The runs or workflows. A run is a `Run`, or an element of a list such as `get("/runs")`.
+            filter: In place of `targets`: the filters of `GET /runs` or `GET /workflows`, such as `{"tag": "sales", "since": "6h"}`.
             version: For "restart": a number, "active" or "latest". Default: each run keeps its version.
 
         Raises:
             PermissionDenied: You have the role `run` on none of the workflows.
         """
-        return self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version), dry_run=True))
+        return self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, filter, version), dry_run=True))
 
-    def start_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget], *, version: int | str | None = None,
-                          plan_id: str | None = None, request_id: str | None = None) -> dict[str, Any]:
+    def start_bulk_action(self, action: BulkKind, targets: Iterable[BulkTarget] | None = None, *, filter: Mapping[str, object] | None = None,
+                          version: int | str | None = None, plan_id: str | None = None, request_id: str | None = None) -> dict[str, Any]:
         """Stores an action on many runs or workflows, and returns it with its `bulk_action_id`. The server applies each item once.
 
+        The result has up to 1,000 items; `get_bulk_action` has all. If the filter matches nothing, nothing is stored and the ID is `None`.
+
         Args:
-            action, targets, version: As for `plan_bulk_action`.
+            action, targets, filter, version: As for `plan_bulk_action`.
             plan_id: From `plan_bulk_action`. Default: the action is not compared with a plan.
             request_id: Any string. Calls with the same one return the same action. Default: each call creates an action.
 
@@ -341,7 +345,7 @@ class Client:
             PermissionDenied: You have the role `run` on none of the workflows.
             StateChanged: The plan is outdated.
         """
-        return self._connection.run(_bulk.post(self._api, _bulk.request_body(action, targets, version, request_id), plan_id=plan_id))
+        return self._connection.run(_bulk.create(self._api, _bulk.request_body(action, targets, filter, version, request_id), plan_id))
 
     def get_bulk_action(self, bulk_action_id: int) -> dict[str, Any]:
         """Returns a bulk action with its `status`, its `counts` and the `state` of each of its `items`.
