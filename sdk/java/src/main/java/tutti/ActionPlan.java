@@ -13,9 +13,22 @@ public record ActionPlan(String planId, String summary, RunPlan run, String admi
   public record RunPlan(String workflowId, long workflowInstanceId, long workflowRunId, boolean isNew, long workflowVersionId,
       List<PlannedParam> params, List<PlannedStep> steps) {}
 
-  /** A step with its effect, such as {@code RUN} or {@code KEEP}. Its iterations and its child run may be null. */
+  /** A step with its effect, such as {@code RUN} or {@code KEEP}. Its iterations, its child run and its calls may be null. */
   public record PlannedStep(String stepId, String status, String effect, String reason, String message, boolean conditional,
-      List<PlannedParam> params, PlannedIterations iterations, RunPlan childRun) {}
+      List<PlannedParam> params, PlannedIterations iterations, RunPlan childRun, PlannedCalls calls) {
+
+    /** A step without calls. */
+    public PlannedStep(String stepId, String status, String effect, String reason, String message, boolean conditional,
+        List<PlannedParam> params, PlannedIterations iterations, RunPlan childRun) {
+      this(stepId, status, effect, reason, message, conditional, params, iterations, childRun, null);
+    }
+  }
+
+  /** The latest 100 calls of a dynamic step. Their effects hold if its function makes the same calls. */
+  public record PlannedCalls(List<PlannedCall> latest, boolean truncated) {}
+
+  /** An earlier call, such as {@code load#17}, whose effect is {@code RUN} or {@code KEEP}. */
+  public record PlannedCall(String name, String status, String effect, String reason, String message) {}
 
   /** The final value of a parameter, which is null if it is not known yet or too large. */
   public record PlannedParam(String name, boolean known, boolean changed, boolean overridden, Object value, Object previous) {}

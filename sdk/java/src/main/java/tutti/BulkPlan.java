@@ -3,7 +3,11 @@ package tutti;
 import java.util.List;
 import java.util.Map;
 
-/** What a bulk action will do. Pass it to the action, which then does exactly this or throws {@link ApiException.StateChanged}. */
+/**
+ * What a bulk action will do. Pass it to the action, which then does exactly this or throws {@link ApiException.StateChanged}.
+ *
+ * <p>Above 1,000 runs or workflows, {@code items} has the first 100, and the summary counts the others.
+ */
 public record BulkPlan(String planId, String action, String summary, List<String> warnings, BulkAction.Counts counts, List<Item> items) {
 
   /**

@@ -3,6 +3,7 @@ package tutti;
 import com.google.gson.JsonObject;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 
 /** An action on many runs or workflows. Pass it to {@link Tutti#planBulkAction} or {@link Tutti#startBulkAction(BulkRequest)}. */
@@ -50,6 +51,43 @@ public final class BulkRequest {
     return new BulkRequest(Json.object("action", "RESUME", "workflows", List.copyOf(workflowIds)));
   }
 
+  /** Restarts the runs that match the filters of {@code GET /runs}, such as {@code Map.of("tag", "sales", "since", "6h")}. */
+  public static BulkRequest restartMatching(Map<String, ?> filter) {
+    return onMatches("RESTART", filter);
+  }
+
+  /** Restarts the runs that match the filter with a version. */
+  public static BulkRequest restartMatching(Map<String, ?> filter, String version) {
+    BulkRequest request = restartMatching(filter);
+    request.body.addProperty("version", version);
+    return request;
+  }
+
+  /** Stops the runs that match the filters of {@code GET /runs}. */
+  public static BulkRequest stopMatching(Map<String, ?> filter) {
+    return onMatches("STOP", filter);
+  }
+
+  /** Kills the runs that match the filters of {@code GET /runs}. */
+  public static BulkRequest killMatching(Map<String, ?> filter) {
+    return onMatches("KILL", filter);
+  }
+
+  /** Acknowledges the failed runs that match the filters of {@code GET /runs}. */
+  public static BulkRequest acknowledgeMatching(Map<String, ?> filter) {
+    return onMatches("ACKNOWLEDGE", filter);
+  }
+
+  /** Pauses the workflows that match the filters of {@code GET /workflows}. */
+  public static BulkRequest pauseMatching(Map<String, ?> filter) {
+    return onMatches("PAUSE", filter);
+  }
+
+  /** Resumes the workflows that match the filters of {@code GET /workflows}. */
+  public static BulkRequest resumeMatching(Map<String, ?> filter) {
+    return onMatches("RESUME", filter);
+  }
+
   /** Runs the keys with the active versions, in dependency order. The number of keys has no limit. */
   public static BulkRequest rerun(Rerun keys) {
     return new BulkRequest(keys.body());
@@ -57,6 +95,16 @@ public final class BulkRequest {
 
   private static BulkRequest onRuns(String action, Collection<Run> runs) {
     return new BulkRequest(Json.object("action", action, "runs", runs.stream().map(Run::ids).toList()));
+  }
+
+  private static BulkRequest onMatches(String action, Map<String, ?> filter) {
+    // Gson omits null values, which would widen the action.
+    filter.forEach((name, value) -> {
+      if (Json.GSON.toJsonTree(value).isJsonNull()) {
+        throw new IllegalArgumentException("the filter '" + name + "' has no value; set one or remove it");
+      }
+    });
+    return new BulkRequest(Json.object("action", action, "filter", Map.copyOf(filter)));
   }
 
   /** The new request ID makes the body safe to send again after a lost response. */

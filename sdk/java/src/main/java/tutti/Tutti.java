@@ -122,20 +122,20 @@ public final class Tutti {
     return Plans.read(transport.call("POST", "/bulk-actions?" + Plans.dryRun(transport), request.newBody()), BulkPlan.class);
   }
 
-  /** Stores a bulk action, which the server then applies. Does not wait. */
+  /** Stores a bulk action, which the server then applies. Does not wait, and returns up to 1,000 items. The ID is 0 if nothing matches. */
   public BulkAction startBulkAction(BulkRequest request) {
-    return Plans.read(transport.call("POST", "/bulk-actions", request.newBody()), BulkAction.class);
+    return BulkResponses.created(transport.call("POST", "/bulk-actions", request.newBody()));
   }
 
   /** Stores a bulk action only if the plan, which was made for the same request, still holds. */
   public BulkAction startBulkAction(BulkRequest request, BulkPlan plan) {
     String path = "/bulk-actions?" + Plans.option(transport, "plan_id", plan.planId());
-    return Plans.read(transport.call("POST", path, request.newBody()), BulkAction.class);
+    return BulkResponses.created(transport.call("POST", path, request.newBody()));
   }
 
-  /** The current state of a bulk action. */
+  /** The current state of a bulk action, with all its items. */
   public BulkAction bulkAction(long bulkActionId) {
-    return Plans.read(transport.get(Transport.path("bulk-actions", bulkActionId)), BulkAction.class);
+    return BulkResponses.withAllItems(transport, transport.get(Transport.path("bulk-actions", bulkActionId)));
   }
 
   /** Waits until no item is left, or throws {@link WaitTimeoutException}. Failed items cause no exception. */
@@ -144,9 +144,9 @@ public final class Tutti {
     for (long delay = 20; ; delay = Math.min(delay * 2, 1000)) {
       long sent = System.nanoTime();
       String path = Transport.path("bulk-actions", bulkActionId) + "?wait_ms=" + Run.waitMillis(timeout.minusNanos(sent - start));
-      BulkAction action = Plans.read(transport.get(path), BulkAction.class);
-      if (!action.status().equals("IN_PROGRESS")) {
-        return action;
+      JsonObject action = transport.get(path);
+      if (!Json.string(action, "status").equals("IN_PROGRESS")) {
+        return BulkResponses.withAllItems(transport, action);
       }
       if (timeout.minusNanos(System.nanoTime() - start).isNegative()) {
         throw new WaitTimeoutException("bulk action " + bulkActionId + " is still IN_PROGRESS after " + timeout);
@@ -158,7 +158,7 @@ public final class Tutti {
 
   /** Cancels the items of a bulk action that have not been applied. */
   public BulkAction cancelBulkAction(long bulkActionId) {
-    return Plans.read(transport.call("POST", Transport.path("bulk-actions", bulkActionId, "actions", "cancel"), null), BulkAction.class);
+    return BulkResponses.withAllItems(transport, transport.call("POST", Transport.path("bulk-actions", bulkActionId, "actions", "cancel"), null));
   }
 
   /** Sends a signal event, whose parameters are strings and integers. An event with the same name and parameters counts once. */

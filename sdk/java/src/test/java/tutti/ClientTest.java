@@ -14,9 +14,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.LocalDate;
 import java.time.ZoneId;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -133,6 +135,35 @@ class ClientTest {
     assertEquals(finished, client.cancelBulkAction(id));
     long pause = client.startBulkAction(BulkRequest.pause(List.of("bulk"))).bulkActionId();
     assertEquals("done", client.awaitBulkAction(pause, TestNode.TIMEOUT).items().get(0).state());
+  }
+
+  @Test
+  void aFilterSelectsTheTargetsOfABulkAction() {
+    Tutti client = TestNode.CLIENT;
+    client.push(trivial("filtered"));
+    long id = client.startBulkAction(BulkRequest.pauseMatching(Map.of("q", "filtered"))).bulkActionId();
+    assertEquals(List.of("filtered"), client.awaitBulkAction(id, TestNode.TIMEOUT).items().stream().map(BulkAction.Item::workflowId).toList());
+    BulkAction empty = client.startBulkAction(BulkRequest.restartMatching(Map.of("workflow", "filtered"), "active"));
+    assertEquals(List.of(0L, "COMPLETED", List.of()), List.of(empty.bulkActionId(), empty.status(), empty.items()));
+    assertThrows(IllegalArgumentException.class, () -> BulkRequest.killMatching(Collections.singletonMap("tag", null)));
+  }
+
+  @Test
+  void aBulkActionHasTheItemsOfAllPages() {
+    Tutti client = TestNode.CLIENT;
+    List<String> names = IntStream.rangeClosed(1000, 2000).mapToObj(number -> "absent-" + number).toList();
+    long id = client.startBulkAction(BulkRequest.pause(names)).bulkActionId();
+    BulkAction action = client.awaitBulkAction(id, TestNode.TIMEOUT);
+    assertEquals(names, action.items().stream().map(BulkAction.Item::workflowId).toList());
+    assertEquals(List.of(action, action), List.of(client.bulkAction(id), client.cancelBulkAction(id)));
+  }
+
+  @Test
+  void thePlanOfADynamicStepHasItsCalls() {
+    var call = Map.of("name", "load#17", "status", "SUCCEEDED", "effect", "KEEP", "reason", "complete", "message", "Kept.");
+    var response = Json.object("calls", Map.of("latest", List.of(call), "truncated", true));
+    var expected = new ActionPlan.PlannedCall("load#17", "SUCCEEDED", "KEEP", "complete", "Kept.");
+    assertEquals(new ActionPlan.PlannedCalls(List.of(expected), true), Plans.read(response, ActionPlan.PlannedStep.class).calls());
   }
 
   @Test
