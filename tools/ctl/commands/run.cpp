@@ -224,10 +224,18 @@ void say_last_output(const invocation& call, const server_link& link, const run_
   }
 }
 
-/// What a Python workflow has returned: the param `value` of its step `result`. May be null.
-json_value returned_param(const server_link& link, const run_name& run) {
+/// A Python workflow returns the param `value` of its step `result`. May be null.
+json_value result_params(const server_link& link, const run_name& run) {
   const auto step = link.get(step_path({run.workflow_id, run.instance_id, "result"}));
-  return step ? member(member(*step, "params"), "value") : json_value{};
+  return step ? member(*step, "params") : json_value{};
+}
+
+/// A value that has no parameter type of its own is a string of JSON.
+std::string returned_text(const json_value& params) {
+  const auto type = text_of(member(params, "value_type"), "evaluated_result");
+  const auto text = text_of(member(params, "value"), "evaluated_result");
+  const auto is_string = type == R"("str")" || type == R"("date")" || type == R"("datetime")";
+  return is_string || text.empty() ? param_text(member(params, "value")) : one_line(text);
 }
 
 exit_code wait_for_end(const invocation& call, const server_link& link, const run_name& run,
@@ -249,8 +257,9 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
   auto last = follow(link, run, tell);
   if (!last)
     return report(call, last.error(), "tutti watch " + name_of(run));
-  const auto returned = traced && last->status == "SUCCEEDED" ? returned_param(link, run)
-                                                              : json_value{};
+  const auto params = traced && last->status == "SUCCEEDED" ? result_params(link, run)
+                                                            : json_value{};
+  const auto& returned = member(params, "value");
   if (json) {
     auto summary = summary_json(*last);
     if (!returned.is_null())
@@ -262,7 +271,7 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
   for (const auto& x : summary_lines(*last, call.how))
     call.out() << x << "\n";
   if (!returned.is_null())
-    call.out() << "  result     " << param_text(returned) << "\n";
+    call.out() << "  result     " << returned_text(params) << "\n";
   if (last->status != "SUCCEEDED") {
     say_last_output(call, link, run, *last);
     if (node)
