@@ -147,7 +147,7 @@ status check_reschedule(const boost::json::object& fields, const reported_outcom
   if (fields.contains("after") == fields.contains("at"))
     return bad_request("a rescheduled step needs either after or at");
   auto rest = read.outputs_json;
-  TUTTI_TRY(extract_warnings(rest));
+  extract_warnings(rest);
   if (rest.empty())
     return unit{};
   // They would become params of the next call, and results of a step that may never finish.

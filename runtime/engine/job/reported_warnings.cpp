@@ -20,24 +20,31 @@ reported_warning parse_warning(std::string_view text) {
   return {std::string{warning_reason::step_warning}, std::string{text}};
 }
 
-/// Moves the items of the output, which is a plain or a typed value, to `items`.
-bool move_warning_items(boost::json::object& outputs, boost::json::array& items) {
+/// Reads the output, which is a plain or a typed value. Returns whether it has removed it.
+bool move_warnings(boost::json::object& outputs, std::vector<reported_warning>& out) {
   const auto* value = outputs.if_contains(warnings_output);
   if (value == nullptr)
     return false;
   if (value->is_object() && value->get_object().contains("value"))
     value = &value->at("value");
-  if (const auto* list = value->if_array())
-    items.insert(items.end(), list->begin(), list->end());
-  else if (!value->is_null())
-    items.push_back(*value);
-  outputs.stable_erase(warnings_output);
-  return true;
+  const auto items = value->is_array() ? value->get_array() : boost::json::array(1, *value);
+  std::size_t coded_count = 0;
+  for (const auto& item : items) {
+    if (!item.is_string() || item.get_string().empty() || !model::exact_digits(item).empty())
+      continue;
+    const auto& text = item.get_string();
+    auto warning = parse_warning({text.data(), text.size()});
+    coded_count += warning.message.size() < text.size() ? 1 : 0;
+    if (out.size() < reported_warnings_max)
+      out.push_back(std::move(warning));
+  }
+  return coded_count > 0 && coded_count == items.size()
+         && outputs.stable_erase(warnings_output) > 0;
 }
 
 } // namespace
 
-result<std::vector<reported_warning>> extract_warnings(std::string& outputs_json) {
+std::vector<reported_warning> extract_warnings(std::string& outputs_json) {
   std::vector<reported_warning> out;
   if (outputs_json.find(warnings_output) == std::string::npos)
     return out;
@@ -45,20 +52,12 @@ result<std::vector<reported_warning>> extract_warnings(std::string& outputs_json
   if (!parsed || !parsed->is_object())
     return out;
   auto& outputs = parsed->get_object();
-  boost::json::array items;
-  move_warning_items(outputs, items);
+  move_warnings(outputs, out);
   if (auto* typed = outputs.if_contains("params"); typed != nullptr && typed->is_object()
-                                                   && move_warning_items(typed->get_object(), items)
+                                                   && move_warnings(typed->get_object(), out)
                                                    && typed->get_object().empty())
     outputs.stable_erase("params");
   outputs_json = outputs.empty() ? "" : model::to_text(*parsed);
-  for (const auto& item : items) {
-    if (!item.is_string() || !model::exact_digits(item).empty())
-      return bad_request(R"(The job's tutti_warnings is invalid: expected a list of strings, such )"
-                         R"(as ["3 rows have no date"])");
-    if (const auto& text = item.get_string(); !text.empty() && out.size() < reported_warnings_max)
-      out.push_back(parse_warning({text.data(), text.size()}));
-  }
   return out;
 }
 

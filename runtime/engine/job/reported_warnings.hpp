@@ -1,7 +1,5 @@
 #pragma once
 
-#include "runtime/base/error.hpp"
-
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,7 +15,8 @@ struct reported_warning {
   std::string message{};
 };
 
-/// Removes the output from `outputs_json`, also if it is invalid.
-result<std::vector<reported_warning>> extract_warnings(std::string& outputs_json);
+/// Removes the output from `outputs_json` only if each item has a reason: up to release 0.4.0,
+/// jobs could use the name for their own data.
+std::vector<reported_warning> extract_warnings(std::string& outputs_json);
 
 } // namespace tutti::engine

@@ -69,23 +69,27 @@ TEST_CASE("a job reports warnings beside its outputs, and each counts once") {
   CHECK(w.run() == "SUCCEEDED");
   CHECK(w.warnings() == "wf/a late_rows: x x1; wf/a step_warning: [1] y z x1; +0");
   CHECK(w.step_param("a", "rows") == "3");
-  CHECK(!w.step_view("a").at("params").as_object().contains("tutti_warnings"));
   CHECK(w.step_tells("a", "[1] y z"));
 }
 
-TEST_CASE("warnings that are no strings fail the step") {
-  warning_world w;
-  w.start_jobs(shell_job("a"));
-  w.done("a", {}, R"({"tutti_warnings": [3]})");
-  CHECK(w.run() == "FAILED");
-  CHECK(w.step_tells("a", "expected a list of strings"));
+TEST_CASE("without reason codes, tutti_warnings stays an output") {
+  for (const std::string value : {"3", "[3]", R"("x")", R"(["x"])", R"(["[late] x"])"}) {
+    CAPTURE(value);
+    warning_world w;
+    w.start_jobs(shell_job("a"));
+    w.done("a", {}, R"({"tutti_warnings": )" + value + "}");
+    CHECK(w.run() == "SUCCEEDED");
+    CHECK(w.step_view("a").at("params").as_object().contains("tutti_warnings")
+          == (value.find("[late]") == std::string::npos));
+  }
 }
 
 TEST_CASE("a warning outlasts a reschedule") {
   warning_world w;
   w.start_jobs(shell_job("a"));
   w.done("a", {},
-         R"({"tutti_warnings": "x", "tutti_outcome": {"status": "rescheduled", "after": 1}})");
+         R"({"tutti_warnings": "[step_warning] x",
+             "tutti_outcome": {"status": "rescheduled", "after": 1}})");
   w.pass(2);
   w.done("a");
   CHECK(w.warnings() == "wf/a step_warning: x x1; +0");

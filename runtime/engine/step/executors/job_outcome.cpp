@@ -42,7 +42,7 @@ job_conclusion conclude_job(step_attempt attempt, const std::string& outputs_jso
   }
   auto& reported = *read;
   if (reported && reported->kind == outcome_kind::rescheduled) {
-    (void)take_warnings(attempt, reported->outputs_json); // Validated with the outcome.
+    take_warnings(attempt, reported->outputs_json);
     return {.is_accepted = true, .reschedule = std::move(reported)};
   }
   if (!take_outputs(attempt, reported ? reported->outputs_json : outputs_json, masked))

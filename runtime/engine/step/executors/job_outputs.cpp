@@ -10,11 +10,9 @@
 
 namespace tutti::engine {
 
-status take_warnings(step_attempt attempt, std::string& outputs_json) {
-  const auto warnings = TUTTI_TRY(extract_warnings(outputs_json));
-  for (const auto& warning : warnings)
+void take_warnings(step_attempt attempt, std::string& outputs_json) {
+  for (const auto& warning : extract_warnings(outputs_json))
     attempt.warn(warning.reason, warning.message);
-  return unit{};
 }
 
 bool take_outputs(step_attempt attempt, const std::string& outputs_json,
@@ -22,10 +20,7 @@ bool take_outputs(step_attempt attempt, const std::string& outputs_json,
   if (!check_masked_outputs(attempt, masked))
     return false;
   auto rest = outputs_json;
-  if (const auto taken = take_warnings(attempt, rest); !taken) {
-    attempt.fail_at_once(taken.error().message, failure_reason::invalid_outputs);
-    return false;
-  }
+  take_warnings(attempt, rest);
   if (rest.empty())
     return true;
   const auto& own = attempt.memory().params;
@@ -78,8 +73,7 @@ void take_outputs_of_failure(step_attempt attempt, const std::string& outputs_js
     attempt.set_retry_delay((*read)->retry_after_ms);
   }
   auto rest = outputs_json;
-  if (const auto taken = take_warnings(attempt, rest); !taken)
-    attempt.note(model::log_level::warn, taken.error().message);
+  take_warnings(attempt, rest);
   if (!keeps || rest.empty())
     return;
   auto outputs = model::parse_text(rest);

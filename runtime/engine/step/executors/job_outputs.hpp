@@ -31,6 +31,6 @@ void mark_masked_outputs(step_attempt attempt, model::param_map& merged,
                          const params::masked_outputs& masked);
 
 /// Raises the warnings in the outputs, and removes them from there.
-status take_warnings(step_attempt attempt, std::string& outputs_json);
+void take_warnings(step_attempt attempt, std::string& outputs_json);
 
 } // namespace tutti::engine
