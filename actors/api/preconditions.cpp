@@ -37,7 +37,11 @@ status check_safety_options(const request& req, const route& way) {
     if (!is_safety_option(name))
       continue;
     const auto& described = described_query_parameters(way.method, way.pattern);
-    if (std::ranges::count(described, name) == 0)
+    const auto is_described = std::ranges::count(described, name) > 0;
+    // This asks for what a route without a dry run does anyway.
+    if (!is_described && name == "dry_run" && lower(value) == "false")
+      continue;
+    if (!is_described)
       return unsupported_option(name, described);
     // An empty value is more likely an unset variable than a wish for no dry run or no
     // precondition.

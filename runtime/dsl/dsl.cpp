@@ -33,7 +33,7 @@ public:
   model::workflow_create_request read(const node& document) {
     read_beside(document);
     if (const auto* version = root_.value.find(strict::version_key); version && !in_.exact)
-      in_.out.hint(version->key.at, path{where_, strict::version_key},
+      in_.out.hint(warning_scope::all_files, version->key.at, path{where_, strict::version_key},
                    "here this is an ordinary param, and the file is NOT in the strict format; "
                    "write it beside workflow, without indentation");
     json_members members{root_.value, std::nullopt, where_, in_};
@@ -169,7 +169,8 @@ private:
   model::run_strategy run_strategy() {
     if (!rule_ && concurrency_ > 1)
       report_ignored(*concurrency_entry_, where_,
-                     "this has no effect unless run_strategy is PARALLEL", in_);
+                     "this has no effect unless run_strategy is PARALLEL", in_,
+                     warning_scope::all_files);
     if (!rule_)
       return {};
     auto parallel = *rule_ == model::run_rule::parallel;

@@ -34,6 +34,16 @@ std::optional<edition> read_edition(const entry& item, const path& where, report
   return std::nullopt;
 }
 
+std::optional<edition> declared_edition(std::string_view yaml) {
+  report ignored;
+  const auto root = load_tree(yaml, ignored);
+  if (!root)
+    return std::nullopt;
+  const auto* project = root->find("project");
+  const auto* number = project != nullptr ? project->value.find("edition") : root->find("tutti");
+  return number != nullptr ? read_edition(*number, path{""}, ignored) : std::nullopt;
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 void apply_edition(const edition& defaults, std::vector<model::step>& steps) {
   for (auto& step : steps) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/dsl/warning_scope.hpp"
 #include "runtime/dsl/yaml_tree.hpp"
 
 #include <array>
@@ -17,13 +18,19 @@ namespace tutti::dsl {
 struct edition {
   /// A Python step with a bundle starts in a copy of that bundle.
   bool copies_bundle = false;
+  /// The last scope whose warnings fail a strict validation.
+  warning_scope strict_warnings = warning_scope::strict_format;
 };
 
 /// Edition N is at the index N - 1.
-inline constexpr std::array editions{edition{}, edition{.copies_bundle = true}};
+inline constexpr std::array editions{
+  edition{}, edition{.copies_bundle = true, .strict_warnings = warning_scope::edition_2}};
 
 /// Reports a value that is not the number of an edition.
 std::optional<edition> read_edition(const entry& item, const path& where, report& out);
+
+/// The edition that a workflow or a project file names; nothing if it names no valid one.
+std::optional<edition> declared_edition(std::string_view yaml);
 
 /// Adds the settings that the edition implies, unless a step has them.
 void apply_edition(const edition& defaults, std::vector<model::step>& steps);

@@ -111,7 +111,7 @@ private:
     const auto* timeout = item_.value.find("timeout");
     if (timeout && x_.step.type == step_type::noop && waits_before_start(item_.value)
         && !item_.value.find("wait_timeout") && !in_.exact)
-      in_.out.hint(timeout->key.at, path{where_, "timeout"},
+      in_.out.hint(warning_scope::all_files, timeout->key.at, path{where_, "timeout"},
                    "the timeout starts after the wait; to limit the wait, write wait_timeout");
   }
 
@@ -178,7 +178,7 @@ private:
     const auto runs_no_process = x_.step.kind == step_kind::step && !hands_on && built_in
                                  && !is_process && !item_.value.find("sub_type");
     if (runs_no_process && !in_.strict && is_process_setting(item) && !in_.mentioned.contains(key))
-      in_.out.hint(item.key.at, path{where_, key},
+      in_.out.hint(warning_scope::all_files, item.key.at, path{where_, key},
                    "for this job type, this key is an ordinary param; it applies only to jobs that "
                    "run a process");
     else if (!isolates && (!hands_on || !is_process_word(key)))
@@ -318,7 +318,7 @@ private:
                        std::string{"beside "} + other
                          + (in_.strict ? " this is not allowed" : " this is an ordinary param")
                          + "; to combine both, nest two loops",
-                       in_);
+                       in_, warning_scope::all_files);
         return false;
       }
     loop_params_.replace(item.value, here);
@@ -391,7 +391,7 @@ private:
     if (!found && !version_ && model::reads_as_worker_type(*type)) {
       found = step_type::worker;
       if (!in_.find_template)
-        in_.out.hint(type_->at(), here,
+        in_.out.hint(warning_scope::all_files, type_->at(), here,
                      describe(type_->value)
                        + " is treated as a worker step type; only the server knows whether it is a "
                          "job template");

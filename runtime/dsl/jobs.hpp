@@ -38,7 +38,8 @@ struct reading {
 model::workflow_create_request read_document(node& document, reading& in);
 
 /// Reports a key that has no effect: an error in the strict format, and otherwise a hint.
-void report_ignored(const entry& item, const path& where, std::string message, reading& in);
+void report_ignored(const entry& item, const path& where, std::string message, reading& in,
+                    warning_scope scope = warning_scope::edition_2);
 
 /// Members that stand in more than one kind.
 std::optional<std::vector<model::tag>> read_tags(const entry& item, const path& where, report& out);

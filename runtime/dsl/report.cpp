@@ -84,8 +84,14 @@ void report::add_unknown(place at, const path& where, const std::string& message
 }
 
 void report::hint(place at, const path& where, std::string message, std::string suggestion) {
+  hint(warning_scope::edition_2, at, where, std::move(message), std::move(suggestion));
+}
+
+void report::hint(warning_scope scope, place at, const path& where, std::string message,
+                  std::string suggestion) {
   if (!hints_full())
-    hints_.push_back({at.line, at.column, where.text(), std::move(message), std::move(suggestion)});
+    hints_.push_back(
+      {at.line, at.column, where.text(), std::move(message), std::move(suggestion), {}, scope});
 }
 
 std::vector<mistake> report::hints() const {

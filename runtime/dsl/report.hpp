@@ -59,6 +59,10 @@ public:
   /// Says something about a place that is no mistake. The first `hint_limit` are kept.
   void hint(place at, const path& where, std::string message, std::string suggestion = {});
 
+  /// The same for a warning that an earlier release had.
+  void hint(warning_scope scope, place at, const path& where, std::string message,
+            std::string suggestion = {});
+
   bool hints_full() const { return hints_.size() >= hint_limit; }
 
   /// In the order of their places.

@@ -131,6 +131,14 @@ void apply_process_defaults(const step_defaults& defaults, step& own) {
     own.params.reset();
 }
 
+/// Whether an approval asks to be rejected after a timeout, and does not say after which.
+bool rejects_after_default_timeout(const step& approval) {
+  const auto* map = approval.params ? approval.params->find("approval") : nullptr;
+  const auto* entries = map && map->literal ? map->literal->as<param_map>() : nullptr;
+  const auto* outcome = entries ? literal_string(entries->find("on_timeout")) : nullptr;
+  return outcome && *outcome == "reject" && !entries->contains("timeout");
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 void collect_plain_steps(std::vector<step>& steps, std::vector<step*>& out) {
   for (auto& one : steps)
@@ -168,9 +176,12 @@ status apply_defaults(const step_defaults& defaults, std::vector<step>& steps) {
   for (auto* own : targets) {
     if (step_types::runs_process(own->type))
       apply_process_defaults(defaults, *own);
+    const auto is_approval = own->type == step_types::approval::type_id;
+    if (is_approval && rejects_after_default_timeout(*own))
+      set_if_absent(own->timeout, defaults.timeout);
     // Hooks keep their short timeouts and retries, because their run waits for them.
-    // A default timeout would end an approval, or even approve it.
-    if (own->runs_on || own->type == step_types::approval::type_id)
+    // A default timeout would end any other approval, or even approve it.
+    if (own->runs_on || is_approval)
       continue;
     set_if_absent(own->timeout, defaults.timeout);
     set_if_absent(own->retry_policy, defaults.retry_policy);

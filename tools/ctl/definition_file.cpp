@@ -9,6 +9,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/dsl/document.hpp"
 #include "runtime/dsl/dsl.hpp"
+#include "runtime/dsl/edition.hpp"
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/project_file.hpp"
 #include "runtime/dsl/script_files.hpp"
@@ -91,8 +92,9 @@ result<std::string> read_script(const std::filesystem::path& name) {
 
 /// @param directory the path as the definition has it
 result<code_bundle> pack_code_bundle(const std::filesystem::path& path,
-                                     const std::string& directory) {
-  auto packed = files::pack_bundle(path);
+                                     const std::string& directory,
+                                     files::settings_directories settings) {
+  auto packed = files::pack_bundle(path, settings);
   if (!packed)
     return packed.error();
   auto summary = "bundle " + directory + ": "
@@ -111,7 +113,7 @@ result<code_bundle> pack_code_bundle(const std::filesystem::path& path,
                                   ? ". Add NAME to .tuttiignore, or !NAME to keep one"
                                   : ", ");
   return code_bundle{packed->sha256, std::make_shared<const std::string>(std::move(packed->bytes)),
-                     std::move(summary)};
+                     std::move(summary), packed->has_settings};
 }
 
 /// Packs a directory, which is relative to the file. @returns the digest
@@ -119,14 +121,19 @@ result<std::string> add_bundle(definition_file& file, const std::string& directo
                                bundle_cache& bundles) {
   const auto path = std::filesystem::path{file.name}.parent_path() / directory;
   std::error_code missing;
-  auto& bundle = bundles[std::filesystem::canonical(path, missing)];
-  if (!bundle.bytes) {
-    auto packed = pack_code_bundle(path, directory);
-    if (!packed)
-      return packed.error();
-    bundle = *std::move(packed);
+  const auto key = std::filesystem::canonical(path, missing);
+  auto& bundle = bundles[key];
+  if (!bundle.bytes)
+    bundle = TUTTI_TRY(pack_code_bundle(path, directory, files::settings_directories::left_out));
+  if (!bundle.has_settings || dsl::declared_edition(file.text))
+    return file.bundles.emplace_back(bundle).sha256;
+  // Release 0.3.0 packed these directories. In 0.4.0, their links or size could not fail a push.
+  auto& complete = bundles[key / "."];
+  if (!complete.bytes) {
+    const auto packed = pack_code_bundle(path, directory, files::settings_directories::packed);
+    complete = packed ? *packed : bundle;
   }
-  return file.bundles.emplace_back(bundle).sha256;
+  return file.bundles.emplace_back(complete).sha256;
 }
 
 bool is_definition_name(std::string_view name) {

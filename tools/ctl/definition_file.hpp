@@ -22,6 +22,7 @@ struct code_bundle {
   std::shared_ptr<const std::string> bytes{};
   /// What was packed and what was left out; may be empty.
   std::string summary{};
+  bool has_settings = false; ///< as in `files::packed_bundle`
 };
 
 /// Lets many definitions share a bundle that is packed or read once.
@@ -47,6 +48,8 @@ struct definition_file {
   std::vector<version_pin> pins{};
   /// The content of the file, if `text` has script files or bundles put in; else empty.
   std::string written{};
+  /// Only if it is traced and has edition 2: the warnings that the Python SDK has printed.
+  std::optional<std::vector<std::string>> strict_warnings{};
 
   std::string_view content_type() const;
 

@@ -2,6 +2,7 @@
 
 #include "actors/node/version.hpp"
 #include "config/options/nearest.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/projects/project.hpp"
 #include "tools/ctl/actions/calls.hpp"
 #include "tools/ctl/actions/iterations.hpp"
@@ -81,6 +82,10 @@ invocation invocation_of(arguments given, surroundings& around) {
   call.server = server_url(named.empty() ? std::string{default_server} : named);
   call.user = chosen(call.given, "user", around, {"TUTTI_USER", "USER"}, "anonymous");
   call.environment = chosen(call.given, "env", around, {"TUTTI_ENV"}, "");
+  // If an environment can have the name, the server decides.
+  if (model::is_production_alias(call.environment) && !model::is_full_project_name(call.environment)
+      && !call.given.has("env"))
+    call.environment.clear();
   call.json = form.empty() ? !around.terminal : form == "json";
   call.how.terminal = around.terminal;
   call.how.colour = around.terminal && !(no_colour && !no_colour->empty());

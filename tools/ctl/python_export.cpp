@@ -108,6 +108,8 @@ result<definition_file> exported_definition(const json_value& workflow, const ex
     }
     file.bundles.push_back(bundle);
   }
+  if (member(workflow, "strict_warnings").is_array())
+    file.strict_warnings = strings_of(workflow, "strict_warnings");
   for (const auto& pin : elements_of(workflow, "pins"))
     file.pins.push_back({text_of(pin, "pointer"), text_of(pin, "workflow")});
   return file;

@@ -6,6 +6,7 @@
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <fmt/format.h>
@@ -153,12 +154,19 @@ status map_parameters(const api_deps& deps, request& req, const route& way) {
   return unit{};
 }
 
+bool selects_production(const api_deps& deps, const request& req, const std::string& name) {
+  if (!model::is_production_alias(name))
+    return false;
+  const auto environment = full_environment_name(deps, req, lower(name));
+  return !environment && environment.error().reason == error_reason::project_not_found;
+}
+
 } // namespace
 
 status select_environment(const api_deps& deps, request& req, const route& way) {
   const auto* header = find_value(req.headers, "tutti-environment");
   const auto own = req.caller.step ? model::environment_of(req.caller.step->workflow_id) : "";
-  if (!header && own.empty())
+  if (own.empty() && (!header || selects_production(deps, req, *header)))
     return unit{};
   if (header && header->empty())
     return bad_request("the header Tutti-Environment is empty; leave it out for production");
@@ -193,7 +201,8 @@ result<std::string> full_environment_name(const api_deps& deps, const request& r
   if (found.empty())
     return with_reason({ec::not_found,
                         fmt::format("unknown environment [{0}]; create it with 'tutti push DIR "
-                                    "--env {0}' or 'tutti env set PROJECT@{0}'",
+                                    "--env {0}' or 'tutti env set PROJECT@{0}'. For production, "
+                                    "omit --env and unset TUTTI_ENV",
                                     name)},
                        error_reason::project_not_found, {{"name", name}});
   if (found.size() > 1)

@@ -204,17 +204,21 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
                    [x, then] { then(*x, std::move(x->verdict)); }});
 }
 
-std::vector<std::string> warnings_of_steps(const submission& x) {
+dsl::scoped_warnings warnings_of_steps(const submission& x) {
   if (!x.readable || !x.deps->hook_warnings)
     return {};
   const auto& properties = x.body.properties;
-  auto out = x.deps->hook_warnings(x.asked, x.body.workflow,
-                                   properties && properties->owner ? properties->owner->name : "");
+  dsl::scoped_warnings warnings;
+  auto& out = warnings.messages;
+  out = x.deps->hook_warnings(x.asked, x.body.workflow,
+                              properties && properties->owner ? properties->owner->name : "");
+  warnings.mark(dsl::warning_scope::all_files);
   std::ranges::move(approver_warnings(x.asked, x.body), std::back_inserter(out));
   std::ranges::move(identity_warnings(*x.deps, x.body.workflow), std::back_inserter(out));
   if (!x.owner_warning.empty())
     out.push_back(x.owner_warning);
-  return out;
+  warnings.mark(dsl::warning_scope::strict_format);
+  return warnings;
 }
 
 std::string_view yaml_of(const submission& x) {
@@ -236,7 +240,7 @@ void add_push_advice(checked_push& push, const submission& sent, const json::val
   warnings = dsl::dropped_triggers(sent.stored, pushed);
   for (auto& x : dsl::reactivated_triggers(sent.stored, pushed))
     warnings.push_back(std::move(x));
-  std::ranges::move(warnings_of_steps(sent), std::back_inserter(warnings));
+  std::ranges::move(warnings_of_steps(sent).messages, std::back_inserter(warnings));
   const auto unserved = unserved_types(*sent.deps, sent.body.workflow);
   warnings.insert(warnings.end(), unserved.begin(), unserved.end());
   auto advice = sent.hints;
@@ -352,9 +356,23 @@ json::value details_json(const submission& x, const push_verdict& verdict,
     out["warnings"].get_array().emplace_back(warning);
   if (!retention_warning.empty())
     out["warnings"].get_array().emplace_back(retention_warning);
-  for (const auto& warning : warnings_of_steps(x))
+  for (const auto& warning : warnings_of_steps(x).messages)
     out["warnings"].as_array().emplace_back(warning);
   return out;
+}
+
+void add_validation_warnings(json::object& response, dsl::scoped_warnings warnings,
+                             const std::string& retention_warning) {
+  warnings.mark(dsl::warning_scope::edition_2);
+  if (!retention_warning.empty())
+    warnings.messages.push_back(retention_warning);
+  warnings.mark(dsl::warning_scope::all_files);
+  if (warnings.messages.empty())
+    return;
+  response["warnings"] = json::value_from(warnings.messages);
+  auto& scopes = response["warning_scopes"].emplace_array();
+  for (const auto scope : warnings.scopes)
+    scopes.emplace_back(dsl::warning_scope_names.at(static_cast<std::size_t>(scope)));
 }
 
 void validate(submission& x, push_verdict verdict) {
@@ -382,11 +400,7 @@ void validate(submission& x, push_verdict verdict) {
   auto answer = model::to_json(event);
   if (auto hints = x.yaml ? hints_json(x) : json::array{}; !hints.empty())
     answer.get_object()["hints"] = std::move(hints);
-  auto warnings = warnings_of_steps(x);
-  if (!retention_warning->empty())
-    warnings.push_back(*retention_warning);
-  if (!warnings.empty())
-    answer.get_object()["warnings"] = json::value_from(warnings);
+  add_validation_warnings(answer.get_object(), warnings_of_steps(x), *retention_warning);
   to(json_response(answer));
 }
 

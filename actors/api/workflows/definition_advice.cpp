@@ -60,7 +60,8 @@ void hint_at_steps(const std::vector<model::step>& steps, sentences& out) {
       out.push_back(owner
                     + "failure_mode]: no iteration starts after the first failure, but the run "
                       "still succeeds; to run the remaining iterations, set max_failures: all");
-    warn_about_pod_entries(x, out);
+    if (x.type != model::step_type::shell)
+      warn_about_pod_entries(x, out);
     if (const auto hint = model::step_types::worker_type_hint(x); !hint.empty())
       out.emplace_back(owner).append("type]: ").append(hint);
     if (x.steps)
@@ -110,6 +111,35 @@ std::vector<dsl::mistake> in_plain_words(std::vector<dsl::mistake> mistakes) {
   return mistakes;
 }
 
+/// The checks of releases 0.3.0 and 0.4.0. Add a new one to `located_hints` instead.
+dsl::scoped_warnings released_hints(const model::workflow_create_request& request,
+                                    const params::expression_evaluator& language) {
+  const auto& workflow = request.workflow;
+  dsl::scoped_warnings out{unknown_names(workflow, language, dsl::mistake_limit)};
+  const auto add = [&](const sentences& more) {
+    out.messages.insert(out.messages.end(), more.begin(), more.end());
+  };
+  const auto files = engine::check_file_params(workflow);
+  add(params::shadowing_hints(workflow, language, dsl::mistake_limit));
+  add(unreadable_steps(workflow, dsl::mistake_limit));
+  add(engine::validator_hints(workflow));
+  add(files.warnings);
+  hint_at_time("workflow.timeout", workflow.timeout, out.messages);
+  hint_at_steps(workflow.steps, out.messages);
+  if (workflow.time_triggers) {
+    hint_at_triggers(*workflow.time_triggers, out.messages);
+    hint_at_dates(workflow, out.messages);
+  }
+  out.mark(dsl::warning_scope::all_files);
+  add(files.copy_warnings);
+  for (const auto* step : access::all_steps(workflow.steps))
+    if (step->type == model::step_type::shell)
+      warn_about_pod_entries(*step, out.messages);
+  out.mark(dsl::warning_scope::strict_format);
+  add_risky_setting_hints(request, true, out);
+  return out;
+}
+
 } // namespace
 
 std::vector<dsl::mistake> located_hints(const model::workflow_create_request* request,
@@ -119,28 +149,14 @@ std::vector<dsl::mistake> located_hints(const model::workflow_create_request* re
   auto out = of_reader;
   if (!request)
     return out;
-  const auto& workflow = request->workflow;
-  auto more = unknown_names(workflow, language, dsl::mistake_limit);
-  for (auto& x : params::shadowing_hints(workflow, language, dsl::mistake_limit))
-    more.push_back(std::move(x));
-  for (auto& hint : unreadable_steps(workflow, dsl::mistake_limit))
-    more.push_back(std::move(hint));
-  for (auto& x : risky_setting_hints(*request))
-    more.push_back(std::move(x));
-  for (auto& x : engine::validator_hints(workflow))
-    more.push_back(std::move(x));
-  for (auto& warning : engine::check_file_params(workflow).warnings)
-    more.push_back(std::move(warning));
-  hint_at_time("workflow.timeout", workflow.timeout, more);
-  hint_at_steps(workflow.steps, more);
-  if (workflow.time_triggers) {
-    hint_at_triggers(*workflow.time_triggers, more);
-    hint_at_dates(workflow, more);
-  }
+  auto found = released_hints(*request, language);
+  auto& more = found.messages;
   more.resize(std::min(more.size(), dsl::hint_limit));
   if (!more.empty())
-    for (auto& hint : dsl::locate(yaml, std::move(more)))
+    for (std::size_t index = 0; auto& hint : dsl::locate(yaml, std::move(more))) {
+      hint.scope = found.scope_at(index++);
       out.push_back(std::move(hint));
+    }
   return out;
 }
 

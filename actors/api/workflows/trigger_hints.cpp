@@ -168,14 +168,15 @@ void add_trigger_hints(const model::workflow& definition, std::vector<std::strin
   if (!definition.signal_triggers)
     return;
   add_step_trigger_hints(definition, definition.steps, unchecked_keys(definition), hints);
-  for (const auto& trigger : *definition.signal_triggers)
-    add_last_hour_hints(trigger, hints);
 }
 
-void add_key_strategy_hint(const model::workflow_create_request& request,
-                           std::vector<std::string>& hints) {
+void add_start_on_hints(const model::workflow_create_request& request,
+                        std::vector<std::string>& hints) {
   using enum model::run_rule;
   const auto& triggers = request.workflow.signal_triggers;
+  if (triggers)
+    for (const auto& trigger : *triggers)
+      add_last_hour_hints(trigger, hints);
   const auto has_keys = [](const model::signal_trigger& trigger) {
     return trigger.key_params && !trigger.key_params->empty();
   };

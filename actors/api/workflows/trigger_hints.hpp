@@ -11,8 +11,9 @@ namespace tutti::http {
 /// into scripts.
 void add_trigger_hints(const model::workflow& definition, std::vector<std::string>& hints);
 
-/// Adds a hint if the run strategy lets one key of `start_on` stop the runs of others.
-void add_key_strategy_hint(const model::workflow_create_request& request,
-                           std::vector<std::string>& hints);
+/// Adds hints if `start_on` waits only for the last hour, or if the run strategy lets one of its
+/// keys stop the runs of others.
+void add_start_on_hints(const model::workflow_create_request& request,
+                        std::vector<std::string>& hints);
 
 } // namespace tutti::http

@@ -7,6 +7,7 @@
 #include <boost/json/value_to.hpp>
 
 #include <algorithm>
+#include <array>
 #include <span>
 
 namespace tutti {
@@ -27,6 +28,10 @@ bundle_exclusions::bundle_exclusions() {
   reported_ = credentials_;
   for (const auto& pattern : lists.at("reported").as_array())
     reported_.add(pattern.as_string(), "/");
+  logins_.add("*auth*\n*credential*\n*key*\n*passw*\n*secret*\n*token*\n**/.docker/config.json\n"
+              "argocd/\nconfigstore/\ndoctl/\ngcloud/\ngh/\ngit/\ngithub-copilot/\nglab-cli/\n"
+              "helm/\nhub\nop/\nopenstack/\npip/\nrclone/\nsnowflake/\nsops/\ntutti/\nuv/",
+              "/");
   for (const auto& names : lists.at("installation_markers").as_array())
     installation_markers_.push_back(json::value_to<std::vector<std::string>>(names));
 }
@@ -53,6 +58,21 @@ bool bundle_exclusions::may_hold_credentials(const std::filesystem::path& path,
 bool bundle_exclusions::resembles_credentials(const std::filesystem::path& path,
                                               bool is_directory) const {
   return reported_.ignores(lower(path.native()), is_directory) == true;
+}
+
+bool bundle_exclusions::may_be_login(const std::filesystem::path& path, bool is_directory) const {
+  return resembles_credentials(path, is_directory)
+         || logins_.ignores(lower(path.native()), is_directory) == true;
+}
+
+bool is_settings_directory(const std::filesystem::path& directory) {
+  const auto is_beside = [&](const char* name) {
+    std::error_code unreadable;
+    return std::filesystem::exists(directory.parent_path() / name, unreadable);
+  };
+  constexpr std::array home_markers{".bashrc", ".profile", ".ssh", ".zshrc"};
+  return (directory.filename() == ".config" || directory.filename() == ".docker")
+         && std::ranges::none_of(home_markers, is_beside);
 }
 
 } // namespace tutti::files

@@ -24,11 +24,18 @@ public:
   /// Whether a file that is packed deserves a warning.
   bool resembles_credentials(const std::filesystem::path& path, bool is_directory) const;
 
+  /// For an entry below a settings directory: whether a tool may keep its login there.
+  bool may_be_login(const std::filesystem::path& path, bool is_directory) const;
+
 private:
+  ignore_rules logins_;
   ignore_rules generated_;
   ignore_rules credentials_;
   ignore_rules reported_;
   std::vector<std::vector<std::string>> installation_markers_;
 };
+
+/// `.config` or `.docker`, unless it is that of a home directory.
+bool is_settings_directory(const std::filesystem::path& directory);
 
 } // namespace tutti::files

@@ -22,7 +22,9 @@ namespace fs = std::filesystem;
 /// Lists the files of a bundle in a fixed order. Rules see absolute paths.
 class bundle_selection {
 public:
-  explicit bundle_selection(fs::path root) : root_(std::move(root)) {}
+  bundle_selection(fs::path root, settings_directories settings)
+    : root_(std::move(root)),
+      settings_(settings) {}
 
   /// The rules of the repository around the root apply too.
   status read_outer_rules() {
@@ -66,8 +68,8 @@ public:
     if (std::ssize(bytes) > model::bundle_max_bytes)
       return too_large(fmt::format("{} MiB compressed", model::bundle_max_bytes >> 20U), {});
     auto digest = blobs::sha256_hex(bytes);
-    return packed_bundle{std::move(bytes), std::move(digest), entries_.size(), std::move(left_out_),
-                         std::move(reported_)};
+    return packed_bundle{std::move(bytes),     std::move(digest),    entries_.size(),
+                         std::move(left_out_), std::move(reported_), has_settings_};
   }
 
 private:
@@ -87,7 +89,18 @@ private:
     const auto is_generated = exclusions_.is_generated(path, is_directory);
     if (!chosen && (is_generated || git_.ignores(path.native(), is_directory) == true))
       return true;
+    if (is_directory && is_settings_directory(path)) {
+      has_settings_ = true;
+      if (settings_ == settings_directories::packed) {
+        packed_settings_.push_back(name + "/");
+        return false;
+      }
+    }
+    const auto is_setting = std::ranges::any_of(packed_settings_, [&](const std::string& prefix) {
+      return name.starts_with(prefix);
+    });
     if (!is_generated && !exclusions_.may_hold_credentials(path, is_directory)
+        && !(is_setting && exclusions_.may_be_login(path, is_directory))
         && !(is_directory && exclusions_.is_installation(path)))
       return false;
     left_out_.push_back(name);
@@ -147,6 +160,9 @@ private:
   }
 
   fs::path root_;
+  settings_directories settings_;
+  bool has_settings_ = false;
+  std::vector<std::string> packed_settings_;
   ignore_rules git_;
   ignore_rules own_;
   bundle_exclusions exclusions_;
@@ -158,12 +174,13 @@ private:
 
 } // namespace
 
-result<packed_bundle> pack_bundle(const std::filesystem::path& directory) {
+result<packed_bundle> pack_bundle(const std::filesystem::path& directory,
+                                  settings_directories settings) {
   std::error_code failure;
   const auto root = fs::canonical(directory, failure);
   if (failure || !fs::is_directory(root, failure))
     return error{ec::not_found, fmt::format("there is no directory {}", directory.native())};
-  bundle_selection selection{root};
+  bundle_selection selection{root, settings};
   auto selected = selection.read_outer_rules();
   if (selected)
     selected = selection.visit(root);

@@ -17,11 +17,20 @@ struct packed_bundle {
   std::vector<std::string> left_out{};
   /// Possible credentials that are packed, and that `.tuttiignore` does not name.
   std::vector<std::string> reported{};
+  /// Whether `settings_directories` makes a difference.
+  bool has_settings = false;
+};
+
+/// What happens to `.config` and `.docker`. The logins of tools in them are always left out.
+enum class settings_directories : bool {
+  left_out,
+  packed
 };
 
 /// Packs a project directory as a zip archive that depends only on the names, contents and
 /// executable bits of its files. Honors `.gitignore` and `.tuttiignore`. Fails with not_found if
 /// there is no such directory.
-result<packed_bundle> pack_bundle(const std::filesystem::path& directory);
+result<packed_bundle> pack_bundle(const std::filesystem::path& directory,
+                                  settings_directories settings = settings_directories::left_out);
 
 } // namespace tutti::files

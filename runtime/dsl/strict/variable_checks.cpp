@@ -50,7 +50,9 @@ private:
 
   void reject(std::string message) { out_.add(code_.value->at, job_.where, std::move(message)); }
 
-  void warn(std::string message) { out_.hint(code_.value->at, job_.where, std::move(message)); }
+  void warn(std::string message) {
+    out_.hint(warning_scope::strict_format, code_.value->at, job_.where, std::move(message));
+  }
 
   /// A shell would read `${my-name}` as the variable `my` with a default.
   bool reject_reference(const variable_use& use) {

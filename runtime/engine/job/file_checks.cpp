@@ -161,10 +161,11 @@ private:
                                      && !target.starts_with("${TARGET_RUN_"));
     if (target.empty() || may_be_absolute || input_files_of(*step.params).contains(target))
       return;
-    findings_.warnings.push_back(fmt::format("step [{}], [copy]: mode {} keeps no rows of earlier "
-                                             "runs, because each run has its own [{}]. "
-                                             "Write to a table, a connection or an absolute path",
-                                             step.id.c_str(), *mode, target));
+    findings_.copy_warnings.push_back(
+      fmt::format("step [{}], [copy]: mode {} keeps no rows of earlier "
+                  "runs, because each run has its own [{}]. "
+                  "Write to a table, a connection or an absolute path",
+                  step.id.c_str(), *mode, target));
   }
 
   void check_inputs(const model::step& step) {

@@ -13,6 +13,8 @@ struct file_findings {
   std::vector<std::string> warnings{};
   /// The warnings about keys that are always settings in the strict format, worded as errors.
   std::vector<std::string> strict_errors{};
+  /// About Copy steps whose target does not outlive the run.
+  std::vector<std::string> copy_warnings{};
 };
 
 /// Checks `bundle`, `input_files` and `output_files` in all steps of a definition.

@@ -1,5 +1,6 @@
 #include "runtime/model/environments/names.hpp"
 
+#include "runtime/base/text.hpp"
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/projects/project.hpp"
 
@@ -18,6 +19,11 @@ status check_environment(std::string_view environment) {
                      + "]: expected PROJECT@NAME, such as sales@pr-42, where NAME has up to "
                      + std::to_string(project_name_max)
                      + " lowercase letters, digits and '_', with single '-' between them");
+}
+
+bool is_production_alias(std::string_view name) {
+  const auto word = lower(name);
+  return word == "production" || word == "prod";
 }
 
 std::string environment_prefix(std::string_view environment) {

@@ -16,6 +16,10 @@ inline constexpr std::string_view environment_marker = "env--";
 /// Checks `PROJECT@NAME`.
 status check_environment(std::string_view environment);
 
+/// `production` or `prod`, in any case. As a selection, such a name means production unless an
+/// environment has it: scripts set TUTTI_ENV to it before there were environments.
+bool is_production_alias(std::string_view name);
+
 /// What all stored names of the environment start with. Empty for production.
 std::string environment_prefix(std::string_view environment);
 

@@ -81,7 +81,7 @@ def test_only_tuttiignore_can_include_a_file_that_looks_private(tmp_path):
 
 
 def test_a_push_from_the_client_names_what_it_leaves_out(node, tmp_path):
-    left_out = [".svn/entries", "id_rsa.pub", "local.cfg"]
+    left_out = [".svn/entries", "id_rsa.old", "local.cfg"]
     write(tmp_path, {".git/info/exclude": "*.cfg\n", ".gitignore": "!shared.cfg\n*.log", "flow.py": """\
 import tutti
 
@@ -98,8 +98,8 @@ if __name__ == "__main__":
 """, **dict.fromkeys([*left_out, "shared.cfg", "a.log"], "")})
     done = subprocess.run([sys.executable, "flow.py"], cwd=tmp_path, env=os.environ | {"TUTTI_SERVER": node.url}, capture_output=True, text=True,
                           check=False)
-    assert ": .svn, id_rsa.pub, local.cfg. To include one, add the line !NAME to .tuttiignore" in done.stderr
-    write(tmp_path, {".tuttiignore": "!.svn\n!id_rsa.pub\n!local.cfg"})
+    assert ": .svn, id_rsa.old, local.cfg. To include one, add the line !NAME to .tuttiignore" in done.stderr
+    write(tmp_path, {".tuttiignore": "!.svn\n!id_rsa.old\n!local.cfg"})
     assert {*left_out, "shared.cfg"} < set(bundle_of(export(tmp_path, "flow.py")).namelist())
 
 

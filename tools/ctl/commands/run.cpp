@@ -1,3 +1,4 @@
+#include "runtime/model/environments/names.hpp"
 #include "tools/ctl/actions/file_params.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/run_files.hpp"
@@ -93,11 +94,13 @@ status take_params(const invocation& call, run_order& order, const json_value& w
 
 /// Whether this run gets a node of its own.
 result<bool> needs_node(const invocation& call, const run_order& order) {
-  if (!order.data_folder.empty() && !call.environment.empty())
+  const auto has_environment = !call.environment.empty()
+                               && !model::is_production_alias(call.environment);
+  if (!order.data_folder.empty() && has_environment)
     return bad_request("an environment needs a server; remove --data, or --env and TUTTI_ENV");
   if (!order.data_folder.empty())
     return true;
-  if (call.server_named || !call.environment.empty() || call.link().answers())
+  if (call.server_named || has_environment || call.link().answers())
     return false;
   if (call.given.has("detach"))
     return error{ec::unavailable,

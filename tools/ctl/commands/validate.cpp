@@ -7,6 +7,7 @@
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/project/directory_scan.hpp"
 #include "tools/ctl/project/push_project.hpp"
+#include "tools/ctl/strict_validation.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -24,6 +25,7 @@ struct check_result {
   std::vector<diagnostic> mistakes;
   std::vector<diagnostic> hints;
   std::string workflow_id{};
+  strict_rule strict{};
 };
 
 /// @returns an error when the server could not be asked
@@ -39,7 +41,7 @@ result<findings> examine_remotely(const server_link& link, const definition_file
   if (!answer)
     return findings{mistakes_of(file, answer.error()), hints_of(file)};
   auto hints = hints_of(file);
-  for (auto& warning : diagnostics_of(strings_of(*answer, "warnings")))
+  for (auto& warning : server_warnings(*answer))
     hints.push_back(std::move(warning));
   return findings{{}, std::move(hints)};
 }
@@ -58,6 +60,7 @@ result<check_result> check_file(const server_link* server, const std::string& na
       return found.error();
     checked.mistakes.insert(checked.mistakes.end(), found->mistakes.begin(), found->mistakes.end());
     checked.hints.insert(checked.hints.end(), found->hints.begin(), found->hints.end());
+    checked.strict.add(file);
     checked.workflow_id = text_of(workflow_of(file), "id");
   }
   return checked;
@@ -92,9 +95,12 @@ void hint_at_same_id(check_result& x, std::map<std::string, std::string>& first_
   const auto [first, is_new] = first_files.emplace(x.workflow_id, x.file);
   std::error_code unknown;
   if (!is_new && !std::filesystem::equivalent(first->second, x.file, unknown))
-    x.hints.push_back(diagnostics_of({first->second + " also has the workflow id \"" + x.workflow_id
-                                      + "\"; the file that is pushed last replaces the other"})
-                        .front());
+    x.hints.push_back({.line = 0,
+                       .column = 0,
+                       .path = {},
+                       .message = first->second + " also has the workflow id \"" + x.workflow_id
+                                  + "\"; the file that is pushed last replaces the other",
+                       .scope = dsl::warning_scope::all_files});
 }
 
 std::vector<diagnostic> project_file_hints(const local_project& project,
@@ -127,10 +133,14 @@ result<std::vector<check_result>> check_project_files(const invocation& call, bo
     for (const auto& file : project->files)
       std::ranges::move(project_file_hints(*project, file, remote),
                         std::back_inserter(by_file[file.name].hints));
+  std::map<std::string, strict_rule> rules;
+  rules[project->project_file.name].add(project->project_file);
+  for (const auto& file : project->files)
+    rules[file.name].add(file.kind() ? project->project_file : file);
   std::vector<check_result> all;
   all.reserve(by_file.size());
   for (const auto& [name, found] : by_file)
-    all.push_back({name, found.mistakes, found.hints});
+    all.push_back({name, found.mistakes, found.hints, {}, rules[name]});
   return all;
 }
 
@@ -191,7 +201,7 @@ exit_code handle_validate(const invocation& call) {
     for (auto& checked : *results) {
       hint_at_same_id(checked, first_files);
       if (call.given.has("strict"))
-        std::ranges::move(std::exchange(checked.hints, {}), std::back_inserter(checked.mistakes));
+        checked.strict.apply(checked.hints, checked.mistakes);
       valid = valid && checked.mistakes.empty();
       if (call.json)
         all.push_back(as_json(checked));
@@ -212,7 +222,7 @@ command validate_command() {
     .summary = "validate definitions without storing them",
     .arguments = {"FILE|DIR...", 1, SIZE_MAX},
     .flags = {{"remote", 0, "", "validate on the server"},
-              {"strict", 0, "", "treat warnings as errors"}},
+              {"strict", 0, "", "treat the warnings of the file's edition as errors"}},
     .help
     = "  FILE is YAML, JSON or FILE.py[:NAME]. A DIR stands for the files that 'tutti push'\n"
       "  would take from it. Validation runs locally. With --remote or --server it runs\n"

@@ -11,7 +11,7 @@ from tutti._project.directory import export_directory
 from tutti._project.export import export
 from tutti._project.loader import load_workflows
 from tutti._project.manifest import write_manifest
-from tutti._project.reporting import USER_ERROR, print_error
+from tutti._project.reporting import USER_ERROR, print_error, record_warnings
 
 
 def main(options: Namespace) -> int:
@@ -20,6 +20,7 @@ def main(options: Namespace) -> int:
     with os.fdopen(os.dup(1), "w") as output:
         os.dup2(2, 1)
         sys.argv = [options.source]
+        record_warnings()
         try:
             if options.request:
                 with open(options.request, "rb") as file:

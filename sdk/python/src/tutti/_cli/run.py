@@ -12,6 +12,7 @@ from typing import Any
 from tutti._cli.exit_codes import FAILED, UsageError
 from tutti._cli.invocation import connect, show, wants_json
 from tutti._cli.sources import export_source
+from tutti._http.settings import is_production_alias
 from tutti._project.layout import has_project_file
 from tutti._project.loader import split_source
 from tutti._workflow import Workflow
@@ -51,7 +52,7 @@ def _start(client: Client, options: Namespace) -> Run[Any]:
     is_in_project = any(has_project_file(str(parent)) for parent in pathlib.Path(os.path.abspath(split_source(source)[0])).parents)
     workflow = (exported := export_source(source, needs_one=True))[-1].compiled.workflow
     assert isinstance(workflow, Workflow)
-    if is_in_project and not is_trial and not connection.settings.env:
+    if is_in_project and not is_trial and (not connection.settings.env or is_production_alias(connection.settings.env)):
         notify(f"{source} is in a project, so it runs as a trial, which deploys nothing and sends no signals")
         is_trial = True
     if is_trial:

@@ -47,6 +47,7 @@ class Compiled:
     subworkflows: list[DeclaredWorkflow]
     edition: Edition
     notice: str = ""  # Why it is dynamic, if it has not asked for that, and advice for a dynamic function.
+    warnings: tuple[str, ...] = ()  # Only in an export for the CLI.
 
     def version_pointers(self) -> Iterator[tuple[str, str]]:
         """For each subworkflow step, the JSON pointer of its version, and the ID of its workflow."""

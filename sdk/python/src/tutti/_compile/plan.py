@@ -9,14 +9,13 @@ from tutti._compile.forms import is_untrusted
 from tutti._compile.lower import constant_value, is_constant
 from tutti._compile.names import Names
 from tutti._compile.reads import Reads, needs_json, table_source
-from tutti._trace.capture import literal
 from tutti._trace.computable import Leaf
 from tutti._trace.expr import Argument, Builtin, Collection, Expr, Gather, Invocation, Item, Known, Operation, Output, Pickled, Select, Splice
 from tutti._trace.graph import Node
 from tutti._values.codec import Codec
 from tutti._values.exact import EXACT
 from tutti._values.params import escape, literal_param, native_problem, tree_to_param
-from tutti._values.schema import ANY, Schema, optional
+from tutti._values.schema import Schema, optional
 from tutti.errors import EncodingError
 
 
@@ -27,12 +26,6 @@ def gathered_steps(nodes: list[Node]) -> dict[Node, set[Node]]:
         outputs = {part.node for part in gather.walk() if isinstance(part, Output) and part.node.parent is gather.loop}
         steps.setdefault(gather.loop, set()).update(outputs)
     return steps
-
-
-def _is_attribute(expr: Operation) -> bool:
-    """The operation `field` also takes the key of a dict, which is what a record from outside may arrive as. One from a Python step does not."""
-    leaves = [part for part in expr.parts[0].walk() if isinstance(part, (Argument, Item, Output))]
-    return expr.name == "field" and expr.parts[0].schema == ANY and all(isinstance(leaf, Output) and leaf.node.kind == "python" for leaf in leaves)
 
 
 def _may_derive_from(expr: Expr, loop: Node) -> bool:
@@ -97,9 +90,6 @@ class PlanWriter:
             return self._gather(expr, name)
         if isinstance(expr, Operation) and expr.name == "within":
             return self.write(expr.parts[0], name)
-        if isinstance(expr, Operation) and _is_attribute(expr):
-            args = Collection((expr.parts[0], literal(expr.key)), "tuple")
-            return self.write(Invocation((args, Collection((), "dict")), "builtins:getattr"), name)
         assert isinstance(expr, (Collection, Invocation, Operation, Pickled, Select, Splice))
         parts = [self.write(part, name) for part in expr.parts]
         if isinstance(expr, Splice):

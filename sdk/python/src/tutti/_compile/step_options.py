@@ -46,12 +46,8 @@ def _delay_json(delay: Duration) -> str | int:
     return duration_json(delay if isinstance(delay, str) else math.ceil(_seconds(delay)))
 
 
-def _count_json(count: Any) -> Any:
-    return int(count) if isinstance(count, float) and count.is_integer() else count
-
-
 def _limit_json(limit: Any) -> Any:
-    """As in release 0.3.0, 2.5 allows two retries."""
+    """As in release 0.3.0, 2.5 allows two retries, or doubles the delay."""
     return int(limit) if isinstance(limit, float) and math.isfinite(limit) else limit
 
 
@@ -91,7 +87,7 @@ def _retry(options: Mapping[str, Any]) -> dict[str, Any]:
     retry: dict[str, Any] = {"errors": 0} | {kind: _limit_json(options[name]) for kind, name in _FAILURE_KINDS.items() if name in options}
     if options.keys() & {"backoff_factor", "backoff_max"}:
         retry["backoff"] = without_none(first=_delay_json(options.get("backoff", _DEFAULT_BACKOFF_SECONDS)),
-                                        factor=_count_json(options.get("backoff_factor")),
+                                        factor=_limit_json(options.get("backoff_factor")),
                                         most=_delay_json(options["backoff_max"]) if "backoff_max" in options else None)
     elif "backoff" in options:
         retry["backoff"] = _delay_json(options["backoff"])

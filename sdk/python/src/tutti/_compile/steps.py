@@ -24,6 +24,7 @@ from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._runtime.retries import exception_names
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
+from tutti._trace.frames import warn_at
 from tutti._trace.graph import Node
 from tutti._values.exact import UNTRUSTED
 from tutti._values.names import PICKLED_MODULE, name_of
@@ -148,6 +149,8 @@ class StepWriter:
         defaults = compatible_defaults(defaults, node.options)
         options = node.options if node.driver else defaults | node.options
         apply_step_options(step, step_type, options)
+        if isinstance(factor := options.get("backoff_factor"), float) and not factor.is_integer() and node.location:
+            warn_at(f"backoff_factor={factor} is rounded down; write a whole number", node.location)
         if options.get("cache") and options.get("cache_files") and FILES_INPUT not in node.args:
             raise ValueError("the option cache_files applies only to a function that is not a hook and has no trigger_rule")
         if "cache_ignore" in options and node.kind != "python":

@@ -73,9 +73,16 @@ def account_name(environment: Mapping[str, str]) -> str:
     return environment.get("TUTTI_USER") or environment.get("USER") or environment.get("USERNAME") or "anonymous"
 
 
+def is_production_alias(name: str) -> bool:
+    """The server takes such a name for production, unless an environment has it."""
+    return name.lower() in ("production", "prod")
+
+
 def load_settings(server: str | Sequence[str] | None = None, *, context: str | None = None, token: str | None = None,
                   user: str | None = None, env: str | None = None, environment: Mapping[str, str] = os.environ) -> Settings:
     selected = environment.get("TUTTI_ENV", "") if env is None else env
+    if env is None and not selected.islower() and is_production_alias(selected):
+        selected = ""
     if env == "" or selected.strip("abcdefghijklmnopqrstuvwxyz0123456789_-@"):
         raise TuttiError(f"invalid environment {selected!r} in env or TUTTI_ENV; expected NAME or PROJECT@NAME")
     saved = read_contexts(environment)

@@ -93,6 +93,7 @@ def export_directory(root: str, paths: Sequence[str], definitions: Sequence[str]
     notices = [f"{os.path.relpath(path)}: warning: no global variable of this file is a workflow" for path in paths if not entries[path]]
     for notice in dict.fromkeys(notices + [notice for entry in workflows for notice in entry["notices"]]):
         print(notice, file=sys.stderr)
-    manifest = {"format": FORMAT, "workflows": [{key: entry[key] for key in ("id", "file", "definition", "blobs", "pins")} for entry in workflows]}
+    keys = ("id", "file", "definition", "blobs", "pins", "strict_warnings")
+    manifest = {"format": FORMAT, "workflows": [{key: entry[key] for key in keys} for entry in workflows]}
     pathlib.Path(directory, "manifest.json").write_text(json.dumps(manifest), encoding="utf-8")
     return manifest

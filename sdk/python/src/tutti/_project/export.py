@@ -10,7 +10,7 @@ import os
 import pathlib
 import sys
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import ModuleType
 from typing import Any
 
@@ -30,6 +30,7 @@ from tutti._project.lock import LOCK_NAME, Lock, UnusableWorkspaceLock, find_loc
 from tutti._project.metadata import metadata_files
 from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._project.relocation import relocate_paths
+from tutti._project.reporting import take_warnings
 from tutti._project.requirements import complete_lock
 from tutti._project.workspace import Workspace, find_workspace, source_directory
 from tutti._runtime.runner import IMPORT_PATHS_FILE, NAMESPACES_FILE
@@ -62,6 +63,7 @@ def compile_all(workflows: list[DeclaredWorkflow]) -> list[Compiled]:
             functions, entry = list(filter(inspect.isfunction, map(resolve, sorted(result.code.names)))), EntryModule.of(result.workflow)
             warn_about_steps(workflow.function, workflow.settings.get("step_defaults", {}))
             entry.warn_about_callers([function.__module__ for function in (*callers, workflow.function)], functions)
+            result = replace(result, warnings=take_warnings())
             for child in result.subworkflows:
                 visit(child, (*callers, workflow.function))
             compiled.setdefault(workflow.id, result)

@@ -22,7 +22,9 @@ def manifest_entry(exported: Exported, out: pathlib.Path) -> dict[str, Any]:
         if not archive.exists():
             archive.write_bytes(bundle.data)
         blobs.append({"sha256": bundle.sha256, "size": len(bundle.data), "path": str(archive)})
+    warnings = [*compiled.warnings, *(line.removeprefix("warning: ") for line in exported.notices if line.startswith("warning: "))]
     return {"id": compiled.workflow.id, "definition": compiled.definition, "blobs": blobs,
+            "strict_warnings": warnings if compiled.edition.strict_warnings else None,
             "pins": [{"pointer": pointer, "workflow": child} for pointer, child in compiled.version_pointers()]}
 
 

@@ -213,7 +213,8 @@ class Evaluator:
             if base.codec.trust and name in base.schema.fields and TAG not in base.tree and name in base.tree:
                 return _Encoded(base.tree[name], base.schema.fields[name], base.codec)
             base = base.codec.decode(base.tree, base.schema)
-        return base[name] if isinstance(base, dict) else getattr(base, name)
+        is_key = isinstance(base, dict) and name in base and (type(base) is dict or not hasattr(base, name))
+        return base[name] if is_key else getattr(base, name)
 
     def _gather(self, source: dict[str, Any], body: list[Any]) -> list[Any]:
         if source["inside"]:

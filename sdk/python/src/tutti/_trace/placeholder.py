@@ -75,7 +75,7 @@ class Placeholder:
             advice = f"write [{name!r}]" if name in schema.fields else f"its fields are {', '.join(schema.names)}"
             raise error_here(f"{schema} has no attribute {name}; {advice}", is_final=True)
         if schema.kind == "dict" and not hasattr(dict, name):
-            raise error_here(f"{schema} has no attribute {name}; write [{name!r}]", is_final=True)
+            _tracer().warn(f"{schema} has no attribute {name}, so a run reads the key, but a plain call fails; write [{name!r}]")
         return self._field(name)
 
     def __getitem__(self, key: object) -> Any:
