@@ -218,6 +218,20 @@ exit_code run_python_command(const invocation& call, const python_package& packa
                                                                              : exit_code::refused;
 }
 
+void store_local_secrets(const invocation& call, const std::string& file, const std::string& url) {
+  std::error_code ignored;
+  const auto directory = std::filesystem::absolute(file, ignored).parent_path();
+  auto above = directory;
+  while (!std::filesystem::exists(above / "tutti-env.toml", ignored)) {
+    if (!above.has_relative_path())
+      return;
+    above = above.parent_path();
+  }
+  (void)run_child({python_interpreter(call.around, file), "-m", "tutti._cli.local_secrets", url,
+                   directory.string()},
+                  child_output::errors, package_variables(call, sdk_package));
+}
+
 result<definition_set> export_python_workflows(const invocation& call,
                                                const std::string& argument) {
   const auto file = python_file_of(argument).value_or(argument);

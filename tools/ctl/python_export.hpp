@@ -40,6 +40,10 @@ std::string python_interpreter(const surroundings& around, const std::filesystem
 exit_code run_python_command(const invocation& call, const python_package& package,
                              const std::string& module, const std::vector<std::string>& arguments);
 
+/// Stores the secrets of the file's `tutti-env.toml`, if it has one, in the temporary node at
+/// `url`. The package prints any problem, and a step that lacks a secret fails.
+void store_local_secrets(const invocation& call, const std::string& file, const std::string& url);
+
 /// Runs the user's file, which has workflows or Airflow DAGs. If that fails, the package has
 /// printed why, and the error has the reason `invalid_definition`.
 result<definition_set> export_python_workflows(const invocation& call, const std::string& argument);

@@ -154,8 +154,11 @@ status start_node(const invocation& call, const run_order& order, embedded_node&
     return ok;
   call.err() << "tutti: started a node for this run: " << node.url() << ", data in "
              << node.data_folder() << "\n";
-  return server_link{node.url(), call.user}.wait_until_ready(
+  ok = server_link{node.url(), call.user}.wait_until_ready(
     std::chrono::milliseconds{node_start_timeout_ms});
+  if (const auto file = python_file_of(call.given.words.front()); ok && file && node.temporary())
+    store_local_secrets(call, *file, node.url());
+  return ok;
 }
 
 /// Running a file pushes it. That matters beyond the run if it replaces a version or has triggers.

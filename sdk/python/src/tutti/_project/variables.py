@@ -94,6 +94,15 @@ def find_env_file(directory: str) -> pathlib.Path | None:
     return next((file for above in pathlib.Path(directory, ".env").parents if (file := above / ".env").is_file()), None)
 
 
+def local_values(directory: str) -> dict[str, str]:
+    """By the name of each listed secret. As with `load_dotenv`, the environment takes precedence over .env."""
+    if not (path := _existing_file(directory)):
+        return {}
+    values = parse_env_file(read_text(str(file)), str(file), os.environ) if (file := find_env_file(directory)) else {}
+    values |= os.environ
+    return {entry["secret"]: values[name] for name, entry in read_references(path).items() if name in values and not entry.keys() & {"as", "prefix"}}
+
+
 def is_imported(name: str, root: str) -> bool:
     """Whether the variable has the value from .env in this process, and steps get it as a secret."""
     if not (path := _existing_file(root)) or not (file := find_env_file(root)) or name not in read_references(path):
