@@ -81,7 +81,8 @@ void add_capability_route(route_table& to) {
   add_read(to, needs::login.also_for_steps(), "/api/v3/capabilities",
            [](param_reader&) -> engine::views::json_result {
              return boost::json::value(
-               boost::json::object{{"capabilities", boost::json::array{"plans", "environments"}}});
+               boost::json::object{{"capabilities", boost::json::array{"plans", "environments",
+                                                                       "environment_classes"}}});
            });
 }
 

@@ -1,5 +1,6 @@
 #include "config/options/values.hpp"
 
+#include "runtime/base/byte_size.hpp"
 #include "runtime/base/duration.hpp"
 
 #include <algorithm>
@@ -42,30 +43,6 @@ bool same_letters(std::string_view a, std::string_view b) {
 }
 
 template <std::size_t N>
-const scale* find_scale(const std::array<scale, N>& scales, std::string_view unit) {
-  for (const auto& x : scales)
-    if (same_letters(x.name, unit))
-      return &x;
-  return nullptr;
-}
-
-/// Empty when the text is no number with a known unit, or does not fit.
-template <std::size_t N>
-std::optional<std::int64_t> scaled(const std::array<scale, N>& scales, std::string_view text,
-                                   std::string_view default_unit) {
-  auto digits = text.find_first_not_of("0123456789");
-  auto unit = digits == std::string_view::npos ? default_unit : text.substr(digits);
-  while (!unit.empty() && unit.front() == ' ')
-    unit.remove_prefix(1);
-  auto number = whole_number(text.substr(0, digits));
-  const auto* found = find_scale(scales, unit);
-  std::int64_t value = 0;
-  if (!number || !found || __builtin_mul_overflow(*number, found->factor, &value))
-    return std::nullopt;
-  return value;
-}
-
-template <std::size_t N>
 std::string print_scaled(const std::array<scale, N>& scales, std::int64_t value,
                          std::string_view unit_of_zero) {
   if (value == 0)
@@ -105,7 +82,7 @@ result<std::int64_t> read_integer(std::string_view text, bounds range) {
 }
 
 result<std::int64_t> read_bytes(std::string_view text, bounds range) {
-  auto value = scaled(byte_scales, text, "B");
+  auto value = parse_byte_size(text);
   if (!inside(value, range))
     return refusal(sizes_in(range) + ", written like 64MB (units B, KB, MB, GB, TB)");
   return *value;

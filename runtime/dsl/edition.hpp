@@ -18,13 +18,17 @@ namespace tutti::dsl {
 struct edition {
   /// A Python step with a bundle starts in a copy of that bundle.
   bool copies_bundle = false;
+  /// A trial of a project's workflow runs in the user's personal environment.
+  bool has_personal_trials = false;
   /// The last scope whose warnings fail a strict validation.
   warning_scope strict_warnings = warning_scope::strict_format;
 };
 
 /// Edition N is at the index N - 1.
-inline constexpr std::array editions{
-  edition{}, edition{.copies_bundle = true, .strict_warnings = warning_scope::edition_2}};
+inline constexpr std::array editions{edition{},
+                                     edition{.copies_bundle = true,
+                                             .has_personal_trials = true,
+                                             .strict_warnings = warning_scope::edition_2}};
 
 /// Reports a value that is not the number of an edition.
 std::optional<edition> read_edition(const entry& item, const path& where, report& out);

@@ -2,6 +2,7 @@
 
 #include "runtime/base/relative_path.hpp"
 #include "runtime/dsl/document.hpp"
+#include "runtime/dsl/environment_classes.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -13,11 +14,12 @@ namespace tutti::dsl {
 
 namespace {
 
-constexpr std::array<std::string_view, 7> project_file_keys{"name",
+constexpr std::array<std::string_view, 8> project_file_keys{"name",
                                                             "edition",
                                                             "exclude",
                                                             "airflow",
                                                             "source_url",
+                                                            "environments",
                                                             "environment_connections",
                                                             "environment_params"};
 
@@ -37,7 +39,7 @@ std::vector<std::string> read_project_patterns(const entry& item, const path& he
 
 std::vector<std::string> read_project_params(const entry& item, const path& here, report& out) {
   constexpr auto expected
-    = "expected a list of param names, such as [schema]; set their values with 'tutti env set'";
+    = "expected a list of param names, such as [schema]; values belong under 'environments'";
   if (item.value.kind != node_kind::list)
     out.add(item.at(), here, expected);
   std::vector<std::string> names;
@@ -99,6 +101,8 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
     file.defaults = read_edition(item, here, out).value_or(edition{});
   else if (key == "airflow")
     file.airflow = read_project_patterns(item, here, out);
+  else if (key == "environments")
+    file.environments = read_environment_classes(item, here, out);
   else if (key == "environment_params")
     file.environment_params = read_project_params(item, here, out);
   else if (std::ranges::count(project_file_keys, key) > 0)
@@ -129,6 +133,10 @@ result<project_file> read_project_file(std::string_view text) {
         read_project_key(item, path{where, item.key.text}, file, out);
   });
   TUTTI_TRY(valid);
+  if (!file.environments.empty())
+    for (const auto& param : file.environments.front().params)
+      if (std::ranges::count(file.environment_params, param.first) == 0)
+        file.environment_params.push_back(param.first);
   return file;
 }
 

@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/dsl/edition.hpp"
+#include "runtime/model/environments/classes.hpp"
 
 #include <string>
 #include <string_view>
@@ -20,7 +21,8 @@ struct project_file {
   std::string source_url{}; ///< with `{commit}` and `{path}`; may be empty
   /// The directory with the connections of environments, ending in a slash; may be empty.
   std::string environment_connections{};
-  /// The params whose defaults no environment may use.
+  std::vector<model::environment_class> environments{};
+  /// The params whose defaults no environment may use, including those that the classes set.
   std::vector<std::string> environment_params{};
   edition defaults{};
 };

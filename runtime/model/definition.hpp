@@ -4,6 +4,7 @@
 #include "runtime/model/access/access_control.hpp"
 #include "runtime/model/alerting.hpp"
 #include "runtime/model/cache_policy.hpp"
+#include "runtime/model/environments/values.hpp"
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"
 #include "runtime/model/retention.hpp"
@@ -296,6 +297,8 @@ struct workflow {
   std::optional<result_source> result_from{};
   /// Step IDs may contain `__` and start with a digit. `step__param` cannot name such a step.
   std::optional<bool> relaxed_step_ids{};
+  /// Set by a push to an environment. Protocol 6.
+  std::optional<environment_values> environment{};
   /// A JSON Schema for each of some params. Protocol 5.
   std::optional<ordered_map<raw_json>> param_schema{};
   /// A step with a warning fails, also in the runs below. Protocol 6.
@@ -314,6 +317,7 @@ struct workflow {
       field(770, "relaxed_step_ids", &self::relaxed_step_ids),
       field(870, "fail_on_warning", &self::fail_on_warning),
       field(760, "result_from", &self::result_from),
+      field(950, "environment", &self::environment, emit::stored_only),
       field(9, "instance_step_concurrency", &self::instance_step_concurrency),
       field(10, "params", &self::params), field(830, "param_schema", &self::param_schema),
       field(11, "steps", &self::steps, emit::not_empty));

@@ -5,6 +5,7 @@
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
+#include "runtime/params/environment_values.hpp"
 #include "runtime/params/limits.hpp"
 #include "runtime/params/pass_down.hpp"
 
@@ -176,6 +177,9 @@ result<param_map> merge_workflow_params(const workflow_inputs& in) {
         || names_zone(in.instance))
       out.add_defaults(workflow_default_params(), in.overrides.workflow);
     out.add(in.definition, {param_source::definition, false, false});
+    // The operator's defaults are production's too.
+    if (const auto* values = in.instance.environment; out.good && values && values->is_strict)
+      out.good = replace_defaults(out.out, *values);
     if (mentioned && inherits_defaults(in.instance)) {
       const auto above = settled_defaults(in.instance);
       out.add(&above, context);
@@ -230,6 +234,8 @@ result<param_map> merge_step_params(const step_inputs& in) {
                  && model::step_types::has_checked_settings(in.step.type)
                ? merge_with_template_map_types(in)
                : merge_step_layers(in);
+  if (out)
+    TUTTI_TRY(apply_environment(*out, in));
   if (const auto* type = model::step_types::find(in.step.type); type && out)
     model::step_types::escape_verbatim_settings(*type, *out);
   return out;
@@ -278,6 +284,8 @@ result<param_map> evaluate_step_params(const step_inputs& in, std::int64_t now) 
   auto good = evaluation{*out, around}.evaluate_all();
   if (good)
     good = check_size(*out, "step", in.step.step_id, in.size_max);
+  if (good && in.instance.environment && in.instance.environment->is_strict)
+    good = check_environment_use(*out, in);
   if (!good)
     return good.error();
   return out;

@@ -35,6 +35,7 @@ struct instance_facts {
   /// Defines the data interval; null = each day.
   const model::time_trigger* schedule = nullptr;
   const model::run_interval* interval = nullptr; ///< takes precedence; may be null
+  const model::environment_values* environment = nullptr; ///< null in production
 };
 
 /// Every step has this BOOLEAN: whether its conditions allowed it to run (spec 02 §7.7).

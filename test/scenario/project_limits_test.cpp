@@ -102,6 +102,23 @@ TEST_CASE("a project shares its slots with its environments, and with nobody els
   CHECK(w.usage("used_slots") == 0);
 }
 
+TEST_CASE("environments share the slots of their class, and leave some to production") {
+  project_world w{{.max_slots = 4}};
+  w.options().find_project = [find = w.options().find_project](std::string_view name) {
+    auto environment = std::make_shared<model::project>(model::project{.name = std::string{name}});
+    environment->declared = {.classes = {{.pattern = "pr-*", .max_slots = 2}}, .modify_time = 1};
+    return name == "sales" ? find(name).value() : environment;
+  };
+  for (const auto& [name, total] : {std::pair{"pr-1", 2}, {"pr-2", 2}, {"staging", 3}}) {
+    w.start_as(std::string{"project:sales@"} + name, three_jobs,
+               std::string{"env--sales--"} + name + ".wf");
+    CHECK(std::ssize(w.jobs) == total);
+  }
+  w.pass(3600);
+  w.start_as("project:sales", one_job());
+  CHECK(w.has_job("a"));
+}
+
 TEST_CASE("a driver leaves the slots of its project to other steps") {
   project_world w{{.max_slots = 1}};
   w.start_as("project:sales", "jobs: [job: {id: a, python: {function: 'a:b', dynamic: true}}]");

@@ -115,6 +115,7 @@ constexpr const char* required_cases[] = {
   "trials: expiries",
   "overtaking: light steps behind a step",
   "overtaking: light steps behind a loop",
+  "environment-values: jobs with the value",
   "generated-steps: loads",
   "typed-params: retained files",
   "warnings: restarted runs",

@@ -35,6 +35,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"lost-events", "has a gap"},
   {"dropped-messages", "is lost"},
   {"forgotten-executors", "is released while its job runs"},
+  {"production-values", "a value of production"},
   {"leaky-environments", "an environment has touched production"},
   {"forgotten-calls", "has run twice"},
   {"lost-call-state", "has the wrong state"},

@@ -50,6 +50,8 @@ struct definition_file {
   std::string written{};
   /// Only if it is traced and has edition 2: the warnings that the Python SDK has printed.
   std::optional<std::vector<std::string>> strict_warnings{};
+  /// The same Python file gives another definition for production.
+  bool is_environment_specific = false;
 
   std::string_view content_type() const;
 
@@ -61,6 +63,7 @@ struct definition_file {
 /// several; the main workflow is the last.
 struct definition_set {
   std::vector<definition_file> files{};
+  bool reads_environment = false; ///< Python code has read TUTTI_ENV
   /// If there is no single main workflow: the names that `FILE:NAME` can select.
   std::vector<std::string> choices{};
 };

@@ -121,6 +121,9 @@ void qualify_environment(invocation& call) {
 
 /// `--env "$UNSET"` must not select production.
 status check_selected_environment(const invocation& call) {
+  // The server checks a pattern.
+  if (call.environment.ends_with('*') && call.environment == one_line(call.environment))
+    return unit{};
   if ((call.environment.empty() && !call.given.has("env")) || model::is_full_project_name(call.environment))
     return unit{};
   return bad_request("invalid environment \"" + call.environment

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <fstream>
 #include <sstream>
@@ -36,6 +37,9 @@ child_variables package_variables(const invocation& call, const python_package& 
                       {"TUTTI_CLIENT_CERT", call.login.cert_file},
                       {"TUTTI_CLIENT_KEY", call.login.key_file},
                       {"TUTTI_TLS_SERVER_NAME", call.login.server_name}});
+  // A workflow file must see the option as it would see the variable.
+  if (call.given.has("env"))
+    variables.emplace("TUTTI_ENV", call.given.text("env"));
   return variables;
 }
 
@@ -70,6 +74,7 @@ struct export_call {
   std::string python;
   std::string argument;
   json_value request{}; ///< may be null; has `files` if the argument is a directory
+  child_output shown = child_output::errors;
 };
 
 error export_failure(const export_call& what, const result<int>& code) {
@@ -126,8 +131,7 @@ result<definition_set> export_into(const invocation& call, const std::filesystem
     if (!(std::ofstream{words.back()} << compact(what.request)).flush())
       return error{ec::io, "cannot write " + words.back()};
   }
-  const auto code = run_child(std::move(words), child_output::errors,
-                              package_variables(call, what.package));
+  const auto code = run_child(std::move(words), what.shown, package_variables(call, what.package));
   const auto text = read_exported_file(directory / "manifest.json");
   if (!code || *code != 0 || !text)
     return export_failure(what, code);
@@ -138,6 +142,8 @@ result<definition_set> export_into(const invocation& call, const std::filesystem
       std::string{what.package.title} + " of '" + what.python
       + "' does not match this version of tutti; install the same version of both");
   definition_set exported;
+  const auto reads = read_exported_file(directory / "reads-environment");
+  exported.reads_environment = reads && !reads->empty();
   if (member(*manifest, "main").is_null())
     exported.choices = strings_of(*manifest, "names");
   bundle_cache bundles;
@@ -163,6 +169,33 @@ result<definition_set> run_export(const invocation& call, const export_call& wha
   call.around.interrupts.clear();
   clean_up();
   return exported;
+}
+
+/// Reading TUTTI_ENV need not change a definition, because steps import their module again.
+void mark_environment_specific(invocation call, export_call what, definition_set& exported) {
+  const auto names_variable = [](const std::string& path) {
+    const auto source = read_exported_file(path);
+    return source && source->find("TUTTI_ENV") != std::string::npos;
+  };
+  if (call.environment.empty()
+      || (!exported.reads_environment
+          && std::ranges::none_of(strings_of(what.request, "files"), names_variable)))
+    return;
+  call.environment.clear();
+  call.given.flags["env"] = {""};
+  what.shown = child_output::none;
+  const auto texts_by_file = [](const definition_set& all) {
+    std::map<std::string, std::string> texts;
+    for (const auto& file : all.files)
+      texts[file.name] += file.text;
+    return texts;
+  };
+  const auto for_production = run_export(call, what);
+  auto own = texts_by_file(exported);
+  auto others = texts_by_file(for_production ? *for_production : definition_set{});
+  const auto has_other_files = own.size() != others.size();
+  for (auto& file : exported.files)
+    file.is_environment_specific = has_other_files || own[file.name] != others[file.name];
 }
 
 } // namespace
@@ -270,13 +303,15 @@ result<definition_set> export_python_directory(const invocation& call,
     return paths;
   };
   const auto has_project = !request.project.empty();
-  auto exported = run_export(
-    call,
-    {package, python_interpreter(call.around, root / "file"), root.string(),
-     boost::json::object{{"files", absolute(request.files)},
-                         {"definitions", absolute(request.definitions)},
-                         {"project", has_project ? json_value(request.project) : json_value()},
-                         {"prefix", has_project ? request.project + "." : ""}}});
+  const export_call what{package, python_interpreter(call.around, root / "file"), root.string(),
+                         boost::json::object{{"files", absolute(request.files)},
+                                             {"definitions", absolute(request.definitions)},
+                                             {"project", has_project ? json_value(request.project)
+                                                                     : json_value()},
+                                             {"prefix", has_project ? request.project + "." : ""}}};
+  auto exported = run_export(call, what);
+  if (exported && has_project)
+    mark_environment_specific(call, what, *exported);
   if (exported)
     for (auto& file : exported->files)
       file.name = request.directory / std::filesystem::path{file.name}.lexically_relative(root);

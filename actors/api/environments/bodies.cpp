@@ -1,7 +1,10 @@
 #include "actors/api/environments/bodies.hpp"
 
 #include "actors/api/environments/store.hpp"
+#include "actors/api/security/permissions.hpp"
+#include "actors/security/projects/project_store.hpp"
 #include "runtime/engine/definition/environment.hpp"
+#include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/model/environments/names.hpp"
 
 namespace tutti::http {
@@ -38,6 +41,7 @@ status place_pushed(const api_deps& deps, const request& req,
       if (!is_trial && !model::deploys_workflow(target.name, model::plain_name(id)))
         return bad_request("cannot push the workflow [" + id + "] to the environment ["
                            + target.name + "]: its ID must start with [" + target.base + ".]");
+      TUTTI_TRY(engine::check_environment_values(target));
       return engine::adapt_to_environment(target, definition, has_template);
     });
 }
@@ -52,9 +56,14 @@ status place_pushed(const api_deps& deps, const request& req,
 }
 
 status place_pushed(const api_deps& deps, const request& req, model::connection& definition) {
-  return with_target_environment(deps, req, definition.name, [&](const auto& target, const auto&) {
-    return model::place_in_environment(target.name, definition);
-  });
+  return with_target_environment(
+    deps, req, definition.name, [&](const auto& target, const auto&) -> status {
+      if (target.own_class().connections.contains(model::plain_name(definition.name)))
+        return bad_request("the class [" + target.own_class().pattern + "] sets the connection ["
+                           + definition.name
+                           + "]; change the class in tutti.yaml, and deploy that to production");
+      return model::place_in_environment(target.name, definition);
+    });
 }
 
 status place_pushed(const api_deps& deps, const request& req, model::source& definition) {
@@ -62,6 +71,23 @@ status place_pushed(const api_deps& deps, const request& req, model::source& def
                                  [&](const auto& target, const auto&) {
                                    return model::place_in_environment(target.name, definition);
                                  });
+}
+
+status select_personal_environment(const api_deps& deps, request& req,
+                                   const std::string& workflow_id) {
+  if (!deps.records || !req.environment.empty() || !model::environment_of(workflow_id).empty())
+    return unit{};
+  // A workflow that was moved into a project has kept its ID.
+  const auto facts = TUTTI_TRY(read_access_facts(deps, workflow_id));
+  const auto project = facts.owner.empty()
+                         ? model::project_of_name(workflow_id).value_or("")
+                         : std::string{model::project_of_owner(facts.owner).value_or("")};
+  const auto declared = TUTTI_TRY(actors::read_declared_environments(*deps.records, project));
+  if (declared.has_personal_trials) {
+    req.environment = personal_environment(req, project);
+    TUTTI_TRY(open_environment(deps, req, req.environment, {}, false));
+  }
+  return unit{};
 }
 
 void place_initiator(const request& req, model::initiator& initiator) {

@@ -15,6 +15,10 @@ status place_pushed(const api_deps& deps, const request& req,
 status place_pushed(const api_deps& deps, const request& req, model::connection& definition);
 status place_pushed(const api_deps& deps, const request& req, model::source& definition);
 
+/// For the push of a trial. Creates or renews that environment, if the project has personal trials.
+status select_personal_environment(const api_deps& deps, request& req,
+                                   const std::string& workflow_id);
+
 /// For the signals of a start on behalf of a trigger.
 void place_initiator(const request& req, model::initiator& initiator);
 

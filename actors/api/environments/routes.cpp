@@ -1,14 +1,16 @@
 #include "actors/api/environments/routes.hpp"
 
+#include "actors/api/environments/responses.hpp"
 #include "actors/api/environments/selection.hpp"
 #include "actors/api/environments/store.hpp"
+#include "actors/api/projects/routes.hpp"
 #include "actors/http/filters.hpp"
+#include "actors/security/projects/class_credentials.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "actors/shard/records/record_store.hpp"
-#include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/views/survey/environment_warnings.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
-#include "runtime/model/stored.hpp"
+#include "runtime/model/environments/names.hpp"
 
 namespace tutti::http {
 
@@ -31,25 +33,30 @@ engine::views::json_result list_environments(const api_deps& deps, const request
       continue;
     if (std::ssize(elements) == size)
       break;
-    const auto record = TUTTI_TRY(model::decode<model::project>(at->second.value));
-    elements.emplace_back(engine::environment_record_json(record));
+    if (const auto record = TUTTI_TRY(actors::find_project(*deps.records, name)))
+      elements.emplace_back(response_json(environment_response{*record}));
     cursor = name;
   }
   return boost::json::value(
     engine::views::survey::page_of(std::move(elements), cursor, at != all->end()));
 }
 
-engine::views::json_result environment_response(const api_deps& deps,
+engine::views::json_result describe_environment(const api_deps& deps,
                                                 const result<model::project>& before,
                                                 const result<model::project>& record) {
   auto warnings = TUTTI_TRY(record ? engine::views::survey::environment_warnings(deps.rows, *record)
                                    : record.error());
   if (before && (before->params != record->params || before->triggers != record->triggers))
     warnings.as_array().emplace_back("the change takes effect with the next deployment");
-  auto body = engine::environment_record_json(*record);
-  if (!warnings.as_array().empty())
-    body["warnings"] = warnings;
-  return boost::json::value(std::move(body));
+  environment_response body{*record};
+  for (const auto& warning : warnings.as_array())
+    body.warnings.emplace_back(warning.as_string());
+  const auto secrets
+    = TUTTI_TRY(actors::secret_sources(*deps.records, model::environment_prefix(record->name)));
+  for (const auto& [name, source] : secrets)
+    if (model::environment_of(source).empty())
+      body.shared_secrets.push_back(name);
+  return boost::json::value(response_json(body));
 }
 
 result<model::project> read_environment_record(const api_deps& deps, const request& req,
@@ -63,6 +70,10 @@ result<model::project> put_environment_record(const api_deps& deps, const reques
   const auto body = TUTTI_TRY(read_json_body(req, "EnvironmentSettings"));
   if (!body.is_object())
     return bad_request("the body must be an object with ttl, triggers or params");
+  // As in the deployment that follows, an administrator's first trial creates the project.
+  if (const std::string project{model::base_project_of(name)};
+      name == personal_environment(req, project))
+    TUTTI_TRY(ensure_project(deps, req, project));
   return open_environment(deps, req, name, body.get_object(), false);
 }
 
@@ -84,7 +95,7 @@ void add_environment_routes(route_table& to, const deps_ptr& deps) {
               if (!name)
                 return reply(answer, name.error());
               const auto before = require_environment(*deps, *name, false);
-              reply(answer, environment_response(*deps, before, serve(*deps, req, *name)));
+              reply(answer, describe_environment(*deps, before, serve(*deps, req, *name)));
             },
             kind});
   };

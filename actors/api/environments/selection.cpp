@@ -7,6 +7,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <fmt/format.h>
@@ -161,6 +162,34 @@ bool selects_production(const api_deps& deps, const request& req, const std::str
   return !environment && environment.error().reason == error_reason::project_not_found;
 }
 
+/// The secrets of a pattern belong to the project, so only its editors can change them.
+status select_environment_pattern(const api_deps& deps, request& req, const route& way,
+                                  const std::string& selection) {
+  if (way.pattern != "/api/v3/secrets")
+    return bad_request("the pattern [" + selection
+                       + "] applies only to secrets; select one "
+                         "environment, or declare a class in tutti.yaml");
+  auto pattern = selection;
+  if (const auto* secret = find_value(req.query, "name");
+      secret && pattern.find('@') == std::string::npos)
+    pattern.insert(0, model::project_of_name(*secret).value_or("") + "@");
+  const auto project = model::base_project_of(pattern);
+  if (!model::is_project_name_part(project)
+      || !model::is_environment_pattern(model::environment_part_of(pattern)))
+    return bad_request("invalid pattern [" + selection + "]: expected one such as sales@pr-*");
+  if (is_before_protocol_6(deps))
+    return engine::not_all_know();
+  TUTTI_TRY(actors::require_project(*deps.records, project));
+  const auto* key = way.method == "GET" ? "prefix" : "name";
+  if (!find_value(req.query, key))
+    req.query.emplace_back(key, "");
+  const auto prefix = model::pattern_secret_prefix(pattern);
+  for (auto& [name, value] : req.query)
+    if (name == key && !value.starts_with(prefix) && (name == "prefix" || !value.empty()))
+      value.insert(0, prefix);
+  return unit{};
+}
+
 } // namespace
 
 status select_environment(const api_deps& deps, request& req, const route& way) {
@@ -173,6 +202,8 @@ status select_environment(const api_deps& deps, request& req, const route& way) 
   if (header && !own.empty() && *header != own && *header != model::environment_part_of(own))
     return error{ec::forbidden,
                  "a step of the environment [" + own + "] cannot select another one"};
+  if (own.empty() && header->ends_with('*'))
+    return select_environment_pattern(deps, req, way, *header);
   if (std::ranges::count(sections_of_environments, api_section_of(way.pattern)) == 0
       || way.pattern.ends_with("/reseal"))
     return own.empty() ? check_route_without_environment(req, way, *header) : unit{};
@@ -187,8 +218,11 @@ status select_environment(const api_deps& deps, request& req, const route& way) 
 result<std::string> full_environment_name(const api_deps& deps, const request& req,
                                           const std::string& name) {
   if (name.find('@') != std::string::npos) {
-    const auto valid = model::check_environment(name);
-    return valid ? result<std::string>{name} : valid.error();
+    auto full = model::environment_part_of(name) == "~"
+                  ? personal_environment(req, model::base_project_of(name))
+                  : name;
+    TUTTI_TRY(model::check_environment(full));
+    return full;
   }
   const auto all = TUTTI_TRY(deps.records->table(actors::projects_table));
   std::vector<std::string> found;

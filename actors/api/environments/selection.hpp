@@ -14,6 +14,7 @@ namespace tutti::http {
 status select_environment(const api_deps& deps, request& req, const route& way);
 
 /// `sales@pr-42` for itself, or for `pr-42` if the caller can view only one with that name.
+/// `sales@~` is the caller's personal environment.
 result<std::string> full_environment_name(const api_deps& deps, const request& req,
                                           const std::string& name);
 

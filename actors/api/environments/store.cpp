@@ -4,6 +4,8 @@
 #include "actors/security/projects/project_store.hpp"
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/engine/definition/environment_settings.hpp"
+#include "runtime/engine/definition/trial.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -38,17 +40,20 @@ change_environment(const api_deps& deps, const request& req, const std::string& 
   TUTTI_TRY(ok);
   for (int attempt = 1;; ++attempt) {
     const auto row = TUTTI_TRY(deps.records->get(actors::projects_table, name));
-    auto record = row ? model::decode<model::project>(row->value) : model::project{};
-    const auto is_changed = TUTTI_TRY(record ? change(*record) : record.error());
+    auto record = TUTTI_TRY(row ? model::decode<model::project>(row->value) : model::project{});
+    record.declared
+      = TUTTI_TRY(actors::read_declared_environments(*deps.records, model::base_project_of(name)));
+    record.is_before_protocol_6 = is_before_protocol_6(deps);
+    const auto is_changed = TUTTI_TRY(change(record));
     if (!is_changed)
-      return record;
-    ++record->version;
-    record->modify_time = deps.now();
-    record->modified_by = req.user;
+      return model::with_class_settings(std::move(record));
+    ++record.version;
+    record.modify_time = deps.now();
+    record.modified_by = req.user;
     const auto written = deps.records->write_and_wait(
-      {{actors::projects_table, name, model::encode(*record), row ? row->version : 0}});
+      {{actors::projects_table, name, model::encode(record), row ? row->version : 0}});
     if (written)
-      return record;
+      return model::with_class_settings(std::move(record));
     if (written.error().code != ec::conflict || attempt == attempts_max)
       return written.error();
   }
@@ -62,12 +67,15 @@ result<model::project> require_environment(const api_deps& deps, const std::stri
   auto record = valid ? actors::require_project(*deps.records, name) : valid.error();
   if (record && record->deleting && for_change)
     return environment_is_deleting(name);
+  if (record)
+    record->is_before_protocol_6 = is_before_protocol_6(deps);
   return record;
 }
 
 result<model::project> open_environment(const api_deps& deps, const request& req,
                                         const std::string& name,
-                                        const boost::json::object& settings, bool dry_run) {
+                                        const boost::json::object& settings, bool dry_run,
+                                        const model::declared_environments* of_file) {
   return change_environment(deps, req, name, [&](model::project& record) -> result<bool> {
     if (record.deleting)
       return environment_is_deleting(name);
@@ -77,10 +85,24 @@ result<model::project> open_environment(const api_deps& deps, const request& req
       record.base = model::base_project_of(name);
       record.create_time = deps.now();
       TUTTI_TRY(check_new_environment(deps, record.base, dry_run));
+      if (name == personal_environment(req, record.base) && !record.own_class().lifetime_ms)
+        record.lifetime_ms = engine::trial_lifetime_ms;
     }
+    if (of_file)
+      record.has_classes_in_file = !of_file->classes.empty();
+    if (of_file && may(req, {access::role::edit, access::resource::project, record.base}))
+      engine::adopt_undeployed_class(record, of_file->class_of(name));
     TUTTI_TRY(engine::apply_environment_settings(record, settings, deps.now()));
     return !dry_run && model::encode(record) != before;
   });
+}
+
+std::string personal_environment(const request& req, std::string_view project) {
+  return std::string{project} + "@" + model::personal_environment_name(req.user);
+}
+
+bool is_before_protocol_6(const api_deps& deps) {
+  return deps.protocol && deps.protocol() < engine::protocol_6;
 }
 
 result<model::project> close_environment(const api_deps& deps, const request& req,

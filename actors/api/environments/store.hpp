@@ -14,9 +14,16 @@ result<model::project> require_environment(const api_deps& deps, const std::stri
 
 /// Creates or changes an environment, and starts its lifetime again. `settings` has the fields of
 /// `PUT /environments/{environment}`. A dry run stores nothing, and its project need not exist.
+/// `of_file` is what the project file of a deployment declares.
 result<model::project> open_environment(const api_deps& deps, const request& req,
                                         const std::string& name,
-                                        const boost::json::object& settings, bool dry_run);
+                                        const boost::json::object& settings, bool dry_run,
+                                        const model::declared_environments* of_file = nullptr);
+
+/// `PROJECT@trial-USER` for the caller.
+std::string personal_environment(const request& req, std::string_view project);
+
+bool is_before_protocol_6(const api_deps& deps);
 
 /// Marks the environment. The sweeper then deletes what it owns, and finally its record.
 result<model::project> close_environment(const api_deps& deps, const request& req,

@@ -115,6 +115,10 @@ void update_project(const api_deps& deps, const request& asked, const responder&
   const auto project = row ? store_project(deps, asked, std::move(*row), *settings) : row.error();
   if (!project)
     return reply(to, project.error());
+  // If this is lost, the next step of an environment brings the limit.
+  deps.ask(engine::permits_entity(),
+           engine::make_message(engine::slot_limit_change(engine::pool_of_environments(*project))),
+           [](const result<engine::answer>&) {});
   deps.ask(engine::permits_entity(), engine::make_message(engine::slot_limit_change(*project)),
            [to, body = model::project_json(*project)](const result<engine::answer>& applied) {
              to(applied ? json_response(body) : to_response(applied.error()));
@@ -148,6 +152,9 @@ void delete_project(const deps_ptr& deps, const request& asked, const responder&
   const auto& name = row->project.name;
   auto erasures = grants_of_project(**grants, name);
   erasures.push_back({actors::projects_table, name, std::nullopt, row->record_version});
+  if (const auto classes = deps->records->get(model::environment_classes_table, name);
+      !classes || *classes)
+    erasures.push_back({.table = model::environment_classes_table, .key = name});
   const auto respond = [to, name](const result<std::int64_t>& written) {
     to(written ? json_response(boost::json::object{{"name", name}, {"deleted", true}})
                : to_response(written.error()));

@@ -1,5 +1,6 @@
 #include "actors/api/system/declared_responses.hpp"
 
+#include "actors/api/environments/responses.hpp"
 #include "actors/api/executors/responses.hpp"
 #include "actors/api/system/join_token.hpp"
 #include "runtime/engine/bulk/json.hpp"
@@ -20,6 +21,7 @@ void add_declared_schemas(boost::json::object& schemas) {
     &table_of<engine::views::backfill_range_response>(),
     &table_of<engine::views::stored_backfill_response>(),
     &table_of<engine::action_plan_response>(),
+    &table_of<environment_response>(),
     &table_of<join_token_response>(),
     &table_of<engine::views::survey::calendar_response>(),
     &table_of<engine::views::survey::starts_response>(),

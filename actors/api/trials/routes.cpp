@@ -1,13 +1,16 @@
 #include "actors/api/trials/routes.hpp"
 
 #include "actors/api/environments/bodies.hpp"
+#include "actors/api/environments/store.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/definition/trial.hpp"
+#include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/trials.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/trial_ids.hpp"
 #include "runtime/model/validate.hpp"
 #include "runtime/params/timed_evaluator.hpp"
@@ -33,6 +36,11 @@ result<engine::views::run_name> earlier_run_of(const api_deps& deps, param_reade
   const auto* named = read.text("workflow_id");
   engine::views::run_name run;
   run.workflow_id = named ? *named : model::trial_base_id(trial.workflow_id).value_or("");
+  // A personal environment is selected by the server, and the caller means production's instance.
+  if (const auto environment = model::environment_of(run.workflow_id);
+      !named && read.asked().environment.empty()
+      && environment == personal_environment(read.asked(), model::base_project_of(environment)))
+    run.workflow_id = std::string{model::plain_name(run.workflow_id)};
   run.run_id = read.int64("run_id").value_or(0);
   const auto* instance_text = read.text("instance_id");
   const auto instance = TUTTI_TRY(instance_text
@@ -41,7 +49,8 @@ result<engine::views::run_name> earlier_run_of(const api_deps& deps, param_reade
   if (read.refusal())
     return bad_request("run_id must be a number");
   const auto owner = access::facts_from(0, trial.snapshot.properties).owner;
-  if (!model::is_trial_id_of(trial.workflow_id, run.workflow_id, owner))
+  if (!model::is_trial_id_of(trial.workflow_id,
+                             model::name_used_by(trial.workflow_id, run.workflow_id), owner))
     return bad_request("workflow [" + trial.workflow_id + "] is not a trial of [" + run.workflow_id
                        + "] by its owner");
   TUTTI_TRY(require_on_workflow(read.asked(), access::role::view, run.workflow_id));
@@ -64,11 +73,14 @@ result<engine::start_trial> make_step_trial(const api_deps& deps, const request&
   const auto state = TUTTI_TRY(engine::views::read_workflow(deps.rows, id));
   if (!state || !state->trial)
     return bad_request("workflow [" + id + "] is not a trial; store one with POST " + trials_path);
-  auto definition = model::from_json<model::workflow>(stored.at("workflow"));
-  const auto source = definition ? earlier_run_of(deps, read, *state) : definition.error();
-  auto trial = source ? engine::views::single_step_trial(deps.rows, std::move(*definition),
-                                                         *step_id, *source)
-                      : source.error();
+  // The JSON form lacks the values of an environment.
+  auto definition = TUTTI_TRY(engine::views::read_version(
+    deps.rows, id, stored.at("metadata").at("workflow_version_id").as_int64()));
+  if (!definition)
+    return error{ec::not_found, "the trial [" + id + "] has just been deleted; store it again"};
+  const auto source = TUTTI_TRY(earlier_run_of(deps, read, *state));
+  auto trial = engine::views::single_step_trial(deps.rows, std::move(definition->workflow),
+                                                *step_id, source);
   TUTTI_TRY(trial);
   trial->request.properties = state->snapshot.properties;
   trial->start.request = std::move(body);

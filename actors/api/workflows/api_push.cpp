@@ -161,6 +161,9 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   if (!source)
     return x->to(to_response(source.error()));
   x->trial = is_trial_push(x->asked);
+  if (x->trial)
+    if (auto ok = select_personal_environment(*deps, x->asked, x->body.workflow.id); !ok)
+      return x->to(to_response(ok.error()));
   if (auto ok = place_pushed(*deps, x->asked, x->body, x->trial); !ok)
     return x->to(to_response(ok.error()));
   if (x->trial)

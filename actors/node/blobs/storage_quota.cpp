@@ -5,6 +5,7 @@
 #include "runtime/engine/blob/project_bytes.hpp"
 #include "runtime/engine/state/blob.hpp"
 #include "runtime/engine/views/projects/usage.hpp"
+#include "runtime/model/environments/names.hpp"
 
 namespace tutti::actors {
 
@@ -15,10 +16,27 @@ status storage_quota::admit(const model::blob_scope& scope, std::int64_t size) {
   if (name && name->empty())
     return unit{};
   const auto project = TUTTI_TRY(name ? find_project(*node_.records(), *name) : name.error());
+  if (const auto environment = model::environment_of(scope.workflow_id);
+      project && !environment.empty() && !scope.holds_bundles())
+    TUTTI_TRY(admit_in_environment(*project, environment, size));
   if (!project || !project->limits.max_stored_bytes)
     return unit{};
   return scope.holds_bundles() ? admit_bundle(*project, scope, size)
                                : admit_run_blob(*project, scope, size);
+}
+
+status storage_quota::admit_in_environment(const model::project& project, const std::string& name,
+                                           std::int64_t size) {
+  const auto environment = TUTTI_TRY(find_project(*node_.records(), name));
+  if (!environment || environment->declared.classes.empty())
+    return unit{};
+  auto bundles = add_to(bundle_bytes_, project.name, 0);
+  if (!bundles && project.limits.max_stored_bytes)
+    bundles = TUTTI_TRY(read_bundle_bytes(project.name));
+  return read_shards(node_, [&](const engine::shard_reader& from) {
+    return engine::check_environment_bytes(from.rows, from.shards, project, *environment,
+                                           bundles.value_or(0), size);
+  });
 }
 
 /// Ignores what runs store, so that a project whose runs have filled its quota can deploy a fix.

@@ -33,6 +33,8 @@ private:
                       std::int64_t size);
   status admit_run_blob(const model::project& project, const model::blob_scope& scope,
                         std::int64_t size);
+  status admit_in_environment(const model::project& project, const std::string& name,
+                              std::int64_t size);
   result<std::int64_t> read_bundle_bytes(const std::string& project);
 
   /// Adds `size` to a current estimate, and returns the sum. Nothing if there is no such estimate.

@@ -5,9 +5,11 @@
 #include "actors/node/node_reads.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/connections/connection_store.hpp"
+#include "actors/security/projects/class_credentials.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "runtime/engine/job/input_digest.hpp"
 #include "runtime/engine/views/across_runs/cache_entries.hpp"
+#include "runtime/model/environments/classes.hpp"
 
 #include <fmt/format.h>
 
@@ -37,7 +39,9 @@ result<std::string> credential_digest(const node& owner, const std::string& user
   access::right required{access::role::run, access::resource::secret, name};
   if (name.starts_with(model::connection_prefix)) {
     const auto own_name = name.substr(model::connection_prefix.size());
-    const auto connection = TUTTI_TRY(find_connection(*owner.records(), own_name));
+    const auto source
+      = TUTTI_TRY(connection_source(*owner.records(), own_name, owner.login_required()));
+    const auto connection = TUTTI_TRY(find_connection(*owner.records(), source));
     versions[name] = connection.url + " " + connection.options;
     secrets = connection.secrets;
     required = {access::role::run, access::resource::connection, own_name};
@@ -45,7 +49,8 @@ result<std::string> credential_digest(const node& owner, const std::string& user
   if (owner.login_required())
     TUTTI_TRY(http::require_of_user(*owner.records(), user, required));
   for (const auto& secret : secrets)
-    TUTTI_TRY(add_secret_versions(owner, secret, versions));
+    for (const auto& candidate : model::secret_candidates(secret))
+      TUTTI_TRY(add_secret_versions(owner, candidate, versions));
   return engine::combined_digest(versions);
 }
 

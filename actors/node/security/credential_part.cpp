@@ -10,6 +10,7 @@
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/connections/connection_store.hpp"
 #include "actors/security/identity/identity_issuer.hpp"
+#include "actors/security/projects/class_credentials.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/security/secrets/step_tokens.hpp"
 #include "actors/shard/entity/shard_rows.hpp"
@@ -328,7 +329,10 @@ status credential_part::add_connection(const engine::credential_request& request
                                        engine::credentials& to) const {
   const auto allowed = require_of_owner(request,
                                         {access::role::run, access::resource::connection, name});
-  auto resolved = allowed ? resolve_connection(*node_.records(), *secrets_, name) : allowed.error();
+  const auto source = allowed ? connection_source(*node_.records(), name, node_.login_required())
+                              : allowed.error();
+  auto resolved = source ? resolve_connection(*node_.records(), *secrets_, *source)
+                         : source.error();
   if (!resolved)
     return launch_refusal(resolved.error(), "The step cannot use the connection [" + name + "]: ");
   to.files.emplace_back(variable, std::move(resolved->json));

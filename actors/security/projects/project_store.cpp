@@ -7,13 +7,22 @@
 
 namespace tutti::actors {
 
+result<model::declared_environments> read_declared_environments(record_store& records,
+                                                                std::string_view project) {
+  const auto stored = TUTTI_TRY(records.get(model::environment_classes_table, project));
+  return stored ? model::decode<model::declared_environments>(stored->value)
+                : model::declared_environments{};
+}
+
 result<std::optional<model::project>> find_project(record_store& records,
                                                    std::string_view full_name) {
   const auto stored = TUTTI_TRY(records.get(projects_table, full_name));
   if (!stored)
     return std::optional<model::project>{};
   auto project = TUTTI_TRY(model::decode<model::project>(stored->value));
-  return std::optional{std::move(project)};
+  if (!project.base.empty())
+    project.declared = TUTTI_TRY(read_declared_environments(records, project.base));
+  return std::optional{model::with_class_settings(std::move(project))};
 }
 
 result<model::project> require_project(record_store& records, std::string_view full_name) {

@@ -15,6 +15,10 @@ class record_store;
 /// The key is the full name, and the value an encoded `model::project`.
 inline constexpr char projects_table[] = "projects";
 
+result<model::declared_environments> read_declared_environments(record_store& records,
+                                                                std::string_view project);
+
+/// An environment has the settings of its class.
 result<std::optional<model::project>> find_project(record_store& records,
                                                    std::string_view full_name);
 

@@ -1,5 +1,6 @@
 #include "actors/security/secrets/secret_store.hpp"
 
+#include "actors/security/projects/class_credentials.hpp"
 #include "actors/shard/records/record_store.hpp"
 #include "actors/transport/peer/durable_file.hpp"
 #include "runtime/base/error_reasons.hpp"
@@ -14,7 +15,6 @@ namespace tutti::actors {
 
 namespace {
 
-constexpr auto secrets_table = "secrets";
 constexpr std::size_t resealed_max = 100;
 
 error no_such_secret(const std::string& name) {
@@ -95,11 +95,12 @@ status secret_store::remove(const std::string& name, std::optional<std::int64_t>
 }
 
 result<std::string> secret_store::open(const std::string& name) const {
-  const auto found = TUTTI_TRY(records_->get(secrets_table, name));
+  const auto source = TUTTI_TRY(secret_source(*records_, name));
+  const auto found = TUTTI_TRY(records_->get(secrets_table, source));
   const auto x = TUTTI_TRY(found ? model::decode<sealed_secret>(found->value)
                                  : no_such_secret(name));
   const auto ring = TUTTI_TRY(keys());
-  return ring.has(x.key_id) ? ring.open(x.key_id, name, x.box) : lacks_key(name, x);
+  return ring.has(x.key_id) ? ring.open(x.key_id, source, x.box) : lacks_key(name, x);
 }
 
 result<ordered_map<std::string>> secret_store::open_all(std::string_view prefix,
@@ -108,8 +109,11 @@ result<ordered_map<std::string>> secret_store::open_all(std::string_view prefix,
   const auto ring = keys();
   ordered_map<std::string> values;
   std::size_t bytes = 0;
-  for (auto i = all->lower_bound(prefix); i != all->end() && i->first.starts_with(prefix); ++i) {
-    const auto& name = i->first;
+  const auto sources = TUTTI_TRY(secret_sources(*records_, prefix));
+  for (const auto& [rest, name] : sources) {
+    const auto i = all->find(name);
+    if (i == all->end()) // It was created between the two reads.
+      continue;
     const auto sealed = TUTTI_TRY(ring ? model::decode<sealed_secret>(i->second.value)
                                        : ring.error());
     auto value = TUTTI_TRY(ring->has(sealed.key_id) ? ring->open(sealed.key_id, name, sealed.box)
@@ -118,7 +122,7 @@ result<ordered_map<std::string>> secret_store::open_all(std::string_view prefix,
     if (bytes > bytes_max)
       return bad_request("the secrets with this prefix exceed " + std::to_string(bytes_max)
                          + " bytes together; use a longer prefix");
-    values.append(name.substr(prefix.size()), std::move(value));
+    values.append(rest, std::move(value));
   }
   return values;
 }

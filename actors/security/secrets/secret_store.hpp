@@ -15,6 +15,7 @@ namespace tutti::actors {
 
 class record_store;
 
+inline constexpr char secrets_table[] = "secrets";
 inline constexpr std::size_t secret_max_bytes = std::size_t{32} << 10U;
 
 /// A record of the table `secrets`. Stored.
@@ -66,7 +67,8 @@ public:
                             bool allows_short = false);
   status remove(const std::string& name, std::optional<std::int64_t> expected_version = {});
 
-  /// `precondition_failed` if this node lacks the key.
+  /// `precondition_failed` if this node lacks the key. An environment also has the secrets of the
+  /// patterns that it matches, here and in `open_all`.
   result<std::string> open(const std::string& name) const;
 
   /// The values by the rest of their names. `bad_request` if they have more than `bytes_max`.

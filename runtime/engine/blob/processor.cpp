@@ -5,7 +5,9 @@
 #include "runtime/engine/blob/entity.hpp"
 #include "runtime/engine/blob/project_bytes.hpp"
 #include "runtime/engine/messages/blob_reasons.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <set>
 
@@ -62,7 +64,7 @@ public:
 
   status on(const release_blobs& release) {
     const auto& usage = release.usage;
-    TUTTI_TRY(charge(usage.project, -usage.row_bytes - usage.object_bytes));
+    TUTTI_TRY(charge(usage, -usage.row_bytes - usage.object_bytes));
     // A purge may erase a row twice, before and after its last change.
     totals_.count = std::max<std::int64_t>(0, totals_.count - usage.count);
     totals_.row_bytes = std::max<std::int64_t>(0, totals_.row_bytes - usage.row_bytes);
@@ -135,6 +137,11 @@ private:
     return unit{};
   }
 
+  status charge(const blob_usage& usage, std::int64_t bytes) {
+    TUTTI_TRY(charge(usage.environment, bytes));
+    return charge(usage.project, bytes);
+  }
+
   status charge(const std::string& project, std::int64_t bytes) {
     if (project.empty())
       return unit{};
@@ -150,13 +157,15 @@ private:
   status add(blob_usage usage, std::int64_t row_bytes, std::int64_t object_bytes) {
     if (usage.count == 0) {
       usage.project = TUTTI_TRY(project_of_blobs(usage.scope, *ctx_.rows));
+      if (all_speak(protocol_6, ctx_))
+        usage.environment = model::environment_of(usage.scope.workflow_id);
     }
     return change_usage(std::move(usage), 1, row_bytes, object_bytes);
   }
 
   status change_usage(blob_usage usage, std::int64_t count, std::int64_t row_bytes,
                       std::int64_t object_bytes) {
-    TUTTI_TRY(charge(usage.project, row_bytes + object_bytes));
+    TUTTI_TRY(charge(usage, row_bytes + object_bytes));
     usage.count += count;
     usage.row_bytes += row_bytes;
     usage.object_bytes += object_bytes;

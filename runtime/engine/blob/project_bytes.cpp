@@ -29,6 +29,24 @@ result<std::string> project_of_bundles(const std::string& holder, const row_read
   return std::string{model::base_project_of(project.value_or(""))};
 }
 
+/// Each environment has a row like that of a project.
+result<std::int64_t> read_pool_bytes(const row_source& source, shard_no shards,
+                                     std::string_view pool) {
+  if (!pool.ends_with('*') && !pool.ends_with('@'))
+    return read_project_bytes(source, shards, pool);
+  auto prefix = project_bytes_key(pool.substr(0, pool.find('*')));
+  prefix.pop_back();
+  const auto [from, to] = rows::range_of_prefix(prefix);
+  std::int64_t sum = 0;
+  const auto add = [&](std::string_view, const project_bytes& row) {
+    sum += row.bytes;
+    return true;
+  };
+  for (shard_no shard = 0; shard < shards; ++shard)
+    TUTTI_TRY(scan_rows<project_bytes>(source(shard), from, to, add));
+  return sum;
+}
+
 } // namespace
 
 std::string project_bytes_key(std::string_view project) {
@@ -74,6 +92,30 @@ status check_project_bytes(const model::project& project, const model::blob_scop
                  size, project.name, used, *limit, remedy)},
     error_reason::project_storage_full,
     {{"project", project.name}, {"size", size}, {"limit", *limit}});
+}
+
+status check_environment_bytes(const row_source& source, shard_no shards,
+                               const model::project& project, const model::project& environment,
+                               std::int64_t bundle_bytes, std::int64_t size) {
+  for (const auto& pool : pools_of(project, environment)) {
+    const auto has_all = pool.name.ends_with('@');
+    auto limit = (has_all ? project : pool).limits.max_stored_bytes;
+    if (!limit)
+      continue;
+    const auto used = TUTTI_TRY(read_pool_bytes(source, shards, pool.name));
+    if (has_all) {
+      const auto total = TUTTI_TRY(read_project_bytes(source, shards, project.name));
+      limit = share_of_environments(*limit - bundle_bytes - (total - used));
+    }
+    if (size > *limit - used)
+      return with_reason(
+        {ec::too_large, fmt::format("cannot store {} bytes: {} already has {} of at most {} bytes "
+                                    "(max_stored_bytes); delete unused environments",
+                                    size, pool_text(pool.name), used, *limit)},
+        error_reason::project_storage_full,
+        {{"project", project.name}, {"size", size}, {"limit", *limit}});
+  }
+  return unit{};
 }
 
 } // namespace tutti::engine

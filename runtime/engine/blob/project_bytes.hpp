@@ -29,4 +29,10 @@ result<std::int64_t> read_project_bytes(const row_source& source, shard_no shard
 status check_project_bytes(const model::project& project, const model::blob_scope& scope,
                            std::int64_t used, std::int64_t size);
 
+/// Whether it fits in the pools of the environment. Together, the environments get only their share
+/// of what production has left.
+status check_environment_bytes(const row_source& source, shard_no shards,
+                               const model::project& project, const model::project& environment,
+                               std::int64_t bundle_bytes, std::int64_t size);
+
 } // namespace tutti::engine

@@ -12,4 +12,12 @@ status adapt_to_environment(const model::project& environment,
                             model::workflow_create_request& request,
                             const model::own_template_test& has_template);
 
+/// Nothing if it has no values, or if not all nodes could store them.
+std::optional<model::environment_values> values_for_versions(const model::project& environment);
+
+/// For the Python SDK, which alone sees the arguments of a function. Each name has a list of the
+/// values that an argument may be derived from. The first one replaces a default.
+std::string environment_values_json(const model::environment_values& values,
+                                    const model::param_map& workflow_params);
+
 } // namespace tutti::engine

@@ -1,7 +1,5 @@
 #include "runtime/engine/definition/environment_settings.hpp"
 
-#include "runtime/base/duration.hpp"
-#include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
 
@@ -15,15 +13,21 @@ namespace tutti::engine {
 
 namespace {
 
+error set_by_class(const model::project& environment, std::string_view what) {
+  return bad_request(fmt::format("the class [{}] sets {} of the environment [{}]; change the class "
+                                 "in tutti.yaml, and deploy that to production",
+                                 environment.own_class().pattern, what, environment.name));
+}
+
 status set_environment_lifetime(model::project& environment, const boost::json::value& ttl) {
-  constexpr std::int64_t lifetime_ms_min = 1000;
-  constexpr std::int64_t lifetime_ms_max = std::int64_t{3650} * 86'400'000;
-  const auto text = ttl.is_string() ? std::string{ttl.get_string()} : std::string{};
-  const auto ms = duration_with_unit_ms(text).value_or(0);
-  if (text != "none" && (ms < lifetime_ms_min || ms > lifetime_ms_max))
+  const auto ms = ttl.is_string() ? model::environment_lifetime_ms(ttl.get_string().subview())
+                                  : std::nullopt;
+  if (!ms)
     return bad_request(
       "[ttl] must be none, or a duration from 1s to 3650d with its unit, such as 7d");
-  environment.lifetime_ms = ms;
+  environment.lifetime_ms = *ms;
+  if (model::with_class_settings(environment).lifetime_ms != *ms)
+    return set_by_class(environment, "the longest ttl");
   return unit{};
 }
 
@@ -31,10 +35,13 @@ status merge_environment_params(model::project& environment, const boost::json::
   constexpr std::size_t bytes_max = 16 << 10;
   if (!params.is_object())
     return bad_request("[params] must be an object with a value for each name");
+  const auto of_class = environment.own_class().params_of(environment.name);
   for (const auto& entry : params.get_object()) {
     const std::string name{entry.key()};
     if (const auto flaw = model::reference_id_flaw(name))
       return bad_request("[params] has an invalid name: " + *flaw);
+    if (const auto* fixed = of_class.find(name); fixed && *fixed != model::to_text(entry.value()))
+      return set_by_class(environment, "the param [" + name + "]");
     if (!entry.value().is_null())
       environment.params.set(name, model::to_text(entry.value()));
     else
@@ -60,6 +67,8 @@ status apply_environment_setting(model::project& environment, std::string_view n
   if (!value.is_bool())
     return bad_request("[triggers] must be true or false");
   environment.triggers = value.get_bool();
+  if (environment.own_class().triggers == !environment.triggers)
+    return set_by_class(environment, "the triggers");
   return unit{};
 }
 
@@ -69,47 +78,46 @@ status apply_environment_settings(model::project& environment, const boost::json
                                   std::int64_t now) {
   for (const auto& entry : settings)
     TUTTI_TRY(apply_environment_setting(environment, entry.key(), entry.value()));
-  environment.expire_time = environment.lifetime_ms == 0 ? 0 : now + environment.lifetime_ms;
+  environment.params.erase_if(
+    [&](const auto& entry) { return environment.own_class().params.contains(entry.first); });
+  const auto lifetime_ms = model::with_class_settings(environment).lifetime_ms;
+  environment.expire_time = lifetime_ms == 0 ? 0 : now + lifetime_ms;
   return unit{};
 }
 
-boost::json::object environment_record_json(const model::project& environment) {
-  boost::json::object out{{"name", environment.name},
-                          {"project", environment.base},
-                          {"status", environment.deleting ? "DELETING" : "ACTIVE"},
-                          {"prefix", model::environment_prefix(environment.name)},
-                          {"triggers", environment.triggers}};
-  auto& params = out["params"].emplace_object();
-  for (const auto& [name, json] : environment.params)
-    if (auto value = model::parse_text(json))
-      params[name] = std::move(*value);
-  if (environment.lifetime_ms != 0) {
-    out["ttl_ms"] = environment.lifetime_ms;
-    out["expire_time"] = environment.expire_time;
-  }
-  out["create_time"] = environment.create_time;
-  out["modify_time"] = environment.modify_time;
-  out["modified_by"] = environment.modified_by;
-  return out;
+void adopt_undeployed_class(model::project& environment, const model::environment_class& of_file) {
+  for (auto& [name, json] : of_file.params_of(environment.name))
+    environment.params.set(name, std::move(json));
+  if (!environment.own_class().lifetime_ms)
+    environment.lifetime_ms = of_file.lifetime_ms.value_or(environment.lifetime_ms);
 }
 
 status check_environment_values(const model::project& environment,
-                                const std::vector<std::string>& required, bool allows_others) {
+                                std::vector<std::string> required, bool allows_others) {
   if (environment.base.empty())
     return unit{};
-  auto mismatch = bad_request("the values of the environment do not match environment_params");
+  for (const auto& name : environment.declared.required_params)
+    if (std::ranges::count(required, name) == 0)
+      required.push_back(name);
+  const auto has_classes = environment.has_classes_in_file || !environment.declared.classes.empty();
+  auto mismatch = bad_request("");
   for (const auto& name : required)
     if (!environment.params.contains(name))
       mismatch.details.push_back(fmt::format(
-        "the environment [{0}] has no value for [{1}], which environment_params requires; if it is "
-        "new or has expired, run: tutti env set {0} -p {1}=VALUE",
-        environment.name, name));
+        "the environment [{0}] has no value for [{1}], which {2} run: tutti env set {0} -p "
+        "{1}=VALUE",
+        environment.name, name,
+        has_classes
+          ? "tutti.yaml requires; deploy a matching class with that value to production, or"
+          : "environment_params requires; if it is new or has expired,"));
   for (const auto& entry : environment.params)
     if (!allows_others && std::ranges::count(required, entry.first) == 0)
       mismatch.details.push_back(fmt::format(
         "the environment [{0}] sets the param [{1}], which environment_params does not list; add "
         "it to that list, or run: tutti env set {0} --unset {1}",
         environment.name, entry.first));
+  if (!mismatch.details.empty())
+    mismatch.message = mismatch.details.front();
   return mismatch.details.empty() ? status{unit{}} : status{std::move(mismatch)};
 }
 

@@ -4,21 +4,22 @@
 
 #include <boost/json/object.hpp>
 
-/// The JSON form of an environment.
+/// The settings of one environment.
 namespace tutti::engine {
 
 inline constexpr std::size_t environments_per_project_max = 200;
 
 /// Applies `ttl`, `triggers` and `params`, and starts the lifetime again. What is absent stays as
-/// it is, and null removes a param.
+/// it is, and null removes a param. Rejects what contradicts the class.
 status apply_environment_settings(model::project& environment, const boost::json::object& settings,
                                   std::int64_t now);
 
-boost::json::object environment_record_json(const model::project& environment);
+/// Takes the values and the lifetime from a class that production does not have in this form.
+/// Production's class still takes precedence.
+void adopt_undeployed_class(model::project& environment, const model::environment_class& of_file);
 
-/// Compares the values of an environment with `environment_params` of the project file. Values are
-/// deleted with their environment, so only that list shows a later deployment that one is missing.
+/// Compares the values in force with the names that production and `required` list.
 status check_environment_values(const model::project& environment,
-                                const std::vector<std::string>& required, bool allows_others);
+                                std::vector<std::string> required = {}, bool allows_others = true);
 
 } // namespace tutti::engine

@@ -64,7 +64,8 @@ struct blob_usage {
   std::int64_t row_bytes = 0;
   std::int64_t object_bytes = 0;
   bool may_have_objects = false;
-  std::string project{}; ///< that the bytes count against. Protocol 5
+  std::string project{};     ///< that the bytes count against. Protocol 5
+  std::string environment{}; ///< that they also count against. Protocol 6
 
   bool operator==(const blob_usage&) const = default;
 
@@ -75,7 +76,8 @@ struct blob_usage {
                       field(3, "row_bytes", &Self::row_bytes),
                       field(4, "object_bytes", &Self::object_bytes),
                       field(5, "may_have_objects", &Self::may_have_objects),
-                      field(730, "project", &Self::project));
+                      field(730, "project", &Self::project),
+                      field(950, "environment", &Self::environment));
   }
 };
 

@@ -5,6 +5,9 @@
 #include "runtime/model/step_types/python/driver.hpp"
 #include "runtime/model/trial_ids.hpp"
 
+#include <fmt/core.h>
+
+#include <algorithm>
 #include <limits>
 
 namespace tutti::engine {
@@ -28,6 +31,42 @@ result<std::shared_ptr<const model::project>> charged_project(const run_context&
   const auto name = charged_project_name(run.defining_workflow(), properties.owner,
                                          properties.trial);
   return name.empty() ? none : options.find_project(name);
+}
+
+std::int64_t share_of_environments(std::int64_t limit) {
+  return std::max<std::int64_t>(1, limit * 3 / 4);
+}
+
+model::project pool_of_environments(const model::project& project) {
+  model::project pool{.name = project.name + "@", .modify_time = project.modify_time};
+  if (project.limits.max_slots)
+    pool.limits.max_slots = share_of_environments(*project.limits.max_slots);
+  return pool;
+}
+
+model::project pool_of_class(std::string_view project, const model::environment_class& settings,
+                             time_ms modify_time) {
+  return {.name = fmt::format("{}@{}", project, settings.pattern),
+          .limits = {.max_slots = settings.max_slots,
+                     .max_stored_bytes = settings.max_stored_bytes},
+          .modify_time = modify_time};
+}
+
+std::vector<model::project> pools_of(const model::project& project,
+                                     const model::project& environment) {
+  std::vector pools{pool_of_environments(project)};
+  for (const auto& one : environment.declared.classes)
+    if (model::matches_environment(one.pattern, environment.name))
+      pools.push_back(pool_of_class(project.name, one, environment.declared.modify_time));
+  return pools;
+}
+
+std::string pool_text(std::string_view name) {
+  if (name.ends_with('@'))
+    return fmt::format("the part of project [{}] that is not reserved for production",
+                       model::base_project_of(name));
+  return fmt::format("{} [{}]", model::environment_part_of(name).empty() ? "project" : "the class",
+                     name);
 }
 
 bool takes_project_slot(const model::step& step) {

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 /// Which project's limits apply to a run, and the permit tag that counts its slots.
 namespace tutti::engine {
@@ -22,6 +23,24 @@ std::string charged_project_name(const std::string& workflow_id, const std::stri
 /// Null outside projects.
 result<std::shared_ptr<const model::project>> charged_project(const run_context& run,
                                                               const engine_options& options);
+
+/// What the environments together may use of a limit. The rest is reserved for production.
+std::int64_t share_of_environments(std::int64_t limit);
+
+/// A pool is a group of environments with limits inside those of their project. It has the form of
+/// a project. This one has all of them, and is named `PROJECT@`.
+model::project pool_of_environments(const model::project& project);
+
+/// The environments that match a class, named `PROJECT@PATTERN`.
+model::project pool_of_class(std::string_view project, const model::environment_class& settings,
+                             time_ms modify_time);
+
+/// All pools that an environment is in.
+std::vector<model::project> pools_of(const model::project& project,
+                                     const model::project& environment);
+
+/// Names a project or a pool in a message.
+std::string pool_text(std::string_view name);
 
 /// A hook takes no slot, so that an alert does not wait behind other steps. Nor does a driver,
 /// whose calls need the slots.

@@ -3,6 +3,7 @@
 #include "runtime/engine/params/changed_params.hpp"
 #include "runtime/engine/restart/restart_spec.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
+#include "runtime/model/environments/names.hpp"
 
 #include <fmt/format.h>
 
@@ -12,10 +13,20 @@ namespace {
 
 /// The earlier run as if it belonged to the trial, so that what is evaluated again sees the trial's
 /// ID and owner.
-run_spec adopted_by_trial(const run_context& source, const run_spec& trial) {
+run_spec adopted_by_trial(const run_context& source, const run_spec& trial,
+                          const model::workflow& definition) {
   auto spec = source.spec;
   if (time_of_unstored_dates(spec))
     spec.params = source.params();
+  if (definition.environment && model::environment_of(spec.workflow_id).empty()) {
+    // What a start or a trigger has given to a run of production is production's value.
+    const auto defaults = definition.params.value_or(model::param_map{});
+    for (const auto& entry : definition.environment->params)
+      if (!defaults.contains(entry.first))
+        spec.params.erase(entry.first);
+      else if (auto* value = spec.params.find(entry.first))
+        value->source = model::param_source::definition;
+  }
   spec.workflow_id = trial.workflow_id;
   spec.properties.owner = trial.properties.owner;
   spec.first_timezone = source.first_timezone();
@@ -31,8 +42,8 @@ status evaluate_single_step_run(run_spec& spec, const start_inputs& start,
                                 const step_inputs& inputs, const surroundings& around) {
   const auto compiled = TUTTI_TRY(compile(inputs.definition));
   const run_context source{inputs.spec, compiled, nullptr};
-  const auto previous = std::make_shared<const run_context>(adopted_by_trial(source, spec),
-                                                            compiled, nullptr);
+  const auto previous = std::make_shared<const run_context>(
+    adopted_by_trial(source, spec, *start.definition), compiled, nullptr);
   restart_instance request;
   request.policy = model::run_policy::restart_from_beginning;
   request.run_params = start.request->request.run_params.value_or(model::param_map{});

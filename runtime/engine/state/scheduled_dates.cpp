@@ -66,6 +66,8 @@ params::instance_facts facts_of(const run_context& run) {
   facts.schedule = run.schedule();
   facts.interval = run.interval() ? &*run.interval() : nullptr;
   facts.policy = run.policy();
+  if (const auto& values = run.workflow->workflow.environment)
+    facts.environment = &*values;
   if (const auto& lists = run.properties().param_access)
     facts.param_access = &*lists;
   return facts;

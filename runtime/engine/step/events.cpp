@@ -1,3 +1,4 @@
+#include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/sink/identity.hpp"
 #include "runtime/engine/sink/record.hpp"
 #include "runtime/engine/state/step_failure.hpp"
@@ -68,6 +69,9 @@ model::string_map step_processor::parent_ids() const {
                                  *ctx_.sinks, ctx_.options->cluster_name);
   if (auto name = model::environment_of(mem_.run->defining_workflow()); !name.empty())
     variables.set("TUTTI_ENV", std::move(name));
+  if (const auto& values = mem_.run->workflow->workflow.environment;
+      values && values->is_strict && to_string(mem_.definition().type) == "Python")
+    variables.set("TUTTI_ENV_PARAMS", environment_values_json(*values, mem_.run->params()));
   return variables;
 }
 

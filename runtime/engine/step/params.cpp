@@ -1,3 +1,4 @@
+#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/job/hook_escaping.hpp"
 #include "runtime/engine/job/hook_placeholders.hpp"
 #include "runtime/engine/rows/rows.hpp"
@@ -6,6 +7,7 @@
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/engine/step/scope.hpp"
+#include "runtime/engine/step/step_attempt.hpp"
 #include "runtime/model/step_types/connections.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/json_size.hpp"
@@ -73,6 +75,8 @@ bool step_processor::evaluate_params() {
     if (hook)
       note(model::log_level::warn, fmt::format("The message has [no value] in place of: {:.300}",
                                                fmt::to_string(fmt::join(hook->missing, ", "))));
+    if (const auto warning = environment_warning(in, *params); !warning.empty())
+      step_attempt{*this}.warn(warning_reason::production_value, warning);
     mem_.params = std::make_shared<const model::param_map>(std::move(*params));
     mem_.state.has_params = !mem_.params->empty();
     params_changed_ = mem_.state.has_params;

@@ -1,9 +1,11 @@
+#include "runtime/access/class_connections.hpp"
 #include "runtime/access/step_rights.hpp"
 #include "runtime/engine/graph/carried_leaves.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/tags.hpp"
+#include "runtime/model/connections/connection.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/names/permit_weight.hpp"
 #include "runtime/model/step_types/approval/approval.hpp"
@@ -79,6 +81,38 @@ status require_tag_right(const step_memory& mem, const engine_options& options,
   return options.require_of_user(mem.run->properties().owner, *wanted);
 }
 
+/// The pools of the step's environment, and the connections that its class gives it.
+status add_environment_tags(const step_memory& mem, const engine_options& options,
+                            const model::project& project, std::vector<wanted_tag>& out) {
+  const auto name = model::environment_of(mem.run->defining_workflow());
+  if (name.empty())
+    return unit{};
+  const auto environment = TUTTI_TRY(options.find_project(name));
+  if (!environment)
+    return unit{};
+  // Without classes, a script may rely on all slots. A job may wait for its worker for days.
+  const auto is_pooled = takes_project_slot(mem.definition())
+                         && (!environment->declared.classes.empty()
+                             || mem.definition().type == model::step_type::worker);
+  for (const auto& pool : pools_of(project, *environment))
+    if (pool.limits.max_slots && is_pooled)
+      out.push_back(project_slot_tag(pool));
+  const std::string prefix{model::connection_prefix};
+  for (const auto& [alias, connection] : environment->own_class().connections) {
+    const auto has = [&](const std::string& tag) { return std::ranges::count(out, tag, &wanted_tag::name) > 0; };
+    if (!has(prefix + model::name_in_environment(name, alias)) || has(prefix + connection))
+      continue;
+    const auto allowed = options.checks_rights()
+                           ? access::require_class_connection(name, connection, options.require_of_user)
+                           : unit{};
+    if (allowed)
+      out.push_back({prefix + connection, std::nullopt, 0});
+    else if (allowed.error().code != ec::forbidden)
+      return allowed;
+  }
+  return unit{};
+}
+
 status add_project_tag(const step_memory& mem, const engine_options& options,
                        std::vector<wanted_tag>& out) {
   const auto project = charged_project(*mem.run, options);
@@ -86,7 +120,7 @@ status add_project_tag(const step_memory& mem, const engine_options& options,
     return project.error();
   if (*project && (*project)->limits.max_slots && takes_project_slot(mem.definition()))
     out.push_back(project_slot_tag(**project));
-  return unit{};
+  return *project ? add_environment_tags(mem, options, **project, out) : unit{};
 }
 
 result<std::vector<wanted_tag>> tags_of(const step_memory& mem, const engine_options& options) {

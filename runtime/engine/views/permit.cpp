@@ -145,7 +145,7 @@ std::string permits_text(const shard_reader& from, const entity_id& step, std::i
   auto out = "at most " + steps(limit, "step", "steps") + " with tag [" + tag
              + "] may run at a time";
   if (tag.starts_with(project_tag_prefix))
-    out = "project [" + tag.substr(project_tag_prefix.size()) + "] may run at most "
+    out = pool_text(tag.substr(project_tag_prefix.size())) + " may run at most "
           + steps(limit, "step", "steps") + " at a time (max_slots)";
   if ((*wish)->weight(tag) > 1 || (*use && (*use)->heavy_waiting > 0))
     out = "tag [" + tag + "] has " + steps(limit, "permit", "permits") + ", and this step needs "

@@ -1,7 +1,9 @@
 #include "runtime/engine/workflow/trials.hpp"
 
 #include "runtime/engine/definition/environment.hpp"
+#include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/definition/trial.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/trial_ids.hpp"
 
 namespace tutti::engine {
@@ -16,8 +18,12 @@ status workflow_trials::forward(const start_run& request, std::int64_t version) 
   trial.request.workflow = definition->workflow;
   trial.request.properties = state_.snapshot.properties;
   if (!request.environment.empty() && ctx_.options->find_project) {
-    const auto environment = TUTTI_TRY(ctx_.options->find_project(request.environment));
-    if (auto ok = environment ? adapt_to_environment(*environment, trial.request, {}) : unit{}; !ok)
+    const auto found = TUTTI_TRY(ctx_.options->find_project(request.environment));
+    auto environment = found ? *found : model::project{};
+    environment.is_before_protocol_6 = !all_speak(protocol_6, ctx_);
+    if (auto ok = check_environment_values(environment); !ok)
+      return refuse(ok.error());
+    if (auto ok = adapt_to_environment(environment, trial.request, {}); !ok)
       return refuse(ok.error());
   }
   if (auto ok = model::place_in_environment(request.environment, trial.request.workflow, {}); !ok)

@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/base/ordered_map.hpp"
+#include "runtime/model/environments/classes.hpp"
 #include "runtime/model/fields.hpp"
 
 #include <cstdint>
@@ -51,6 +52,13 @@ struct project {
   ordered_map<std::string> params{}; ///< each value is JSON
   bool triggers = false;
   bool deleting = false;
+  bool has_classes_in_file = false; ///< in that of its last deployment. Protocol 6
+
+  // -- added when an environment is read, and not stored ----
+  declared_environments declared{};
+  bool is_before_protocol_6 = false;
+
+  const environment_class& own_class() const { return declared.class_of(name); }
 
   template <class Self = project>
   static constexpr auto fields() {
@@ -62,7 +70,8 @@ struct project {
                       field(21, "lifetime_ms", &Self::lifetime_ms),
                       field(22, "expire_time", &Self::expire_time),
                       field(23, "params", &Self::params), field(24, "triggers", &Self::triggers),
-                      field(25, "deleting", &Self::deleting));
+                      field(25, "deleting", &Self::deleting),
+                      field(26, "has_classes_in_file", &Self::has_classes_in_file));
   }
 };
 

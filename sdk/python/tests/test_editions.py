@@ -31,6 +31,8 @@ def test_a_misspelled_key_gets_a_warning(project):
 @pytest.mark.parametrize(("text", "pyproject", "number"), [
     ("\ufeff---\r\nproject:\r\n  name: a\r\n  edition: 2 # new\r\n", "", 2), ('{"project":{"name":"a","edition": 2}}', "", 2),
     ('{"project":{"edition":2}}', "", 2), ("project:\n  # edition: 2\n  exclude: ['edition: 2']", "", 1), ("workflow: {edition: 2}", "", 1),
+    ("project:\n  edition: 2\n  environments:\n    a:\n      params:\n        edition: 1", "", 2),
+    ("project: {environments: {a: {params: {edition: 2}}}}", "", 1), ("project:\n  x: |\n    it's {\n  edition: 2 # '", "", 2),
     ("project: {name: a, edition: 2}", "tool.tutti.edition = 1", 1)])
 def test_the_project_file_has_the_default_edition(project, text, pyproject, number):
     assert edition_of(project(SOURCE, {"tutti.yaml": text, "pyproject.toml": pyproject}).function, {}) == EDITIONS[number]

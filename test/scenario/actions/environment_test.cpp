@@ -1,3 +1,4 @@
+#include "runtime/dsl/project_file.hpp"
 #include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/plan/environment_removal.hpp"
@@ -17,13 +18,20 @@ namespace {
 
 const std::string branch = "sales@pr-1";
 const std::string prefix = "env--sales--pr-1.";
+const std::string with_class = "environments: {pr-*: {params: {schema: '{env_id}', rows: 2}}}";
 
 run_at copy_of(const std::string& id = "sales.wf", std::int64_t run = 0) {
   return {1, run, prefix + id};
 }
 
+/// `settings` is the body of a request, or the key `environments` of a project file.
 model::project branch_with(const std::string& settings = "{}", time_ms now = 0) {
   model::project record{.name = branch, .base = "sales"};
+  if (settings.starts_with("environments:")) {
+    record.declared.classes
+      = dsl::read_project_file("project: {name: sales, " + settings + "}").value().environments;
+    return model::with_class_settings(record);
+  }
   REQUIRE(apply_environment_settings(record, model::parse_text(settings).value().as_object(), now));
   return record;
 }
@@ -182,6 +190,69 @@ TEST_CASE("the values of an environment replace defaults, and must have their ty
                                R"({"params": {"rows": ""}})"}) {
     auto request = definition(keys);
     CHECK_FALSE(adapt_to_environment(branch_with(settings), request, {}));
+  }
+}
+
+TEST_CASE("an environment has the most specific class") {
+  const auto value_with = [](const std::string& patterns) {
+    return *branch_with("environments: {'*': {params: {x: all}}, " + patterns + "}")
+              .params.find("x");
+  };
+  CHECK(value_with("pr-10: {params: {x: other}}") == R"("all")");
+  CHECK(value_with("pr-*: {params: {x: ['{env}/{env_id}']}}, p*: {params: {x: p}}")
+        == R"(["pr-1/pr_1"])");
+  CHECK(value_with("pr-1*: {params: {x: prefix}}, pr-1: {params: {x: 007}}") == R"("007")");
+}
+
+TEST_CASE("a class that would not do what it says is rejected") {
+  for (const std::string classes :
+       {"[pr-*]", "{PR-*: {}}", "{'*-pr': {}}", "{a: 7d}", "{a: {ttl: 7}}", "{a: {ttl: }}",
+        "{a: {max_slots: 0}}", "{a: {triggers: [true]}}", "{a: {max_stored_bytes: 1.5GB}}",
+        "{a: {secrets: [k]}}", "{a: {param: {}}}", "{a: {params: {x: }}}",
+        "{a: {params: {x: {env}}}}", "{a: {params: {x: '${env}'}}}",
+        "{a: {params: {x: '{{env}}'}}}", "{a: {params: {x: '{environment}'}}}",
+        "{a: {params: {x: 1}}, b: {}}", "{a: {connections: {db: env--hr--qa.db}}}"})
+    CHECK_MESSAGE(!dsl::read_project_file("project: {name: sales, environments: " + classes + "}"),
+                  classes);
+}
+
+TEST_CASE("users have different personal environments") {
+  std::set<std::string> names;
+  for (const auto* user :
+       {"ana", "Ana", "a.b", "a_b", "a-b", "", "someone.with.a.long.name@example.com",
+        "someone.with.a.long.name@example.org"}) {
+    CHECK(model::check_environment("sales@" + model::personal_environment_name(user)));
+    CHECK(names.insert(model::personal_environment_name(user)).second);
+  }
+}
+
+TEST_CASE("a class replaces constants, keeps derived values, and fails other steps") {
+  constexpr auto keys = R"(
+    schema: live
+    other: live
+    dag: parallel
+    jobs:
+      - job: {id: constant, type: noop, schema: live, rows: 1000}
+      - job: {id: derived, type: noop, schema: "${schema}_audit"}
+      - job: {id: argument, type: Sql, sql: {connection: db, query: "select :schema", params: {schema: live}}}
+      - job: {id: hidden, type: noop, schema: $other}
+      - foreach: {id: each, loop_params: {schema: [live]}, jobs: [job: {id: inner, type: noop}]})";
+  world w;
+  SUBCASE("with a class") {
+    deploy(w, keys, "sales.wf", with_class);
+    w.start(prefix + "sales.wf");
+    CHECK(w.step_param("constant", "schema", copy_of()) == R"("pr_1")");
+    CHECK(w.step_param("constant", "rows", copy_of()) == "2");
+    CHECK(w.step_param("derived", "schema", copy_of()) == R"("pr_1_audit")");
+    CHECK(w.step_param("argument", "sql", copy_of()).find("pr_1") != std::string::npos);
+    CHECK(w.attempts("hidden", copy_of()) == "#1 INTERNALLY_FAILED");
+    CHECK(w.attempts("each", copy_of()) == "#1 INTERNALLY_FAILED");
+  }
+  SUBCASE("without one, the param of a step takes precedence") {
+    deploy(w, keys, "sales.wf", R"({"params": {"schema": "pr_1"}})");
+    w.start(prefix + "sales.wf");
+    CHECK(w.step_param("constant", "schema", copy_of()) == R"("live")");
+    CHECK(w.attempts("hidden", copy_of()) == "#1 SUCCEEDED");
   }
 }
 

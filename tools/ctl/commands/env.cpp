@@ -28,6 +28,21 @@ std::string environments_page(const boost::json::array& environments, const look
   return render(shown, how);
 }
 
+table shared_settings_table(const json_value& environment) {
+  table shown{{"SHARED", "VALUE"}, {}};
+  const auto& settings = member(environment, "class");
+  if (!settings.is_null())
+    shown.rows.push_back({"class", one_line(text_of(settings, "name"))});
+  for (const auto* limit : {"max_slots", "max_stored_bytes"})
+    if (!member(settings, limit).is_null())
+      shown.rows.push_back({limit, text_of(settings, limit)});
+  for (const auto& entry : object_of(settings, "connections"))
+    shown.rows.push_back({"connection " + one_line(entry.key()), one_line(compact(entry.value()))});
+  for (const auto& name : strings_of(environment, "shared_secrets"))
+    shown.rows.push_back({"secret " + one_line(name), "(hidden)"});
+  return shown;
+}
+
 exit_code print_environment(const invocation& call, const result<json_value>& response) {
   if (!response)
     return report(call, response.error());
@@ -38,6 +53,8 @@ exit_code print_environment(const invocation& call, const result<json_value>& re
       params.rows.push_back({one_line(entry.key()), one_line(compact(entry.value()))});
   if (!params.rows.empty())
     page += "\n" + render(params, call.how);
+  if (const auto shared = shared_settings_table(*response); !shared.rows.empty())
+    page += "\n" + render(shared, call.how);
   print(call, *response, page);
   for (const auto& warning : elements_of(*response, "warnings"))
     if (warning.is_string())
@@ -140,8 +157,8 @@ std::vector<command> env_subcommands() {
          {"unset", 0, "NAME", "remove the value of a parameter"}},
       .help
       = "  A new environment needs the full name, PROJECT@NAME. Parameters and triggers take\n"
-        "  effect with the next deployment. List each parameter under environment_params in\n"
-        "  tutti.yaml.\n",
+        "  effect with the next deployment. What a class in tutti.yaml sets cannot be changed\n"
+        "  here, except for a shorter lifetime.\n",
       .run = run_env_set,
     },
     {

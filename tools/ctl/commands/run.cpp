@@ -14,7 +14,7 @@
 #include "tools/ctl/kept_folders.hpp"
 #include "tools/ctl/output/pages.hpp"
 #include "tools/ctl/output/statuses.hpp"
-#include "tools/ctl/project/enclosing_project.hpp"
+#include "tools/ctl/project/personal_environment.hpp"
 #include "tools/ctl/python_export.hpp"
 #include "tools/ctl/run_param.hpp"
 
@@ -35,6 +35,8 @@ struct run_order {
   boost::json::object params;
   std::string data_folder;
   bool is_trial = false;
+  bool is_personal = false; ///< the command has selected the personal environment
+  bool is_deployed = false; ///< the file needs no push
 
   /// The workflow to run; null if it is on the server.
   const definition_file* file() const {
@@ -114,23 +116,6 @@ result<bool> needs_node(const invocation& call, const run_order& order) {
   return true;
 }
 
-/// Trying out a file of a project must not replace the version that production runs.
-status protect_production(const invocation& call, run_order& order) {
-  if (!order.file() || order.is_trial || !call.environment.empty())
-    return unit{};
-  const auto& argument = call.given.words.front();
-  const auto project = project_around(python_file_of(argument).value_or(argument));
-  if (!project || !*project)
-    return project ? status{unit{}} : project.error();
-  const auto rule = argument + " is in the project " + (*project)->settings.name
-                    + ", so it runs as a trial";
-  if (call.given.has("version") || call.given.switched_off.contains("trial"))
-    return bad_request(rule + "; to run a deployed version, name the workflow's ID");
-  call.err() << "tutti: " << one_line(rule) << ", which deploys nothing and sends no signals\n";
-  order.is_trial = true;
-  return unit{};
-}
-
 /// Gives Python steps the user's interpreter, and the uv that is installed with it.
 std::vector<std::string> python_node_options(const invocation& call) {
   const auto& argument = call.given.words.front();
@@ -193,8 +178,11 @@ version_name version_to_start(const invocation& call, const run_order& order,
   return made;
 }
 
-result<json_value> start_only_step(const invocation& call, const server_link& link,
+result<json_value> start_only_step(const invocation& call, server_link link,
                                    const run_order& order, const version_name& trial) {
+  // The instance is one of production.
+  if (order.is_personal)
+    link.set_environment({});
   const auto from = read_address({text_of(workflow_of(*order.file()), "id"), call.given.text("from")});
   const auto source = from ? latest_run(link, *from) : from.error();
   auto answer = source ? start_single_step(link, trial, call.given.text("only"), *source, order.params)
@@ -295,8 +283,9 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
                          embedded_node* node, bool& may_have_run) {
   if (const auto ok = order.is_trial ? require_plan_support(link, "trials") : unit{}; !ok)
     return report(call, ok.error());
-  const auto pushed = order.is_trial ? push_trials(call, link, order.definitions)
-                                     : push_definitions(call, link, order.definitions, true);
+  const auto pushed = order.is_deployed ? push_outcome{}
+                      : order.is_trial  ? push_trials(call, link, order.definitions)
+                                        : push_definitions(call, link, order.definitions, true);
   if (pushed.failure) {
     call.around.interrupts.clear();
     return report_definition_error(call, order.definitions.files[pushed.responses.size()],
@@ -348,6 +337,58 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
   return code == exit_code::ok ? downloaded : code;
 }
 
+exit_code use_personal_environment(invocation& call, run_order& order,
+                                   const enclosing_project& project) {
+  if (const auto code = deploy_personal_environment(call, project); code != exit_code::ok)
+    return code;
+  const auto is_deployed = call.given.has("only") ? false : is_file_deployed(call, project);
+  if (!is_deployed)
+    return report(call, is_deployed.error());
+  order.is_personal = true;
+  order.is_deployed = *is_deployed;
+  order.is_trial = !order.is_deployed;
+  order.workflow_id = text_of(workflow_of(*order.file()), "id");
+  if (order.is_trial && order.file()->traced) { // It was loaded without TUTTI_ENV.
+    auto definitions = load_main_definition(call, call.given.words.front());
+    if (!definitions)
+      return report_load_error(call, definitions.error());
+    order.definitions = std::move(*definitions);
+  }
+  return exit_code::ok;
+}
+
+/// Trying out a file of a project must not replace the version that production runs.
+exit_code protect_production(invocation& call, run_order& order) {
+  if (!order.file() || !call.environment.empty())
+    return exit_code::ok;
+  const auto argument = call.given.words.front();
+  const auto project = project_around(python_file_of(argument).value_or(argument));
+  if (!project || !*project)
+    return project || order.is_trial ? exit_code::ok : report_usage(call, project.error().message);
+  const auto& settings = (*project)->settings;
+  const auto rule = argument + " is in the project " + settings.name + ", so it runs as a trial";
+  if (!order.is_trial && (call.given.has("version") || call.given.switched_off.contains("trial")))
+    return report_usage(call, rule + "; to run a deployed version, name the workflow's ID");
+  if (settings.defaults.has_personal_trials)
+    return use_personal_environment(call, order, **project);
+  if (!std::exchange(order.is_trial, true))
+    call.err() << "tutti: " << one_line(rule) << ", which deploys nothing and sends no signals\n";
+  for (const auto& name : settings.environment_params)
+    if (!order.params.contains(name))
+      call.err() << "tutti: warning: this trial has production's value of " << one_line(name)
+                 << "; use -p or --env, or set 'edition: 2' in tutti.yaml\n";
+  return exit_code::ok;
+}
+
+exit_code run_on_server(invocation call, run_order& order) {
+  if (const auto code = protect_production(call, order); code != exit_code::ok)
+    return code;
+  auto may_have_run = false;
+  const auto code = start_and_wait(call, order, call.link(), nullptr, may_have_run);
+  call.around.interrupts.clear();
+  return code;
+}
+
 exit_code handle_run(const invocation& call) {
   auto order = read_order(call);
   if (!order)
@@ -363,13 +404,8 @@ exit_code handle_run(const invocation& call) {
   if (!own_node)
     return report(call, own_node.error());
   auto may_have_run = false;
-  if (!*own_node) {
-    if (const auto ok = protect_production(call, *order); !ok)
-      return report_usage(call, ok.error().message);
-    const auto code = start_and_wait(call, *order, call.link(), nullptr, may_have_run);
-    call.around.interrupts.clear();
-    return code;
-  }
+  if (!*own_node)
+    return run_on_server(call, *order);
   embedded_node node;
   auto code = exit_code::server_error;
   const auto started = start_node(call, *order, node);
@@ -417,7 +453,8 @@ command run_command() {
       "  command shows live progress. Ctrl-C stops waiting; the run continues.\n"
       "  A trial leaves the workflow and its active version unchanged. It runs as ID.trial-USER,\n"
       "  as do its subworkflows, and is deleted after seven days. A FILE below a project file\n"
-      "  tutti.yaml runs on a server as a trial, unless --env selects an environment.\n"
+      "  tutti.yaml runs on a server as a trial, unless --env selects an environment. In edition\n"
+      "  2, that deploys the project to your personal environment, trial-USER.\n"
       "  A VALUE takes the type of its param in the definition; write lists and maps as JSON.\n"
       "  For other names, an integer is LONG, a decimal is DOUBLE, and true and false are\n"
       "  BOOLEAN. Everything else is STRING, including 007, 3.10 and values in \"quotes\". $name\n"

@@ -162,6 +162,7 @@ std::unique_ptr<feature> make_checkpoints(feature_context context);
 std::unique_ptr<feature> make_deadlines(feature_context context);
 std::unique_ptr<feature> make_deployments(feature_context context);
 std::unique_ptr<feature> make_dynamic_calls(feature_context context);
+std::unique_ptr<feature> make_environment_values(feature_context context);
 std::unique_ptr<feature> make_environments(feature_context context);
 std::unique_ptr<feature> make_executor_pods(feature_context context);
 std::unique_ptr<feature> make_generated_steps(feature_context context);

@@ -54,6 +54,7 @@ constexpr std::array feature_entries{
   feature_entry{{"warnings", "forgotten-warnings"}, make_warnings, true},
   feature_entry{{"typed-params", ""}, make_typed_params, true},
   feature_entry{{"generated-steps", "kept-expressions"}, make_generated_steps, true},
+  feature_entry{{"environment-values", "production-values"}, make_environment_values, true},
 };
 
 constexpr time_ms feature_poll_ms = 250;

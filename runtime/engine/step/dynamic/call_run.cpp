@@ -87,6 +87,8 @@ result<loop_ptr> make_call_workflow(const step_memory& driver, std::int64_t numb
   spec.body.name = fmt::format("{}#{}", std::string_view{steps.front().id}, number);
   spec.body.description = "A call of step " + to_string(driver.id);
   spec.body.tags.reset();
+  if (spec.body.environment)
+    spec.body.environment->is_in_call = true;
   // The driver's own params describe its process.
   spec.params = passed_down(driver.run->params(), {}, model::step{});
   spec.outer_params = {};

@@ -21,6 +21,10 @@ json_result environment_warnings(const shard_reader& from, const model::project&
                                                    : match_workflows(from, request));
   reader read{from};
   auto unused = page.more || page.found.empty() ? ordered_map<std::string>{} : environment.params;
+  // A deployment has checked that these are declared, possibly by a template.
+  unused.erase_if([&](const auto& entry) {
+    return environment.has_classes_in_file || environment.own_class().params.contains(entry.first);
+  });
   for (const auto& listed : page.found) {
     const auto state = read.workflow(listed.id);
     const auto stored = state && state->active_version != 0 && !state->trial
@@ -49,8 +53,8 @@ json_result environment_warnings(const shard_reader& from, const model::project&
                     model::plain_name(listed.id)));
   }
   for (const auto& entry : unused)
-    warnings.emplace_back(
-      fmt::format("no workflow declares the param [{}], so its value is not used", entry.first));
+    warnings.emplace_back(fmt::format(
+      "no workflow declares the param [{}], so only templates can use its value", entry.first));
   return read.finish(json::value(std::move(warnings)));
 }
 

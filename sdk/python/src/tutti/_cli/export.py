@@ -12,10 +12,12 @@ from tutti._project.export import export
 from tutti._project.loader import load_workflows
 from tutti._project.manifest import write_manifest
 from tutti._project.reporting import USER_ERROR, print_error, record_warnings
+from tutti._project.selection_reads import report_selection_reads
 
 
 def main(options: Namespace) -> int:
     directory = os.path.abspath(options.out)
+    report_selection_reads(directory)
     # Whatever the user's module prints, also from native code, must not mix with the manifest.
     with os.fdopen(os.dup(1), "w") as output:
         os.dup2(2, 1)

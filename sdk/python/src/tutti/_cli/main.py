@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import io
+import os
 import sys
 from argparse import ArgumentParser, ArgumentTypeError
 
@@ -108,6 +109,8 @@ def main(arguments: list[str]) -> int:
     options = _parser().parse_args(arguments)
     if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.errors == "strict":  # On Windows, a pipe has a legacy encoding.
         sys.stdout.reconfigure(errors="backslashreplace")
+    if getattr(options, "env", None):  # A workflow file may read it.
+        os.environ["TUTTI_ENV"] = options.env
     try:
         return int(importlib.import_module(f"tutti._cli.{options.command}").main(options))
     except KeyboardInterrupt:

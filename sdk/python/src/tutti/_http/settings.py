@@ -83,7 +83,7 @@ def load_settings(server: str | Sequence[str] | None = None, *, context: str | N
     selected = environment.get("TUTTI_ENV", "") if env is None else env
     if env is None and not selected.islower() and is_production_alias(selected):
         selected = ""
-    if env == "" or selected.strip("abcdefghijklmnopqrstuvwxyz0123456789_-@"):
+    if env == "" or selected.removesuffix("*").strip("abcdefghijklmnopqrstuvwxyz0123456789_-@"):
         raise TuttiError(f"invalid environment {selected!r} in env or TUTTI_ENV; expected NAME or PROJECT@NAME")
     saved = read_contexts(environment)
     contexts = saved["contexts"]

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from tutti._project.layout import has_project_file
 
 _TOKEN = re.compile(r"""#.*|"(?:\\.|[^"\\])*"|'(?:''|[^'])*'|[][{},:]|(?:[^][{},:\s]|:(?=[^\s[{]))+""")
+_BLOCK_SCALAR = re.compile(r"(?m)^([ -]*)(\S+:) +[|>][-+\d]*(?: .*)?(?:\n(?:\1 .*| *$))*")
 
 
 class ProjectSettings(NamedTuple):
@@ -19,9 +20,17 @@ class ProjectSettings(NamedTuple):
 
 
 def _read(path: pathlib.Path) -> ProjectSettings:
-    """No value of a project file is a map, so each key is one of the project."""
-    tokens = [token for token in _TOKEN.findall(path.read_text("utf-8-sig", "replace")) if not token.startswith(("#", "&", "!!"))]
-    values = {key.strip("\"'"): value for key, colon, value in zip(tokens, tokens[1:], [*tokens[2:], ""], strict=False) if colon == ":"}
+    """The second key of the file is one of the project. So are those in the same flow map, or in the same column of a block map."""
+    text = path.read_text("utf-8-sig", "replace")
+    tokens = [token for token in _TOKEN.finditer(_BLOCK_SCALAR.sub(r"\1\2 x", text)) if not token[0].startswith(("#", "&", "!!"))]
+    words = [token[0] for token in tokens] + ["", ""]
+    entries, depth = [], 0
+    for index, token in enumerate(tokens):
+        depth += (token[0] in ("[", "{")) - (token[0] in ("]", "}"))
+        if words[index + 1] == ":":
+            level = (depth, 0 if depth else token.start() - token.string.rfind("\n", 0, token.start()))
+            entries.append((level, token[0].strip("\"'"), words[index + 2]))
+    values = {key: value for level, key, value in entries[1:] if level == entries[1][0]}
     edition = values.get("edition", "1")
     return ProjectSettings(str(path), values.get("name", "").strip("\"'"), int(edition) if edition.isdecimal() else edition)
 

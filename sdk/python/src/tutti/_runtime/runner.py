@@ -27,6 +27,7 @@ from tutti._runtime.seeds import process_seeds
 from tutti._runtime.server import StepServer
 from tutti._runtime.summaries import Summaries
 from tutti._values.codec import Codec
+from tutti._values.environment_arguments import with_environment_values
 from tutti._values.exact import EXACT
 from tutti._values.names import resolve
 from tutti._values.params import Param, to_outputs
@@ -131,6 +132,7 @@ def _call(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[st
           summaries: Summaries | None = None) -> dict[str, Param]:
     """Returns the outputs. `sys.exit(0)` counts as `return None`, so that a missing result fails this step and not a later one."""
     pid, has_exited = os.getpid(), False
+    arguments = arguments if function is identity else with_environment_values(function, arguments)
     if summaries and function is not identity:
         summaries.note_arguments(arguments)
     try:

@@ -1,0 +1,109 @@
+#include "actors/api/environments/deployment.hpp"
+
+#include "actors/api/environments/store.hpp"
+#include "actors/security/connections/connection_store.hpp"
+#include "actors/security/projects/class_credentials.hpp"
+#include "runtime/dsl/project_file.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/record/state.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/share/project_limits.hpp"
+#include "runtime/model/environments/names.hpp"
+#include "runtime/model/stored.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+namespace tutti::http {
+
+namespace {
+
+std::vector<std::string> changed_classes(const model::declared_environments& before,
+                                         const model::declared_environments& after) {
+  std::set<std::string> patterns;
+  for (const auto& [these, others] : {std::pair{&before, &after}, std::pair{&after, &before}})
+    for (const auto& one : these->classes)
+      if (std::ranges::count(others->classes, one) == 0)
+        patterns.insert(one.pattern);
+  return {patterns.begin(), patterns.end()};
+}
+
+} // namespace
+
+result<model::declared_environments> environments_in_file(const api_deps& deps,
+                                                          std::string_view project_file) {
+  const auto file = dsl::read_project_file(project_file);
+  if (!file || (file->environments.empty() && !file->defaults.has_personal_trials))
+    return model::declared_environments{};
+  if (is_before_protocol_6(deps))
+    return engine::not_all_know();
+  return model::declared_environments{.classes = file->environments,
+                                      .required_params = file->environment_params,
+                                      .has_personal_trials = file->defaults.has_personal_trials};
+}
+
+result<class_update> plan_class_update(const api_deps& deps,
+                                       const engine::deployment_target& target,
+                                       model::declared_environments of_file) {
+  // The node's cache may be older than the previous deployment.
+  const auto row = TUTTI_TRY(engine::read_row<engine::record>(
+    deps.rows.of(engine::records_entity()),
+    engine::rows::record_key(model::environment_classes_table, target.project)));
+  auto stored = TUTTI_TRY(row ? model::decode<model::declared_environments>(row->value)
+                              : model::declared_environments{});
+  of_file.modify_time = stored.modify_time;
+  if (!target.environment.empty() || of_file == stored)
+    return class_update{};
+  class_update update{.patterns = changed_classes(stored, of_file)};
+  // The time orders the slot limits that steps bring, so it must increase.
+  of_file.modify_time = std::max(deps.now(), stored.modify_time + 1);
+  const auto add = [&](const engine::entity_id& to, auto request) {
+    update.batch.writes.push_back(
+      {to, engine::encode_envelope({to, engine::make_message(std::move(request))})});
+  };
+  add(engine::records_entity(), engine::change_records{{{.table = model::environment_classes_table,
+                                                         .key = target.project,
+                                                         .value = model::encode(of_file)}}});
+  // For the steps that are already waiting.
+  for (auto& old : stored.classes) {
+    const auto now = std::ranges::find(of_file.classes, old.pattern,
+                                       &model::environment_class::pattern);
+    if (std::exchange(old.max_slots, now == of_file.classes.end() ? std::nullopt : now->max_slots))
+      add(engine::permits_entity(), engine::slot_limit_change(engine::pool_of_class(
+                                      target.project, old, of_file.modify_time)));
+  }
+  return update;
+}
+
+status add_environment_warnings(const api_deps& deps, const request& req,
+                                const model::project& environment,
+                                const model::declared_environments& of_file,
+                                std::vector<std::string>& warnings) {
+  if (environment.base.empty())
+    return unit{};
+  if (const auto edited = changed_classes(environment.declared, of_file); !edited.empty())
+    warnings.push_back(
+      fmt::format("the environment classes [{}] in tutti.yaml differ from production's, "
+                  "and only a deployment to production changes them; for the "
+                  "settings in force, run: tutti env show {}",
+                  fmt::join(edited, ", "), environment.name));
+  for (const auto& entry : environment.own_class().connections) {
+    const auto source
+      = actors::connection_source(*deps.records,
+                                  model::name_in_environment(environment.name, entry.first),
+                                  req.rights != nullptr);
+    const auto found = source ? actors::find_connection(*deps.records, *source) : source.error();
+    if (found)
+      continue;
+    if (found.error().code != ec::forbidden && found.error().code != ec::not_found)
+      return found.error();
+    warnings.push_back(fmt::format("the class [{}] cannot give the connection [{}]: {}",
+                                   environment.own_class().pattern, entry.first,
+                                   found.error().message));
+  }
+  return unit{};
+}
+
+} // namespace tutti::http

@@ -1,0 +1,50 @@
+#include "runtime/engine/plan/deployment_drift.hpp"
+
+#include "runtime/engine/views/projects/usage.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/model/environments/names.hpp"
+
+#include <fmt/format.h>
+
+#include <set>
+
+namespace tutti::engine {
+
+status add_drift_warnings(const shard_reader& from, const deployment_target& target,
+                          const std::vector<project_object>& objects,
+                          std::vector<std::string>& warnings) {
+  constexpr std::size_t workflows_read_max = 20'000;
+  constexpr std::size_t named_max = 20;
+  std::set<std::pair<object_kind, std::string_view>> listed;
+  for (const auto& object : objects)
+    listed.emplace(object.kind, object.name);
+  std::set<std::string> strays;
+  const auto name = target.full_name();
+  const auto ids = TUTTI_TRY(views::project_workflows(from, name, workflows_read_max));
+  for (const auto& id : ids) {
+    if (listed.contains({object_kind::workflow, id})
+        || model::environment_of(id).empty() != target.environment.empty())
+      continue;
+    const auto state = TUTTI_TRY(views::read_workflow(from, id));
+    if (state && state->active_version != 0 && !state->trial)
+      strays.insert(fmt::format("workflow [{}]", model::plain_name(id)));
+  }
+  const auto sources = TUTTI_TRY(views::all_sources(from));
+  for (const auto& source : sources)
+    if (model::project_of_owner(source.definition.owner) == name
+        && !listed.contains({object_kind::source, source.definition.signal}))
+      strays.insert(fmt::format("source [{}]", model::plain_name(source.definition.signal)));
+  const auto count = strays.size();
+  if (count > named_max)
+    strays.erase(std::next(strays.begin(), named_max), strays.end());
+  if (count > 0)
+    warnings.push_back(fmt::format(
+      "active in [{}], but in no file: {}{}. Pruning skips what was pushed outside a deployment; "
+      "add its file, or delete it",
+      name, fmt::join(strays, ", "),
+      count > named_max ? fmt::format(" and {} more", count - named_max) : ""));
+  return unit{};
+}
+
+} // namespace tutti::engine
