@@ -66,7 +66,7 @@ def test_each_entry_of_the_shared_exclusion_list_is_left_out(node, tmp_path):
     def samples(patterns):
         return ["lib/" + pattern.lstrip("!").replace("*", "x").replace("/", "/file") for pattern in patterns]
 
-    patterns = lists["generated"] + lists["credentials"]
+    patterns = lists["generated"] + lists["credentials"]  # With .ssh, the directory counts as a home directory.
     kept = ["main.py", "store/format", *samples(lists["generated_in_python_projects"]), *samples(x for x in patterns if x.startswith("!"))]
     installations = [f"{names[0]}-directory/{name}" for names in lists["installation_markers"] for name in names]
     write(tmp_path / "code", dict.fromkeys([*kept, *samples(patterns), *installations], "x"))
@@ -74,11 +74,23 @@ def test_each_entry_of_the_shared_exclusion_list_is_left_out(node, tmp_path):
 
 
 def test_a_push_names_what_it_leaves_out_and_how_to_include_it(node, tmp_path):
-    left_out = [".config/app.toml", ".docker/Dockerfile", ".gnupg/a", ".kube/config", "conda/conda-meta/history"]
+    left_out = [".gnupg/a", ".kube/config", "conda/conda-meta/history"]
     write(tmp_path / "code", dict.fromkeys([*left_out, "main.py"], "x"))
-    assert ": .config, .docker, .gnupg, .kube, conda. To include one, add the line !NAME to .tuttiignore" in push_project(node, tmp_path).stderr
+    assert ": .gnupg, .kube, conda. To include one, add the line !NAME to .tuttiignore" in push_project(node, tmp_path).stderr
     write(tmp_path / "code", {".tuttiignore": "".join(f"!{name.partition('/')[0]}\n" for name in left_out)})
     assert packed_names(node, tmp_path) == {*left_out, "main.py", ".tuttiignore"}
+
+
+def test_settings_without_logins_are_packed_outside_the_strict_format(node, tmp_path):
+    code, settings = {"main.py", "id_rsa.pub"}, {".config/app.ini", ".config/app/a.toml", ".docker/Dockerfile"}
+    logins = [".config/gh/hosts.yml", ".config/tutti/contexts.json", ".config/app/Token", ".config/.npmrc", ".docker/config.json"]
+    write(tmp_path / "code", dict.fromkeys([*code, *settings, *logins], "x"))
+    assert "may hold credentials: .config, .docker" in push_project(node, tmp_path).stderr
+    assert packed_names(node, tmp_path) == code | settings
+    write(tmp_path, {"strict.yaml": "tutti: 1\nworkflow: {id: strict, owner: ana, bundle: ./code, jobs: [job: {id: a, type: shell, script: ls}]}"})
+    assert "environments: .config, .docker." in node.tutti("push", tmp_path / "strict.yaml").stderr
+    (tmp_path / "code/.config/link").symlink_to(tmp_path)
+    assert packed_names(node, tmp_path) == code
 
 
 @pytest.mark.parametrize("seed", range(25))

@@ -1,12 +1,16 @@
-"""Ordering, observation and the fallback must not break what release 0.4.0 ran, or hide a mistake that it reported."""
+"""Ordering, observation and the fallback must not break what a release ran, or hide a mistake that it reported."""
 
 import json
 import os
+import subprocess
+import sys
 
 import pytest
+from harness import BIN
 
 import tutti
 from tutti._runtime import run_warnings, runner
+from tutti.errors import DefinitionWarning
 
 ONE = "@tutti.step\ndef one(x=0) -> float: return 1\n"
 
@@ -34,6 +38,41 @@ def test_a_float_result_needs_no_python_on_the_nodes(project, decorator):
 def test_a_dynamic_function_can_use_a_dict_with_attribute_access(project):
     source = ONE + "class Settings(dict): __getattr__ = dict.__getitem__\nS = Settings(a=1)\ndef main(): return one(S.get('a'))"
     assert list(steps_of(project(source, dynamic=True))) == ["result"]
+
+
+def test_the_key_of_a_dict_can_be_read_as_an_attribute(node, project):
+    flow = project("@tutti.step\ndef typed() -> dict[str, int]: return {'a': 2}\n@tutti.step\ndef plain(): return {'b': 3, 'items': 4}\n"
+                   "def main():\n    row = plain()\n    return [typed().a, row.b, len(row.items())]", dynamic=False)
+    with pytest.warns(DefinitionWarning, match=r"write \['a'\]"):
+        assert node.start(flow).result() == [2, 3, 2]
+
+
+def test_a_misspelled_method_of_a_dict_does_not_fall_back(project):
+    with pytest.raises(tutti.DefinitionError, match="no attribute itmes"):
+        project("def main(row: dict[str, int]): return row.itmes()").definition()
+
+
+def test_a_fractional_backoff_factor_is_rounded_down(project):
+    with pytest.warns(DefinitionWarning, match="rounded down"):
+        steps = steps_of(project(ONE + "def main(): one.options(backoff_factor=1.5)()"))
+    assert steps["one"]["retry"]["backoff"]["factor"] == 1
+
+
+@pytest.mark.parametrize("name", ["production", "PROD"])
+def test_a_variable_that_names_production_selects_no_environment(node, project, name):
+    file = project(ONE + "def main(): one()", {"tutti.yaml": "project: {name: shop}"}).function.__code__.co_filename
+    done = subprocess.run([sys.executable, "-m", "tutti", "run", "--detach", "--server", node.url, file], env=os.environ | {"TUTTI_ENV": name},
+                          capture_output=True, text=True, check=False)
+    assert (done.returncode, "runs as a trial" in done.stderr) == (0, True), done.stderr
+
+
+@pytest.mark.parametrize(("edition", "factor", "code"), [(1, 1.5, 0), (2, 1.5, 4), (2, 2, 0)])
+def test_warnings_fail_a_strict_validation_only_in_edition_2(tmp_path, edition, factor, code):
+    (tmp_path / "tutti.yaml").write_text(f"project: {{name: shop, edition: {edition}}}")
+    (tmp_path / "flow.py").write_text(f"import tutti\n{ONE}@tutti.workflow(id='shop.flow')\ndef main(): one.options(backoff_factor={factor})()")
+    for target in (tmp_path, tmp_path / "flow.py"):
+        done = subprocess.run([BIN / "tutti", "validate", "--strict", target], capture_output=True, text=True, check=False)
+        assert (done.returncode, "rounded down" in done.stderr) == (code, factor == 1.5), done.stderr
 
 
 def test_a_push_accepts_a_replaced_environ(project, monkeypatch):

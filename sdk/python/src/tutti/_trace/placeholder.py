@@ -102,6 +102,8 @@ class Placeholder:
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Placeholder:
         expr, owner = self._expr, self._owner
+        if owner is not None and owner._expr.schema.kind == "dict" and isinstance(expr, Operation) and expr.key and not hasattr(dict, expr.key):
+            raise error_here(f"{owner._expr.schema} has no attribute {expr.key}", is_final=True)
         if owner is None or not isinstance(expr, Operation) or expr.key not in PURE_METHODS or owner._expr.schema.kind in _OPAQUE_KINDS:
             _unsupported("call this method of a value", "Pass the value to a step, call the method there, and return what you need")(self)
         assert isinstance(expr, Operation)
