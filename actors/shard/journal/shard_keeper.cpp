@@ -1,6 +1,7 @@
 #include "actors/shard/journal/keeper_actor.hpp"
 #include "runtime/base/log.hpp"
 #include "runtime/engine/census/state.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/tables.hpp"
 
 #include <algorithm>
@@ -58,7 +59,12 @@ void shard_keeper::recover() {
     if (auto peer = deps_.peer(to))
       send(peer, wire::letters_wanted{deps_.shard});
   }
-  if (engine::census_is_outdated(disk, deps_.entity.options->retention))
+  const auto& protocol = deps_.entity.protocol;
+  const auto is_indexed = !protocol || protocol() >= engine::protocol_6
+                            ? engine::has_use_index(disk)
+                            : result<bool>{true};
+  if (!is_indexed || !*is_indexed
+      || engine::census_is_outdated(disk, deps_.entity.options->retention))
     deliver({engine::census_entity(deps_.shard), engine::make_message(engine::resume_entity{})},
             origin::request, 0, {});
   admit_due();

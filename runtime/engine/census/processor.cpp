@@ -1,7 +1,9 @@
 #include "runtime/engine/census/processor.hpp"
 
 #include "runtime/engine/index/change_log.hpp"
+#include "runtime/engine/index/uses.hpp"
 #include "runtime/engine/machine/slice_budget.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/sink/rules.hpp"
@@ -24,6 +26,9 @@ status census_processor::on(const count_workflow& x) {
 }
 
 status census_processor::on(const resume_entity&) {
+  // The last walk has failed, or this node has led the shard before it learned of the protocol.
+  if (mem_.state.due == 0 && all_speak(protocol_6, ctx_))
+    mem_.state.use_walks = 0;
   return walk_if_outdated();
 }
 
@@ -49,7 +54,9 @@ status census_processor::on(const advance_sink& report) {
 
 status census_processor::walk_if_outdated() {
   auto& state = mem_.state;
-  if (state.policy == ctx_.options->retention && state.has_records)
+  if (state.use_walks == 0 && all_speak(protocol_6, ctx_))
+    state.use_walks = 1;
+  else if (state.policy == ctx_.options->retention && state.has_records)
     return unit{};
   state.has_records = true;
   state.policy = ctx_.options->retention;
@@ -68,6 +75,8 @@ status census_processor::walk() {
         && (!retention_is_current(*one, ctx_.options->retention)
             || (state.has_records && one->keys.since == 0)))
       send(workflow_entity(one->workflow_id), resume_entity{});
+    if (one && one->latest_version != 0 && state.use_walks != 0)
+      check_uses(one->workflow_id);
     state.next_key = std::string{key} + '\0';
     return budget.spend(value.size());
   });
@@ -75,12 +84,26 @@ status census_processor::walk() {
   if (budget.has_room() && out_.sends.empty()) {
     state.count_is_complete = true;
     state.next_key.clear();
+    const auto lacks_uses = std::exchange(state.walk_lacks_uses, false);
+    state.has_use_index = state.use_walks != 0 && !lacks_uses;
+    if (lacks_uses && state.use_walks++ == 1)
+      state.next_key = rows::table('W').first;
+  }
+  if (state.next_key.empty()) {
     state.due = 0;
   } else {
     state.due = std::max(ctx_.now + walk_pause_ms, state.due + 1);
     arm(timer_kind::retention, state.due);
   }
   return ok;
+}
+
+void census_processor::check_uses(const std::string& workflow_id) {
+  if (const auto row = ctx_.rows->get(rows::uses(workflow_id)); row && *row)
+    return;
+  mem_.state.walk_lacks_uses = true;
+  mem_.state.has_use_index = false;
+  send(workflow_entity(workflow_id), record_uses{});
 }
 
 status census_processor::finish() {

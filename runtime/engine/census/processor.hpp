@@ -23,6 +23,7 @@ public:
 private:
   status walk_if_outdated();
   status walk();
+  void check_uses(const std::string& workflow_id);
   /// Returns where to continue; empty after the last row.
   result<std::string> extend_some_timeouts(const extend_timeouts& downtime,
                                            const std::string& cursor);

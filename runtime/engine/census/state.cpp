@@ -5,6 +5,20 @@
 
 namespace tutti::engine {
 
+namespace {
+
+result<bool> is_without_workflows(const row_reader& reader) {
+  auto is_empty = true;
+  const auto [from, to] = rows::table('W');
+  TUTTI_TRY(reader.scan(from, to, [&](std::string_view, std::string_view) {
+    is_empty = false;
+    return false;
+  }));
+  return is_empty;
+}
+
+} // namespace
+
 result<census_memory> load_census(const entity_id&, const row_reader& reader) {
   auto row = TUTTI_TRY(read_row<census_state>(reader, census_key));
   return census_memory{.state = row.value_or(census_state{})};
@@ -14,13 +28,13 @@ bool census_is_outdated(const row_reader& reader, const retention_policy& policy
   const auto row = read_row<census_state>(reader, census_key);
   if (!row || *row)
     return !row || (*row)->policy != policy || !(*row)->has_records;
-  auto has_workflows = false;
-  const auto [from, to] = rows::table('W');
-  const auto ok = reader.scan(from, to, [&](std::string_view, std::string_view) {
-    has_workflows = true;
-    return false;
-  });
-  return !ok || has_workflows;
+  const auto is_empty = is_without_workflows(reader);
+  return !is_empty || !*is_empty;
+}
+
+result<bool> has_use_index(const row_reader& reader) {
+  const auto row = TUTTI_TRY(read_row<census_state>(reader, census_key));
+  return row ? result<bool>{row->has_use_index} : is_without_workflows(reader);
 }
 
 } // namespace tutti::engine

@@ -24,6 +24,10 @@ struct census_state {
   time_ms due = 0;              ///< when it goes on; 0 = it is over
   time_ms removed_end_time = 0; ///< no run that its workflows have removed ended later
   bool has_records = false;     ///< a walk has started since protocol 5
+  /// The walks that have started for the index of uses: one builds it, and the next verifies it.
+  std::int64_t use_walks = 0;
+  bool walk_lacks_uses = false; ///< the current walk has met a workflow without its row of uses
+  bool has_use_index = false;   ///< a complete walk has met none
 
   bool operator==(const census_state&) const = default;
 
@@ -35,7 +39,10 @@ struct census_state {
                       field(3, "policy", &Self::policy), field(4, "next_key", &Self::next_key),
                       field(5, "due", &Self::due),
                       field(135, "removed_end_time", &Self::removed_end_time),
-                      field(650, "has_records", &Self::has_records));
+                      field(650, "has_records", &Self::has_records),
+                      field(900, "use_walks", &Self::use_walks),
+                      field(901, "walk_lacks_uses", &Self::walk_lacks_uses),
+                      field(902, "has_use_index", &Self::has_use_index));
   }
 };
 
@@ -47,5 +54,8 @@ result<census_memory> load_census(const entity_id& id, const row_reader& reader)
 
 /// Whether a new leader has to resume the census. True also if the rows cannot be read.
 bool census_is_outdated(const row_reader& reader, const retention_policy& policy);
+
+/// Whether all workflows of the shard are in the index of uses.
+result<bool> has_use_index(const row_reader& reader);
 
 } // namespace tutti::engine

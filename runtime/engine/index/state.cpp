@@ -7,32 +7,6 @@
 
 namespace tutti::engine {
 
-namespace {
-
-void add_signal_link(catalog_entry& entry, signal_link link) {
-  constexpr std::size_t links_max = 500;
-  const auto same = [&](const auto& x) { return x.signal == link.signal && x.role == link.role; };
-  // A name with a reference in it is only known when the step runs.
-  if (entry.links.size() < links_max && link.signal.find("${") == std::string::npos
-      && std::none_of(entry.links.begin(), entry.links.end(), same))
-    entry.links.push_back(std::move(link));
-}
-
-void add_step_links(catalog_entry& entry, const std::vector<model::step>& steps) {
-  for (const auto& step : steps) {
-    if (step.signal_outputs)
-      for (const auto& x : *step.signal_outputs)
-        add_signal_link(entry, {x.name, signal_role::announces, step.id});
-    if (step.signal_dependencies)
-      for (const auto& x : *step.signal_dependencies)
-        add_signal_link(entry, {x.name, signal_role::awaited, step.id});
-    if (step.steps)
-      add_step_links(entry, *step.steps);
-  }
-}
-
-} // namespace
-
 catalog_entry catalog_entry_of(const workflow_state& state, const model::workflow& definition) {
   const auto& properties = state.snapshot.properties;
   catalog_entry entry;
@@ -50,15 +24,9 @@ catalog_entry catalog_entry_of(const workflow_state& state, const model::workflo
   // It takes no part in the flow of signals.
   if (entry.trial && properties.signal_trigger_disabled.value_or(false))
     return entry;
-  if (definition.signal_triggers)
-    for (const auto& trigger : *definition.signal_triggers)
-      if (trigger.definitions)
-        for (const auto& x : *trigger.definitions)
-          add_signal_link(entry, {.signal = x.first, .role = signal_role::triggers});
-  entry.expected = properties.due && !entry.links.empty()
+  entry.expected = properties.due && definition.signal_triggers
+                   && !definition.signal_triggers->empty()
                    && (!definition.time_triggers || definition.time_triggers->empty());
-  if (!entry.trial)
-    add_step_links(entry, definition.steps);
   return entry;
 }
 
@@ -108,7 +76,8 @@ std::string facet_prefix(facet kind, std::string_view value) {
   key_builder out{'e'};
   out.key += static_cast<char>(kind);
   value = value.substr(0, value.find('\0'));
-  return out.text(kind == facet::signal ? std::string{value} : lower(value)).key;
+  const auto keeps_case = kind == facet::signal || kind == facet::job_template;
+  return out.text(keeps_case ? std::string{value} : lower(value)).key;
 }
 
 std::string facet_of(facet kind, std::string_view value, std::string_view workflow_id) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/uses.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/state/workflow.hpp"
 
@@ -31,19 +32,17 @@ enum class facet : char {
   subworkflow = 'C',   ///< calls the workflow
   /// Has runs from before protocol 5.
   unsearchable_runs = 'U',
-  credential = 'K', ///< as in `catalog_entry::credentials`
+  credential = 'K', ///< uses a secret, or a connection with `model::connection_prefix`
+  job_template = 'J',
+  producer = 'A',       ///< announces the signal
+  uses = 'N',           ///< the row's value lists them
+  truncated_uses = 'O', ///< by the kind
 };
 
-/// Stored: append only.
-enum class signal_role : std::uint8_t {
-  announces = 0,
-  triggers = 1,
-  awaited = 2,
-};
-
+/// The use of a signal before protocol 6.
 struct signal_link {
   std::string signal;
-  signal_role role = signal_role::announces;
+  use_role role = use_role::announces;
   std::string step_id{};
 
   bool operator==(const signal_link&) const = default;
@@ -61,12 +60,12 @@ struct catalog_entry {
   std::string name;
   std::string owner;
   std::vector<std::string> tags;
-  std::vector<signal_link> links;
   bool paused = false;
   bool expected = false;
   bool trial = false;
-  std::vector<std::string> subworkflows{}; ///< the workflows that it calls by a literal ID
-  /// The secrets that its steps name, and the connections with `model::connection_prefix`.
+  /// These three are written only for nodes of protocol 5. Read `workflow_uses` instead.
+  std::vector<signal_link> links{};
+  std::vector<std::string> subworkflows{};
   std::vector<std::string> credentials{};
 
   bool operator==(const catalog_entry&) const = default;

@@ -1,14 +1,13 @@
 #include "runtime/engine/index/update.hpp"
 
-#include "runtime/access/step_rights.hpp"
 #include "runtime/cron/due.hpp"
 #include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/index/run_terms.hpp"
-#include "runtime/engine/index/subworkflows.hpp"
+#include "runtime/engine/index/uses.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/model/connections/connection.hpp"
-#include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
 #include <set>
@@ -36,16 +35,49 @@ std::set<std::string> facet_keys(const std::string& id, const std::optional<cata
   return keys;
 }
 
-/// The connection `*` stands for those of job templates, which change without a push.
-std::vector<std::string> named_credentials(const model::workflow& definition) {
-  constexpr std::size_t names_max = 1000;
-  std::vector<std::string> names;
-  for (const auto& used : access::credential_rights(access::all_steps(definition.steps)))
-    if (!model::is_identity_token(used.name) && names.size() < names_max)
-      names.push_back(
-        std::string{used.on == access::resource::connection ? model::connection_prefix : ""}
-        + (used.name == "*" ? used.name : model::name_used_by(definition.id, used.name)));
-  return names;
+/// Nodes of protocol 5 read the uses from the entry, and know no other keys.
+void list_uses_in_entry(const workflow_uses& row, catalog_entry& entry) {
+  const std::string connection{model::connection_prefix};
+  std::set<std::tuple<use_kind, use_role, std::string>> seen;
+  for (const auto& used : row.uses) {
+    if (!seen.emplace(used.kind, used.role, used.name).second)
+      continue;
+    if (used.kind == use_kind::signal)
+      entry.links.push_back({used.name, used.role, used.step_id});
+    else if (used.kind == use_kind::workflow)
+      entry.subworkflows.push_back(used.name);
+    else if (used.kind == use_kind::secret)
+      entry.credentials.push_back(used.name);
+    else
+      entry.credentials.push_back(connection
+                                  + (used.kind == use_kind::connection ? used.name : "*"));
+  }
+}
+
+/// The rows from which the empty rows of a workflow follow.
+struct indexed_rows {
+  std::optional<catalog_entry> entry{};
+  std::optional<workflow_uses> uses{};
+
+  std::set<std::string> keys(const std::string& id) const {
+    auto all = facet_keys(id, entry);
+    if (uses)
+      all.merge(use_keys(id, *uses));
+    return all;
+  }
+};
+
+void write_keys_and_uses(const std::string& id, const indexed_rows& before,
+                         const indexed_rows& after, std::vector<row_change>& out) {
+  auto stale = before.keys(id);
+  for (const auto& key : after.keys(id))
+    if (stale.erase(key) == 0)
+      out.push_back({key, std::string{}});
+  for (const auto& key : stale)
+    out.push_back({key, std::nullopt});
+  if (before.uses != after.uses)
+    out.push_back(
+      {rows::uses(id), after.uses ? std::optional{model::encode(*after.uses)} : std::nullopt});
 }
 
 std::string last_status_key(const std::string& id, model::run_status last) {
@@ -59,18 +91,31 @@ std::string failed_hook_key(const std::string& id, bool on_success) {
 } // namespace
 
 status index_workflow(const workflow_state& state, const model::workflow* definition,
-                      const surroundings& ctx, std::vector<row_change>& out) {
+                      const surroundings& ctx, std::vector<row_change>& out,
+                      const record_uses* report) {
   const auto& reader = *ctx.rows;
   const auto& id = state.workflow_id;
-  const auto before = TUTTI_TRY(read_row<catalog_entry>(reader, rows::catalog(id)));
-  std::optional<catalog_entry> after;
+  indexed_rows before;
+  before.uses = TUTTI_TRY(read_row<workflow_uses>(reader, rows::uses(id)));
+  if (report && before.uses) {
+    auto after = before;
+    add_computed_uses(*after.uses, *definition, report->computed);
+    if (after.uses != before.uses)
+      write_keys_and_uses(id, before, after, out);
+    return unit{};
+  }
+  before.entry = TUTTI_TRY(read_row<catalog_entry>(reader, rows::catalog(id)));
+  indexed_rows after;
   if (definition) {
-    after = catalog_entry_of(state, *definition);
-    if (!after->trial) {
-      for (auto& call : subworkflow_calls(*definition))
-        after->subworkflows.push_back(std::move(call.workflow_id));
-      after->credentials = named_credentials(*definition);
-    }
+    after.entry = catalog_entry_of(state, *definition);
+    auto uses = indexed_uses(state, *definition, before.uses.value_or(workflow_uses{}));
+    if (report)
+      add_computed_uses(uses, *definition, report->computed);
+    // A new leader may learn of the protocol later than the node that has used it.
+    if (report || before.uses || all_speak(protocol_6, ctx))
+      after.uses = std::move(uses);
+    else
+      list_uses_in_entry(uses, *after.entry);
   } else {
     for (const auto last : end_statuses)
       out.push_back({last_status_key(id, last), std::nullopt});
@@ -79,14 +124,10 @@ status index_workflow(const workflow_state& state, const model::workflow* defini
       out.push_back({rows::facet_of(kind, {}, id), std::nullopt});
     forget_failed_hooks(id, out);
   }
-  auto stale = facet_keys(id, before);
-  for (const auto& key : facet_keys(id, after))
-    if (stale.erase(key) == 0)
-      out.push_back({key, std::string{}});
-  for (const auto& key : stale)
-    out.push_back({key, std::nullopt});
+  write_keys_and_uses(id, before, after, out);
   // An unchanged entry is written too: the event stream learns of the change from it.
-  out.push_back({rows::catalog(id), after ? std::optional{model::encode(*after)} : std::nullopt});
+  out.push_back(
+    {rows::catalog(id), after.entry ? std::optional{model::encode(*after.entry)} : std::nullopt});
   return prune_datasets(id, definition, reader, out);
 }
 

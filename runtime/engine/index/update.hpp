@@ -9,9 +9,10 @@
 namespace tutti::engine {
 
 /// After a change of version, properties or pause. `definition` is the default version, or null
-/// when the workflow is deleted.
+/// when the workflow is deleted. With a `report`, the workflow exists and has not changed.
 status index_workflow(const workflow_state& state, const model::workflow* definition,
-                      const surroundings& ctx, std::vector<row_change>& out);
+                      const surroundings& ctx, std::vector<row_change>& out,
+                      const record_uses* report = nullptr);
 
 /// Does nothing unless the run has ended. The caller writes `state`.
 void index_run(const std::string& id, run_table_state& state, std::int64_t instance,

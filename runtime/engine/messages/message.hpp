@@ -38,6 +38,7 @@
 #include "runtime/engine/messages/termination.hpp"
 #include "runtime/engine/messages/timer.hpp"
 #include "runtime/engine/messages/traits.hpp"
+#include "runtime/engine/messages/uses.hpp"
 #include "runtime/engine/messages/worker.hpp"
 #include "runtime/engine/messages/workflow.hpp"
 #include "runtime/engine/messages/workflow_requests.hpp"
@@ -100,7 +101,8 @@ using all_messages = message_list<
   save_checkpoint, release_blob, cache_inputs_read, look_up_cache, cache_looked_up,
   release_cache_key, clear_cache, submit_calls, call_finished, look_up_approvals,
   approvals_looked_up, check_call_turn,
-  extend_bulk_action, feed_backfill>;
+  extend_bulk_action, feed_backfill,
+  record_uses>;
 
 template <class T>
 inline constexpr std::size_t message_index = all_messages::index_of<T>();

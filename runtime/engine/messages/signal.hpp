@@ -80,13 +80,16 @@ struct watch_signal {
   signal_conditions conditions;
   bool wants_repeats = false; ///< a trigger of `start_on`
   bool any_date_format = false; ///< as in `model::signal_dependency_definition`
+  /// Of a step in a loop: the same step with the run that has the loop.
+  std::optional<entity_id> outer_step{};
 
   template <class self = watch_signal>
   static constexpr auto fields() {
     return field_list(model::field(1, "by", &self::by),
                       model::field(2, "conditions", &self::conditions),
                       model::field(330, "wants_repeats", &self::wants_repeats),
-                      model::field(650, "any_date_format", &self::any_date_format));
+                      model::field(650, "any_date_format", &self::any_date_format),
+                      model::field(900, "outer_step", &self::outer_step));
   }
 };
 

@@ -425,6 +425,11 @@ inline constexpr std::array all_tables{
              .owner = "step",
              .key = "workflow, instance, run, step, attempt, kind (1), number or key",
              .purge = purge_scope::run},
+  table_info{.id = table_id{"#ub"},
+             .name = "unblocked_steps",
+             .owner = "signal",
+             .key = "signal, number, slot",
+             .purge = purge_scope::none},
 };
 
 /// The ID of a table. An unknown name does not compile.

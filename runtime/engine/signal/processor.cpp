@@ -11,6 +11,7 @@
 #include "runtime/engine/signal/rows.hpp"
 #include "runtime/engine/signal/search.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
+#include "runtime/engine/signal/unblocked.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/json.hpp"
@@ -311,6 +312,7 @@ private:
   }
 
   void deliver(const watch_signal& listener, const stored_signal& event) {
+    record_unblocked(mem_.name(), event.what.seq_id, listener, ctx_, out_);
     const auto& to = listener.by;
     auto params = event.what.params.value_or(model::signal_values{});
     if (event.is_repeat && !is_step(to) && !listener.wants_repeats)

@@ -5,9 +5,11 @@
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/signal/rows.hpp"
+#include "runtime/engine/signal/unblocked.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace tutti::engine {
@@ -53,6 +55,23 @@ std::size_t erase_instance(const std::string& name, std::int64_t number,
   return bytes;
 }
 
+/// Erases the oldest events up to `last` that were created by `time`, as far as the budget allows.
+status erase_oldest_events(signal_memory& mem, std::int64_t last, time_ms time,
+                           slice_budget& budget, const surroundings& ctx, outcome& out) {
+  result<bool> is_unlinked = true;
+  TUTTI_TRY(each_old(mem, last, *ctx.rows, [&](std::int64_t number, auto& old) {
+    if (old.what.create_time > time)
+      return false;
+    is_unlinked = erase_unblocked(mem.name(), number, budget, ctx, out);
+    if (!is_unlinked || !*is_unlinked)
+      return false;
+    mem.state.oldest = number + 1;
+    return budget.spend(erase_instance(mem.name(), number, old.what, out));
+  }));
+  TUTTI_TRY(is_unlinked);
+  return unit{};
+}
+
 } // namespace
 
 status plan_forgetting(signal_memory& mem, const surroundings& around, outcome& out) {
@@ -92,13 +111,8 @@ status forget_instances(signal_memory& mem, const timer_fired& timer, const surr
   if (kept_ms == 0)
     return unit{};
   slice_budget budget{static_cast<std::size_t>(around.options->deletion_rows_max)};
-  return each_old(mem, last_to_go(state, *around.options), *around.rows,
-                  [&](std::int64_t number, auto& old) {
-                    if (old.what.create_time > around.now - kept_ms)
-                      return false;
-                    state.oldest = number + 1;
-                    return budget.spend(erase_instance(mem.name(), number, old.what, out));
-                  });
+  return erase_oldest_events(mem, last_to_go(state, *around.options), around.now - kept_ms, budget,
+                             around, out);
 }
 
 result<bool> erase_signal_rows(signal_memory& mem, const surroundings& ctx, outcome& out) {
@@ -115,14 +129,10 @@ result<bool> erase_signal_rows(signal_memory& mem, const surroundings& ctx, outc
   });
   if (!ok || !budget.has_room())
     return ok ? result<bool>{false} : ok.error();
-  auto is_complete = true;
-  ok = each_old(mem, state.latest, *ctx.rows, [&](std::int64_t number, auto& old) {
-    state.oldest = number + 1;
-    is_complete = number == state.latest;
-    return budget.spend(erase_instance(mem.name(), number, old.what, out));
-  });
-  if (!ok || !is_complete)
-    return ok ? result<bool>{false} : ok.error();
+  TUTTI_TRY(
+    erase_oldest_events(mem, state.latest, std::numeric_limits<time_ms>::max(), budget, ctx, out));
+  if (!budget.has_room() && state.oldest <= state.latest)
+    return false;
   if (state.forget_due != 0)
     out.timers.push_back({false, timer_kind::deletion, state.forget_due, 0});
   state = {};

@@ -6,6 +6,7 @@
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/retry.hpp"
 #include "runtime/engine/step/subworkflow.hpp"
+#include "runtime/engine/step/use_reports.hpp"
 
 #include <optional>
 #include <string>
@@ -111,6 +112,7 @@ bool step_processor::prepare() {
   }
   if (!take_dependencies())
     return false;
+  report_initial_uses(mem_, ctx_, out_);
   move(step_status::initialized);
   return !meets_breakpoint() && pass_gates();
 }

@@ -14,6 +14,7 @@
 #include "runtime/engine/step/precondition.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/subworkflow.hpp"
+#include "runtime/engine/step/use_reports.hpp"
 #include "runtime/model/ids.hpp"
 
 namespace tutti::engine {
@@ -276,6 +277,7 @@ void step_processor::order_child(bool replacement) {
     if (!discarded.empty())
       note(model::log_level::info, std::move(discarded));
     mem_.state.child = std::move(*child);
+    report_called_workflow(mem_, ctx_, out_);
     return;
   }
   detail(child.error(), "Failed to execute subworkflow step runtime with an error");

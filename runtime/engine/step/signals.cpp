@@ -1,3 +1,4 @@
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/params/supplied_params.hpp"
 #include "runtime/engine/restart/start_over.hpp"
 #include "runtime/engine/signal/event_text.hpp"
@@ -6,6 +7,7 @@
 #include "runtime/engine/step/key_reports.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
+#include "runtime/engine/step/use_reports.hpp"
 #include "runtime/model/access/param_origin.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/json.hpp"
@@ -158,6 +160,15 @@ step_processor::evaluate_dependency(const model::signal_dependency_definition& x
 
 namespace {
 
+std::optional<entity_id> step_in_outer_run(const step_memory& mem, const surroundings& ctx) {
+  if (!is_inline(mem.id.workflow_id) || !all_speak(protocol_6, ctx))
+    return std::nullopt;
+  if (mem.run->is_call())
+    return defining_step(mem.run->loop->spec);
+  const auto run = reporting_run(mem);
+  return step_entity(run.workflow_id, run.instance_id, run.run_id, mem.id.step_id);
+}
+
 template <class Visit>
 void each_pending(const step_state& state, Visit visit) {
   if (!state.dependencies || !state.dependencies->dependencies)
@@ -183,7 +194,8 @@ bool step_processor::has_signals() {
          watch_signal{.by = {mem_.id, mem_.state.step_uuid, position},
                       .conditions = x.match_params.value_or(signal_conditions{}),
                       .any_date_format = defined && at < defined->size()
-                                         && (*defined)[at].any_date_format == true});
+                                         && (*defined)[at].any_date_format == true,
+                      .outer_step = step_in_outer_run(mem_, ctx_)});
   });
   out_.at_rest = out_.at_rest || !all;
   return all;
@@ -444,6 +456,7 @@ bool step_processor::announce_outputs() {
   mem_.state.outputs.emplace();
   mem_.state.outputs->outputs = std::move(*outputs);
   report_outputs(mem_, out_);
+  report_announced_names(mem_, ctx_, out_);
   changed_ = true;
   return true;
 }

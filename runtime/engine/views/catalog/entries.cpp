@@ -90,10 +90,14 @@ std::vector<lineage_node> catalog_entries::datasets_named(const std::string& nam
 
 catalog_entries::links catalog_entries::signal_links(const std::string& name) {
   links found{.signals = {name}};
-  for (const auto& id : workflows_of(facet::signal, name, found.is_incomplete))
-    for (const auto& link : read_.entry(id)->links)
-      if (link.signal == name)
-        (link.role == signal_role::announces ? found.producers : found.consumers)[id].insert(
+  auto ids = workflows_of(facet::signal, name, found.is_incomplete);
+  // Many consumers must not hide the producers.
+  if (auto has_more = found.is_incomplete)
+    std::ranges::move(workflows_of(facet::producer, name, has_more), std::back_inserter(ids));
+  for (const auto& id : ids)
+    for (const auto& link : read_.uses(id))
+      if (link.kind == use_kind::signal && link.name == name)
+        (link.role == use_role::announces ? found.producers : found.consumers)[id].insert(
           link.step_id);
   for (const auto& producer : found.producers) {
     auto& data = workflow(producer.first);

@@ -133,16 +133,16 @@ const std::vector<model::step>& workflow_data::steps() {
 std::set<std::string> workflow_data::signals_after(const std::string& step_id) {
   std::set<std::string> own;
   std::multimap<std::string, std::string> others;
-  for (const auto& link : read_.entry(id_)->links) {
-    if (link.role != signal_role::announces)
+  for (const auto& link : read_.uses(id_)) {
+    if (link.role != use_role::announces)
       continue;
     const auto is_written = [&](const auto& data) {
       return data.writes && data.step_id == link.step_id;
     };
     if (link.step_id == step_id)
-      own.insert(link.signal);
+      own.insert(link.name);
     else if (std::ranges::none_of(datasets_, is_written))
-      others.emplace(link.step_id, link.signal);
+      others.emplace(link.step_id, link.name);
   }
   if (own.empty() && !others.empty())
     for (const auto* step : access::steps_reached_from(steps(), step_id))

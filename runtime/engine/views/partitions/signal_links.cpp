@@ -1,7 +1,5 @@
 #include "runtime/engine/views/partitions/signal_links.hpp"
 
-#include "runtime/model/environments/names.hpp"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,36 +8,35 @@ namespace tutti::engine::views::survey {
 
 namespace {
 
-/// Adds the workflows that the steps call by a fixed ID.
-// NOLINTNEXTLINE(misc-no-recursion): the depth of a definition is limited
-void add_called_workflows(const std::vector<model::step>& steps, std::vector<std::string>& ids) {
-  for (const auto& step : steps) {
-    const auto* param = step.type == model::step_type::subworkflow && step.params
-                          ? step.params->find("subworkflow_id")
-                          : nullptr;
-    if (const auto* id = param && param->literal ? param->literal->as<std::string>() : nullptr)
-      ids.push_back(*id);
-    if (step.steps)
-      add_called_workflows(*step.steps, ids);
-  }
+/// Reruns follow only literal names: another run of the workflow may compute another one.
+std::vector<std::string> literal_names(const std::vector<use>& uses,
+                                       std::initializer_list<use_role> roles) {
+  std::vector<std::string> names;
+  std::set<std::string_view> seen;
+  for (const auto& used : uses)
+    if (!used.is_computed() && std::ranges::count(roles, used.role) > 0
+        && seen.insert(used.name).second)
+      names.push_back(used.name);
+  return names;
 }
 
 } // namespace
 
 std::vector<std::string> link_walker::signals(const std::string& workflow_id, bool are_outputs) {
-  std::vector<std::string> names;
-  if (const auto* entry = read_.entry(workflow_id))
-    for (const auto& link : entry->links)
-      if ((link.role == signal_role::announces) == are_outputs
-          && read_.from.shows_signal(link.signal))
-        names.push_back(link.signal);
+  const auto& uses = read_.uses(workflow_id);
+  auto names = are_outputs ? literal_names(uses, {use_role::announces})
+                           : literal_names(uses, {use_role::triggers, use_role::awaited});
+  std::erase_if(names, [this](const auto& name) { return !read_.from.shows_signal(name); });
   return names;
 }
 
 std::vector<std::string> link_walker::workflows(const std::string& signal, bool are_producers) {
   std::vector<std::string> ids;
   merged_scan scan{read_};
-  scan.add_all(rows::facet_prefix(facet::signal, signal));
+  if (are_producers)
+    scan.add_producers(signal);
+  else
+    scan.add_all(rows::use_prefix(use_kind::signal, signal));
   for (auto row = scan.next(); row && ids.size() < linked_workflows_max; row = scan.next())
     if (std::ranges::count(signals(row->id(), are_producers), signal) > 0
         && !read_.entry(row->id())->trial)
@@ -67,29 +64,21 @@ const std::vector<std::string>& link_walker::consumers_of_signal(const std::stri
   ids = workflows(signal, false);
   std::vector<std::string> waiting;
   for (const auto& id : ids)
-    for (const auto& link : read_.entry(id)->links)
-      if (link.signal == signal && link.role == signal_role::awaited)
-        add_workflows({id}, waiting);
+    if (std::ranges::count(literal_names(read_.uses(id), {use_role::awaited}), signal) > 0)
+      add_workflows({id}, waiting);
   for (std::size_t i = 0; i < waiting.size(); ++i) {
     merged_scan callers{read_};
-    callers.add_all(rows::facet_prefix(facet::subworkflow, waiting[i]));
+    callers.add_all(rows::use_prefix(use_kind::workflow, waiting[i]));
     while (const auto row = callers.next())
-      if (const auto* caller = read_.entry(row->id()); caller && !caller->trial)
+      if (std::ranges::count(called_by(row->id()), waiting[i]) > 0)
         add_workflows({row->id()}, waiting);
   }
   add_workflows(waiting, ids);
   return ids;
 }
 
-const std::vector<std::string>& link_walker::called_by(const std::string& workflow_id) {
-  const auto [entry, is_new] = called_.try_emplace(workflow_id);
-  if (const auto state = is_new ? read_.workflow(workflow_id) : std::nullopt)
-    if (const auto definition = read_.definition(*state))
-      add_called_workflows(definition->steps, entry->second);
-  // An environment runs the workflows of production only as trials.
-  std::erase_if(entry->second,
-                [&](const auto& id) { return model::name_used_by(workflow_id, id) != id; });
-  return entry->second;
+std::vector<std::string> link_walker::called_by(const std::string& workflow_id) {
+  return literal_names(read_.uses(workflow_id), {use_role::calls});
 }
 
 std::vector<std::string> link_walker::announced_signals(const std::string& workflow_id) {

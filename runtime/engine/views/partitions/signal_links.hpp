@@ -11,7 +11,7 @@ namespace tutti::engine::views::survey {
 
 inline constexpr std::size_t linked_workflows_max = 200;
 
-/// Walks the signal links of the catalog. What a subworkflow reads or announces counts for the
+/// Walks the signals in the index of uses. What a subworkflow reads or announces counts for the
 /// workflows that call it by a fixed ID.
 class link_walker {
 public:
@@ -37,12 +37,11 @@ public:
 
 private:
   const std::vector<std::string>& consumers_of_signal(const std::string& signal);
-  const std::vector<std::string>& called_by(const std::string& workflow_id);
+  std::vector<std::string> called_by(const std::string& workflow_id);
   void add_workflows(const std::vector<std::string>& more, std::vector<std::string>& ids);
 
   reader& read_;
   std::map<std::string, std::vector<std::string>> consumers_;
-  std::map<std::string, std::vector<std::string>> called_;
   bool incomplete_ = false;
 };
 

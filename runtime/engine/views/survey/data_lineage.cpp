@@ -117,40 +117,11 @@ void data_lineage::add_watched_files(const source_view& source, std::vector<data
         edges.push_back(file_watch_edge(source, link.dataset));
 }
 
-const std::vector<subworkflow_call>& data_lineage::calls_of(const std::string& workflow_id) {
-  const auto [entry, is_new] = calls_.try_emplace(workflow_id);
-  // The catalog entry of a workflow that an older release has pushed lacks them.
-  if (const auto state = is_new && read_.entry(workflow_id) ? read_.workflow(workflow_id)
-                                                            : std::nullopt)
-    if (const auto definition = read_.definition(*state))
-      entry->second = subworkflow_calls(*definition);
-  return entry->second;
-}
-
-void data_lineage::add_calls(const std::string& workflow_id, std::vector<data_edge>& edges) {
-  constexpr std::size_t callers_max = 200;
-  std::set<std::string> callers{workflow_id};
-  merged_scan scan{read_};
-  scan.add_all(rows::facet_prefix(facet::subworkflow, workflow_id));
-  for (auto row = scan.next(); row && callers.size() <= callers_max; row = scan.next())
-    callers.insert(row->id());
-  incomplete_ = incomplete_ || scan.more() || callers.size() > callers_max;
-  for (const auto& caller : callers)
-    for (const auto& call : calls_of(caller))
-      if ((caller == workflow_id || call.workflow_id == workflow_id)
-          && read_.entry(call.workflow_id))
-        edges.push_back({.from = {.kind = node_kind::workflow, .name = caller},
-                         .to = {.kind = node_kind::workflow, .name = call.workflow_id},
-                         .kind = "calls",
-                         .step_id = call.step_id});
-}
-
 std::vector<data_edge> data_lineage::edges_of(const lineage_node& node) {
   std::vector<data_edge> edges;
   if (node.kind == node_kind::workflow) {
     for (const auto& link : links_of(node.name).links)
       edges.push_back(step_edge(node.name, link));
-    add_calls(node.name, edges);
   } else if (node.kind == node_kind::dataset) {
     edges = edges_by_dataset_name(node.name);
     std::erase_if(edges, [&](const auto& edge) {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include "runtime/engine/index/datasets.hpp"
-#include "runtime/engine/index/subworkflows.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
 
@@ -9,7 +8,7 @@
 #include <string>
 #include <vector>
 
-/// The part of lineage that datasets, sources and subworkflows add.
+/// The part of lineage that datasets and sources add.
 namespace tutti::engine::views::survey {
 
 enum class node_kind : std::uint8_t {
@@ -44,7 +43,7 @@ class data_lineage {
 public:
   explicit data_lineage(reader& read) : read_(read) {}
 
-  /// The edges in both directions that have a dataset, a source or a subworkflow at one end.
+  /// The edges in both directions that have a dataset or a source at one end.
   std::vector<data_edge> edges_of(const lineage_node& node);
 
   /// The datasets that have this name, or this namespace and name joined by a slash.
@@ -63,14 +62,11 @@ public:
 private:
   const dataset_links& links_of(const std::string& workflow_id);
   std::vector<data_edge> edges_by_dataset_name(const std::string& name);
-  void add_calls(const std::string& workflow_id, std::vector<data_edge>& edges);
-  const std::vector<subworkflow_call>& calls_of(const std::string& workflow_id);
   /// Adds the files that steps write to a watched directory.
   void add_watched_files(const source_view& source, std::vector<data_edge>& edges);
 
   reader& read_;
   std::map<std::string, dataset_links> links_;
-  std::map<std::string, std::vector<subworkflow_call>> calls_;
   std::optional<std::vector<source_view>> sources_;
   bool incomplete_ = false;
 };

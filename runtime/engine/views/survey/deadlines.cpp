@@ -178,10 +178,10 @@ private:
     std::string signals;
     std::string upstream;
     std::size_t named = 0;
-    for (const auto& link : catalog_entry_of(state_, definition).links)
-      if (link.role == signal_role::triggers && ++named <= signals_named_max) {
-        signals.append(signals.empty() ? ", and waits for " : ", ").append(link.signal);
-        upstream += upstream_text(read_, link.signal);
+    for (const auto& link : indexed_uses(state_, definition).uses)
+      if (link.role == use_role::triggers && ++named <= signals_named_max) {
+        signals.append(signals.empty() ? ", and waits for " : ", ").append(link.name);
+        upstream += upstream_text(read_, link.name);
       }
     return "it has not started" + signals + upstream;
   }

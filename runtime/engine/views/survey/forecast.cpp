@@ -181,11 +181,11 @@ std::string lateness_text(reader& read, const std::string& workflow_id, time_ms 
 }
 
 std::string upstream_text(reader& read, const std::string& signal) {
-  const auto announces = [&](const signal_link& link) {
-    return link.signal == signal && link.role == signal_role::announces;
+  const auto announces = [&](const use& used) {
+    return used.name == signal && used.role == use_role::announces;
   };
   merged_scan scan{read};
-  scan.add_all(rows::facet_prefix(facet::signal, signal));
+  scan.add_producers(signal);
   std::string out;
   for (std::size_t examined = 0, named = 0;
        examined < upstream_examined_max && named < upstream_named_max; ++examined) {
@@ -193,8 +193,7 @@ std::string upstream_text(reader& read, const std::string& signal) {
     if (!at)
       break;
     const auto id = at->id();
-    const auto* entry = read.entry(id);
-    if (entry == nullptr || std::none_of(entry->links.begin(), entry->links.end(), announces))
+    if (std::ranges::none_of(read.uses(id), announces))
       continue;
     out += fmt::format("; upstream workflow {} sends {}, and {}", id, signal,
                        latest_run_text(read, id));

@@ -3,6 +3,7 @@
 #include "runtime/engine/trigger/state.hpp"
 #include "runtime/engine/views/survey/data_lineage.hpp"
 #include "runtime/engine/views/survey/signals.hpp"
+#include "runtime/engine/views/uses/usages.hpp"
 
 #include <fmt/format.h>
 
@@ -15,16 +16,62 @@ namespace tutti::engine::views::survey {
 
 namespace {
 
-constexpr std::size_t nodes_max = 200;
-constexpr std::size_t edges_max = 1000;
+struct graph_limits {
+  std::size_t nodes_max = 200;
+  std::size_t edges_max = 1000;
+  std::size_t dependents_max = 200; ///< of one node
+};
+
+/// Pages are not drawn. Most of a page is left for what follows the dependents of its first node.
+constexpr graph_limits lineage_page_limits{2000, 10'000, 500};
+constexpr std::size_t lineage_visits_max = 20'000;
+constexpr std::size_t unblocked_listed_max = 20;
 constexpr std::size_t events_max = 10;
 /// Listeners whose runs are matched with the events.
 constexpr std::size_t listeners_max = 50;
 
 struct lineage_edge {
   std::string workflow_id;
-  signal_link link;
+  use link;
 };
+
+/// Where a page continues downstream: `REACHED:WORKFLOW:NODE`.
+struct lineage_cursor {
+  bool is_only_called = false;
+  std::string after{}; ///< the last of the node's dependents that is listed
+  std::string node_id{};
+
+  std::string encode() const {
+    return fmt::format("{}:{}:{}", is_only_called ? 'c' : 'd', after, node_id);
+  }
+
+  static result<lineage_cursor> parse(const std::string& cursor) {
+    const auto end = cursor.find(':', 2);
+    if (end == std::string::npos || (!cursor.starts_with("c:") && !cursor.starts_with("d:")))
+      return bad_request("cursor must be one of the next_cursors of an earlier response");
+    return lineage_cursor{cursor[0] == 'c', cursor.substr(2, end - 2), cursor.substr(end + 1)};
+  }
+};
+
+/// What the graphs of one response share.
+struct lineage_context {
+  const lineage_query& request;
+  reader read;
+  data_lineage data{read};
+  dependents_reader index{read.from};
+
+  usages_response usages(dependents_query query) {
+    query.index_only = true;
+    const auto level = read.from.visible && request.disclosure_of
+                         ? request.disclosure_of(query.kind, query.name)
+                         : disclosure::count;
+    return read.take(read_usages(index, query, level)).value_or(usages_response{});
+  }
+};
+
+lineage_node workflow_node(const std::string& id) {
+  return {.kind = node_kind::workflow, .name = id};
+}
 
 struct signal_facts {
   json::array events;
@@ -33,38 +80,20 @@ struct signal_facts {
 
 class lineage_graph {
 public:
-  /// Without `data`, the graph has only signals and workflows.
-  lineage_graph(reader& read, data_lineage* data) : read_(read), data_(data) {}
+  /// Without data, the graph has only signals and workflows.
+  lineage_graph(lineage_context& context, bool with_data)
+    : context_(context),
+      read_(context.read),
+      data_(with_data ? &context.data : nullptr) {}
 
-  /// Definitions name most edges. Events and waiting steps add those with computed names.
-  std::vector<lineage_edge> edges_of(const lineage_node& node) {
-    std::vector<lineage_edge> out;
-    const auto add_links = [&](const std::string& id) {
-      if (const auto* entry = read_.entry(id))
-        for (const auto& link : entry->links)
-          if (!node.is_signal() || link.signal == node.name)
-            out.push_back({id, link});
-    };
-    if (!node.is_signal()) {
-      add_links(node.name);
-      return out;
-    }
-    const auto add_step = [&](const json::value& place, signal_role role) {
-      const auto& x = place.as_object();
-      if (const auto id = text_in(x, "workflow_id"); read_.entry(id))
-        out.push_back({id, {node.name, role, text_in(x, "step_id")}});
-    };
-    for (const auto& event : facts(node.name).events)
-      if (const auto* source = event.as_object().if_contains("source"))
-        add_step(*source, signal_role::announces);
-    for (const auto& waiter : facts(node.name).waiters)
-      add_step(waiter, signal_role::awaited);
-    merged_scan scan{read_};
-    scan.add_all(rows::facet_prefix(facet::signal, node.name));
-    for (auto at = scan.next(); at && out.size() < edges_max; at = scan.next())
-      add_links(at->id());
-    incomplete_ = incomplete_ || scan.more();
-    return out;
+  /// Walks downstream at any distance. The first node always advances.
+  void walk_page(const lineage_node& first, const lineage_cursor& cursor) {
+    limits_ = lineage_page_limits;
+    page_ = cursor;
+    page_.node_id = first.id();
+    if (cursor.is_only_called)
+      only_called_.insert(first.name);
+    walk(first, static_cast<std::int64_t>(limits_.nodes_max), false);
   }
 
   /// Goes outwards level by level. A hop is two edges, such as from a signal to the next signal.
@@ -78,10 +107,19 @@ public:
       const auto& [node, depth] = open_.front();
       if (std::abs(depth) > 2 * hops)
         break;
-      if (node.is_signal() || node.kind == node_kind::workflow)
-        follow_signals(node, depth);
-      if (data_)
-        follow_data(node, depth);
+      if (node.kind == node_kind::workflow)
+        follow_own_uses(node, depth);
+      if (node.is_signal()) {
+        follow_events(node, depth);
+        follow_dependents(node, depth);
+      }
+      if (!data_)
+        continue;
+      follow_data(node, depth);
+      // A caller waits for a subworkflow whose input is late, but not for its other callers.
+      if (node.kind == node_kind::workflow
+          && (depth < 0 || (follows_callers_ && !only_called_.contains(node.name))))
+        follow_dependents(node, depth);
     }
   }
 
@@ -94,67 +132,158 @@ public:
     return workflows;
   }
 
+  /// Whether something is missing that no cursor leads to.
   bool incomplete() const { return incomplete_ || (data_ && data_->incomplete()); }
+
+  const std::set<std::string>& next_cursors() const { return next_cursors_; }
 
   json::object answer(const lineage_node& focus, std::int64_t event) {
     json::object out{{"focus", text(focus.id())},
                      {"nodes", std::move(nodes_)},
                      {"edges", std::move(edges_)}};
-    if (focus.is_signal()) {
+    if (focus.is_signal() && page_.node_id.empty()) {
       auto events = signal_events(read_, focus.name, event, events_max);
-      for (auto& x : events)
+      for (auto& x : events) {
         x.as_object()["started"].emplace_array();
+        add_unblocked(x.as_object(), focus.name);
+      }
       std::size_t listeners = 0;
       for (const auto& [id, name, role] : edge_ids_)
-        if (name == focus.name && role == signal_role::triggers && ++listeners <= listeners_max)
+        if (name == focus.name && role == use_role::triggers && ++listeners <= listeners_max)
           add_started_runs(events, read_, name, id);
       incomplete_ = incomplete_ || listeners > listeners_max;
       out["events"] = std::move(events);
       out["waiting"] = facts(focus.name).waiters;
     }
     out["incomplete"] = incomplete();
+    if (restricted_count_ > 0)
+      out["restricted_count"] = restricted_count_;
     return out;
   }
 
 private:
-  /// Whether the graph has the node afterwards.
+  bool is_visible(const lineage_node& node) const {
+    return node.is_signal() ? read_.from.shows_signal(node.name)
+                            : node.kind != node_kind::workflow || read_.from.shows_workflow(node.name);
+  }
+
+  bool is_at_page_start() const { return !open_.empty() && open_.front().first.id() == page_.node_id; }
+
+  /// Some neighbors of the current node are left out. Each node has one sequence of cursors, so a
+  /// client that skips repeated cursors comes to an end.
+  void truncate(const std::string& after = {}) {
+    const auto& [node, depth] = open_.front();
+    if (depth < 0)
+      incomplete_ = true;
+    else
+      next_cursors_.insert(
+        lineage_cursor{node.kind == node_kind::workflow && only_called_.contains(node.name),
+                       is_at_page_start() ? after : std::string{}, node.id()}
+          .encode());
+  }
+
+  bool has_capacity(std::size_t size, std::size_t size_max) {
+    if (size < size_max || is_at_page_start())
+      return true;
+    truncate();
+    return false;
+  }
+
+  /// Whether the graph has the node afterwards. The walk ends at a restricted node.
   bool visit(const lineage_node& node, std::int64_t depth) {
-    if (add_node(node, depth))
+    if (add_node(node, depth) && is_visible(node))
       open_.emplace_back(node, depth + (depth > 0 ? 1 : -1));
     return node_ids_.contains(node.id());
   }
 
-  void follow_signals(const lineage_node& node, std::int64_t depth) {
-    for (const auto& edge : edges_of(node)) {
-      const auto downstream = node.is_signal() != (edge.link.role == signal_role::announces);
-      const auto next = node.is_signal()
-                          ? lineage_node{.kind = node_kind::workflow, .name = edge.workflow_id}
-                          : lineage_node{.kind = node_kind::signal, .name = edge.link.signal};
-      if (downstream == (depth > 0) && visit(next, depth))
-        add_edge(edge);
+  /// Whoever can view a workflow can read the names that it uses.
+  void follow_own_uses(const lineage_node& node, std::int64_t depth) {
+    for (const auto& used : read_.uses(node.name))
+      if (used.kind == use_kind::signal && (used.role == use_role::announces) == (depth > 0)) {
+        if (visit({.name = used.name}, depth))
+          add_edge({node.name, used});
+      } else if (used.kind == use_kind::workflow && data_ && depth > 0
+                 && context_.index.unrestricted().entry(used.name)) {
+        const auto callee = workflow_node(used.name);
+        const auto is_new = !node_ids_.contains(callee.id());
+        if (!visit(callee, depth))
+          continue;
+        if (is_new)
+          only_called_.insert(used.name);
+        add_edge({node.name, used});
+      }
+  }
+
+  /// The index lacks the names that steps have computed before protocol 6.
+  void follow_events(const lineage_node& signal, std::int64_t depth) {
+    const auto& known = facts(signal.name);
+    for (const auto& fact : depth > 0 ? known.waiters : known.events) {
+      const auto* place = depth > 0 ? &fact : fact.as_object().if_contains("source");
+      const auto id = place ? text_in(place->as_object(), "workflow_id") : std::string{};
+      if (place && read_.entry(id) && visit(workflow_node(id), depth))
+        add_edge({id,
+                  {.name = signal.name,
+                   .role = depth > 0 ? use_role::awaited : use_role::announces,
+                   .step_id = text_in(place->as_object(), "step_id")}});
+    }
+  }
+
+  void follow_dependents(const lineage_node& node, std::int64_t depth) {
+    if (!has_capacity(visits_, lineage_visits_max))
+      return;
+    const auto kind = node.is_signal() ? use_kind::signal : use_kind::workflow;
+    const auto page
+      = context_.usages({.kind = kind,
+                         .name = node.name,
+                         .cursor = is_at_page_start() ? page_.after : std::string{},
+                         .first = limits_.dependents_max,
+                         .side = node.is_signal() && depth < 0 ? use_side::producers
+                                                               : use_side::consumers});
+    visits_ += page.visits;
+    restricted_count_ += page.restricted_count;
+    incomplete_ = incomplete_ || page.incomplete;
+    if (!page.cursor.empty())
+      truncate(page.cursor);
+    for (const auto& usage : page.elements) {
+      if (!visit(workflow_node(usage.workflow_id), depth))
+        continue;
+      for (const auto& used : usage.uses)
+        add_edge({usage.workflow_id, used});
+      if (usage.restricted)
+        add_edge({usage.workflow_id,
+                  {.kind = kind,
+                   .name = node.name,
+                   .role = depth < 0 ? use_role::announces : use_role::uses}});
     }
   }
 
   void follow_data(const lineage_node& node, std::int64_t depth) {
-    for (const auto& edge : data_->edges_of(node)) {
-      const auto is_call = edge.kind == "calls";
-      if ((depth > 0 ? edge.from : edge.to).id() == node.id()) {
-        const auto& next = depth > 0 ? edge.to : edge.from;
-        if (is_call && !node_ids_.contains(next.id()))
-          only_called_.insert(next.name);
-        if (visit(next, depth))
-          add_data_edge(edge);
-      } else if (is_call && follows_callers_ && !only_called_.contains(node.name)) {
-        // A caller waits for a subworkflow whose input is late, but not for its other callers.
-        visit(edge.from, depth);
-      }
-    }
+    for (const auto& edge : data_->edges_of(node))
+      if (const auto& next = depth > 0 ? edge.to : edge.from;
+          (depth > 0 ? edge.from : edge.to).id() == node.id() && is_visible(next)
+          && visit(next, depth))
+        add_data_edge(edge);
+  }
+
+  void add_unblocked(json::object& event, const std::string& signal) {
+    const auto page = context_.usages(
+      {.name = signal, .first = unblocked_listed_max, .event = number_in(event, "seq_id")});
+    json::array steps;
+    for (const auto& usage : page.elements)
+      for (const auto& used : usage.uses)
+        steps.push_back(json::object{{"workflow_id", text(usage.workflow_id)},
+                                     {"workflow_instance_id", used.instance_id},
+                                     {"step_id", text(used.step_id)}});
+    event["unblocked"] = std::move(steps);
+    if (!page.cursor.empty() || page.restricted_count > 0)
+      event["more_unblocked"] = true;
   }
 
   void add_data_edge(const data_edge& edge) {
-    incomplete_ = incomplete_ || edges_.size() == edges_max;
-    if (edges_.size() == edges_max
-        || !data_edge_ids_.emplace(edge.from.id(), edge.to.id(), edge.step_id).second)
+    // Many steps may call the same workflow.
+    const auto step_id = edge.kind == "calls" ? std::string{} : edge.step_id;
+    if (!has_capacity(edges_.size(), limits_.edges_max)
+        || !data_edge_ids_.emplace(edge.from.id(), edge.to.id(), step_id).second)
       return;
     json::object out{{"from", text(edge.from.id())},
                      {"to", text(edge.to.id())},
@@ -166,6 +295,13 @@ private:
   }
 
   json::object node_json(const lineage_node& node) {
+    if (!is_visible(node)) {
+      json::object out{{"name", text(node.name)}, {"restricted", true}};
+      if (const auto* entry = node.is_signal() ? nullptr
+                                               : context_.index.unrestricted().entry(node.name))
+        out["owner"] = text(entry->owner);
+      return out;
+    }
     if (node.is_signal())
       return signal_json(read_, node.name);
     return node.kind == node_kind::workflow ? workflow_json(node.name) : data_->describe(node);
@@ -193,12 +329,8 @@ private:
   }
 
   bool add_node(const lineage_node& node, std::int64_t depth) {
-    if (node_ids_.contains(node.id()) || (node.is_signal() && !read_.from.shows_signal(node.name)))
+    if (node_ids_.contains(node.id()) || !has_capacity(nodes_.size(), limits_.nodes_max))
       return false;
-    if (nodes_.size() == nodes_max) {
-      incomplete_ = true;
-      return false;
-    }
     node_ids_.insert(node.id());
     auto out = node_json(node);
     out["id"] = text(node.id());
@@ -210,19 +342,32 @@ private:
 
   void add_edge(const lineage_edge& edge) {
     const auto& [id, link] = edge;
-    incomplete_ = incomplete_ || edges_.size() == edges_max;
-    if (edges_.size() == edges_max || !edge_ids_.emplace(id, link.signal, link.role).second)
+    if (link.kind == use_kind::workflow)
+      return add_data_edge({.from = workflow_node(id),
+                            .to = workflow_node(link.name),
+                            .kind = "calls",
+                            .step_id = link.step_id});
+    if (!has_capacity(edges_.size(), limits_.edges_max)
+        || !edge_ids_.emplace(id, link.name, link.role).second)
       return;
-    json::object out{{"from", text("signal:" + link.signal)}, {"to", text("workflow:" + id)}};
+    json::object out{{"from", text("signal:" + link.name)}, {"to", text("workflow:" + id)}};
     if (!link.step_id.empty())
       out["step_id"] = text(link.step_id);
-    if (link.role == signal_role::announces)
+    out["kind"] = text(to_string(link.role));
+    if (link.role == use_role::announces)
+      out["from"].swap(out["to"]);
+    if (read_.from.shows_workflow(id) && read_.from.shows_signal(link.name))
+      describe_edge(out, edge);
+    edges_.push_back(std::move(out));
+  }
+
+  void describe_edge(json::object& out, const lineage_edge& edge) {
+    if (edge.link.role == use_role::announces)
       describe_announcement(out, edge);
-    else if (link.role == signal_role::triggers)
+    else if (edge.link.role == use_role::triggers)
       describe_trigger(out, edge);
     else
       describe_wait(out, edge);
-    edges_.push_back(std::move(out));
   }
 
   static void mark_missing(json::object& out, const std::string& message) {
@@ -230,9 +375,7 @@ private:
   }
 
   void describe_announcement(json::object& out, const lineage_edge& edge) {
-    out["kind"] = "announces";
-    out["from"].swap(out["to"]);
-    const auto& events = facts(edge.link.signal).events;
+    const auto& events = facts(edge.link.name).events;
     std::int64_t announced_by = 0;
     for (const auto& event : events) {
       const auto* source = event.as_object().if_contains("source");
@@ -268,18 +411,17 @@ private:
     for (const auto& [key, missing, progress] :
          read_.take(incomplete_keys(edge.workflow_id, trigger, rows, keys_max))
            .value_or(std::vector<incomplete_key>{}))
-      if (!out.contains("missing") && std::ranges::count(missing, edge.link.signal) > 0)
+      if (!out.contains("missing") && std::ranges::count(missing, edge.link.name) > 0)
         mark_missing(out, fmt::format("{}={} is waiting for this signal", key.begin()->first,
                                       key.begin()->second));
   }
 
   void describe_trigger(json::object& out, const lineage_edge& edge) {
-    out["kind"] = "triggers";
     out["disabled"] = true;
     const auto id = triggers_entity(edge.workflow_id);
     const auto all = read_.take(load_triggers(id, read_.from.of(id))).value_or(triggers_memory{});
     for (const auto& [uuid, trigger] : all.triggers) {
-      const auto own = std::ranges::find(trigger.signals, edge.link.signal, &trigger_signal::name);
+      const auto own = std::ranges::find(trigger.signals, edge.link.name, &trigger_signal::name);
       if (own == trigger.signals.end())
         continue;
       out.erase("disabled");
@@ -298,8 +440,7 @@ private:
   }
 
   void describe_wait(json::object& out, const lineage_edge& edge) {
-    out["kind"] = "awaited";
-    const auto& known = facts(edge.link.signal);
+    const auto& known = facts(edge.link.name);
     if (!known.events.empty())
       out["last_time"] = number_in(known.events.front().as_object(), "time");
     for (const auto& waiter : known.waiters) {
@@ -312,29 +453,39 @@ private:
     }
   }
 
+  lineage_context& context_;
   reader& read_;
   data_lineage* data_;
+  graph_limits limits_;
+  lineage_cursor page_; ///< empty for the graph around a focus
+  std::set<std::string> next_cursors_;
+  std::size_t visits_ = 0;
+  std::int64_t restricted_count_ = 0;
   std::deque<std::pair<lineage_node, std::int64_t>> open_;
   std::set<std::tuple<std::string, std::string, std::string>> data_edge_ids_;
   std::map<std::string, signal_facts> facts_;
   std::set<std::string> node_ids_;
   std::set<std::string> only_called_; ///< the workflows that the walk has reached by a call
   bool follows_callers_ = false;
-  std::set<std::tuple<std::string, std::string, signal_role>> edge_ids_;
+  std::set<std::tuple<std::string, std::string, use_role>> edge_ids_;
   json::array nodes_;
   json::array edges_;
   bool incomplete_ = false;
 };
 
-bool signal_exists(reader& read, data_lineage& data, const std::string& name) {
-  return read.from.shows_signal(name)
-         && (read.row<signal_state>(signal_entity(name), rows::signal(name))
-             || !lineage_graph{read, nullptr}.edges_of({.name = name}).empty()
-             || data.source(name));
+bool signal_exists(lineage_context& context, const std::string& name) {
+  if (!context.read.from.shows_signal(name))
+    return false;
+  if (context.read.row<signal_state>(signal_entity(name), rows::signal(name)))
+    return true;
+  const auto users = context.usages({.name = name, .first = 1});
+  return !users.elements.empty() || users.restricted_count > 0 || context.data.source(name);
 }
 
 /// A name without a kind is tried as a signal, a workflow and a dataset, in this order.
-result<lineage_node> find_focus(reader& read, data_lineage& data, const std::string& focus) {
+result<lineage_node> find_focus(lineage_context& context, const std::string& focus) {
+  auto& read = context.read;
+  auto& data = context.data;
   std::optional<node_kind> kind;
   for (const auto known :
        {node_kind::signal, node_kind::workflow, node_kind::dataset, node_kind::source})
@@ -342,7 +493,7 @@ result<lineage_node> find_focus(reader& read, data_lineage& data, const std::str
       kind = known;
   const auto name = kind ? focus.substr(focus.find(':') + 1) : focus;
   const auto may_be = [&](node_kind other) { return kind.value_or(other) == other; };
-  if (may_be(node_kind::signal) && signal_exists(read, data, name))
+  if (may_be(node_kind::signal) && signal_exists(context, name))
     return lineage_node{.kind = node_kind::signal, .name = name};
   if (may_be(node_kind::workflow) && read.entry(name))
     return lineage_node{.kind = node_kind::workflow, .name = name};
@@ -358,26 +509,51 @@ result<lineage_node> find_focus(reader& read, data_lineage& data, const std::str
   return datasets.front();
 }
 
+json::object lineage_page(lineage_context& context, const lineage_node& first,
+                          const lineage_cursor& cursor) {
+  lineage_graph graph{context, true};
+  graph.walk_page(first, cursor);
+  auto affected = graph.downstream_workflows();
+  auto response = graph.answer(first, 0);
+  response["affected"] = std::move(affected);
+  if (const auto& next = graph.next_cursors(); !next.empty())
+    response["next_cursors"] = json::array(next.begin(), next.end());
+  return response;
+}
+
+json::object lineage_around(lineage_context& context, const lineage_node& focus) {
+  const auto& request = context.request;
+  const auto is_data = focus.kind == node_kind::dataset || focus.kind == node_kind::source;
+  lineage_graph graph{context, request.datasets || is_data};
+  graph.walk(focus, request.hops);
+  auto response = graph.answer(focus, request.event);
+  lineage_graph downstream{context, true};
+  if (request.affected) {
+    downstream.walk(focus, static_cast<std::int64_t>(graph_limits{}.nodes_max), false);
+    response["affected"] = downstream.downstream_workflows();
+  }
+  const auto has_more = !graph.next_cursors().empty() || !downstream.next_cursors().empty();
+  if (has_more)
+    response["next_cursors"].emplace_array().emplace_back(
+      lineage_cursor{.node_id = focus.id()}.encode());
+  response["incomplete"] = has_more || graph.incomplete()
+                           || (request.affected && downstream.incomplete());
+  return response;
+}
+
 } // namespace
 
 json_result lineage(const shard_reader& from, const lineage_query& request) {
-  reader read{from};
-  data_lineage data{read};
-  const auto focus = find_focus(read, data, request.focus);
-  if (read.failed())
-    return read.finish(json::object{});
-  TUTTI_TRY(focus);
-  const auto is_data = focus->kind == node_kind::dataset || focus->kind == node_kind::source;
-  lineage_graph graph{read, request.datasets || is_data ? &data : nullptr};
-  graph.walk(*focus, request.hops);
-  auto response = graph.answer(*focus, request.event);
-  if (request.affected) {
-    lineage_graph downstream{read, &data};
-    downstream.walk(*focus, nodes_max, false);
-    response["affected"] = downstream.downstream_workflows();
-    response["incomplete"] = graph.incomplete() || downstream.incomplete();
-  }
-  return read.finish(std::move(response));
+  lineage_context context{request, reader{from}};
+  const auto is_page = !request.cursor.empty();
+  const auto cursor = TUTTI_TRY(is_page ? lineage_cursor::parse(request.cursor)
+                                        : lineage_cursor{.node_id = request.focus});
+  const auto first = find_focus(context, cursor.node_id);
+  TUTTI_TRY(context.read.finish(unit{}));
+  TUTTI_TRY(first);
+  auto response = is_page ? lineage_page(context, *first, cursor) : lineage_around(context, *first);
+  TUTTI_TRY(context.index.unrestricted().finish(unit{}));
+  return context.read.finish(std::move(response));
 }
 
 } // namespace tutti::engine::views::survey

@@ -2,6 +2,7 @@
 
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/engine/census/state.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
@@ -38,6 +39,34 @@ const catalog_entry* reader::entry(const std::string& id) {
     if (const auto version = definition(*state))
       found = catalog_entry_of(*state, *version);
   return found ? &*found : nullptr;
+}
+
+const std::vector<use>& reader::uses(const std::string& id) {
+  const auto [at, fresh] = uses_.try_emplace(id);
+  if (fresh && entry(id))
+    at->second = load_uses(id).uses;
+  return at->second;
+}
+
+workflow_uses reader::load_uses(const std::string& id) {
+  if (!from.shows_workflow(id))
+    return {};
+  if (auto stored = row<workflow_uses>(workflow_entity(id), rows::uses(id)))
+    return std::move(*stored);
+  const auto state = workflow(id);
+  const auto version = state ? definition(*state) : std::nullopt;
+  return version ? indexed_uses(*state, *version) : workflow_uses{};
+}
+
+bool reader::has_use_index(shard_no shard) {
+  const auto [at, fresh] = use_indexes_.try_emplace(shard);
+  if (fresh && !failed())
+    at->second = take(engine::has_use_index(from.rows(shard))).value_or(false);
+  return at->second;
+}
+
+std::string reader::producer_prefix(shard_no shard, const std::string& signal) {
+  return rows::facet_prefix(has_use_index(shard) ? facet::producer : facet::signal, signal);
 }
 
 bool reader::matches(const std::string& id, const workflow_filter& filter) {
@@ -129,6 +158,11 @@ void merged_scan::add_all(const std::string& prefix, const std::string& low,
                           const std::string& high) {
   for (shard_no shard = 0; shard < read_.from.shards; ++shard)
     add(shard, prefix, low, high);
+}
+
+void merged_scan::add_producers(const std::string& signal) {
+  for (shard_no shard = 0; shard < read_.from.shards; ++shard)
+    add(shard, read_.producer_prefix(shard, signal));
 }
 
 void merged_scan::add_ended(shard_no shard, model::run_status ended_as, const query& asked,

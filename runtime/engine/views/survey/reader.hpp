@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/engine/index/state.hpp"
+#include "runtime/engine/index/uses.hpp"
 #include "runtime/engine/views/survey/survey.hpp"
 #include "runtime/engine/views/why.hpp"
 
@@ -59,6 +59,13 @@ public:
   std::optional<model::workflow> definition(const workflow_state& state);
   /// Null if there is no such workflow.
   const catalog_entry* entry(const std::string& id);
+  /// Empty if there is no such workflow.
+  const std::vector<use>& uses(const std::string& id);
+  /// The same row, which the reader does not keep.
+  workflow_uses load_uses(const std::string& id);
+  bool has_use_index(shard_no shard);
+  /// The IDs that follow it include the shard's workflows that announce the signal.
+  std::string producer_prefix(shard_no shard, const std::string& signal);
   /// False if there is no such workflow.
   bool matches(const std::string& id, const workflow_filter& filter);
   /// The same for lists of what needs a person, which have a trial only if the filter names it.
@@ -78,6 +85,8 @@ private:
   std::optional<error> failure_;
   std::map<std::string, std::optional<catalog_entry>> entries_;
   std::map<std::string, std::int64_t> usual_;
+  std::map<std::string, std::vector<use>> uses_;
+  std::map<shard_no, bool> use_indexes_;
 };
 
 /// Merges ranges of rows from several shards, in the order of their keys behind the prefix.
@@ -107,6 +116,8 @@ public:
            const std::string& high = {});
   void add_all(const std::string& prefix, const std::string& low = {},
                const std::string& high = {});
+  /// Adds the `producer_prefix` of all shards.
+  void add_producers(const std::string& signal);
   /// Adds the runs that ended in [since, until); their suffix begins with the end time.
   void add_ended(shard_no shard, model::run_status ended_as, const query& asked,
                  const std::string& below = {});

@@ -95,12 +95,22 @@ json_result starts(const shard_reader& from, const query& asked);
 json_result grid(const shard_reader& from, const std::string& workflow_id, std::size_t run_count,
                  std::int64_t before);
 
+/// What callers learn of the dependents that they cannot view, by their role on the used object.
+enum class disclosure : std::uint8_t {
+  none,
+  count, ///< for its viewers
+  names, ///< IDs and owners, for those who can change it
+};
+
 struct lineage_query {
   std::string focus{};
   std::int64_t hops = 2;
   std::int64_t event = 0; ///< the newest event to list; 0 = the latest
   bool datasets = false;  ///< add datasets and sources to the graph
   bool affected = false;  ///< list all workflows downstream of the focus
+  std::string cursor{};   ///< one of `next_cursors`
+  /// Null: `count`.
+  std::function<disclosure(use_kind, const std::string& name)> disclosure_of{};
 };
 
 /// Workflows and signals around the focus.

@@ -99,6 +99,16 @@ status version_store::update_catalog() {
                     : definition.error();
 }
 
+status version_store::on(const record_uses& report) {
+  // The report of a deleted workflow may arrive after its ID is used again.
+  if (state_.latest_version == 0
+      || (!report.computed.empty()
+          && report.computed.front().instance_id <= state_.deleted_instance_id))
+    return unit{};
+  const auto definition = TUTTI_TRY(default_definition());
+  return index_workflow(state_, &definition->workflow, ctx_, out_.rows, &report);
+}
+
 /// A run asks for the version that its restart names.
 status version_store::on(const restart_instance& request) {
   invariant(request.version.has_value(),

@@ -14,6 +14,7 @@ public:
 
   status on(const restart_instance& request);
   status on(const look_up_approvals& request);
+  status on(const record_uses& report);
 
   result<std::int64_t> resolve(const std::string& text) const;
   std::int64_t default_version() const;

@@ -1,0 +1,173 @@
+#include "actors/api/uses/usages.hpp"
+
+#include "actors/api/environments/store.hpp"
+#include "actors/api/security/permissions.hpp"
+#include "actors/api/uses/disclosure.hpp"
+#include "actors/shard/records/record_store.hpp"
+#include "runtime/engine/views/sinks.hpp"
+#include "runtime/engine/views/sources/sources.hpp"
+#include "runtime/engine/views/uses/usages.hpp"
+#include "runtime/model/connections/connection.hpp"
+#include "runtime/model/environments/names.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <set>
+
+namespace tutti::http {
+
+namespace {
+
+/// The users of credentials that are not workflows. They are few, and need no index.
+class other_credential_users {
+public:
+  status load(const api_deps& deps, const engine::shard_reader& rows, engine::use_kind kind) {
+    const auto are_secrets = kind == engine::use_kind::secret;
+    if (are_secrets) {
+      TUTTI_TRY(load_connections(deps));
+      TUTTI_TRY(load_sinks(rows, deps.now()));
+    }
+    return are_secrets || kind == engine::use_kind::connection ? load_sources(rows, are_secrets)
+                                                               : unit{};
+  }
+
+  void add_to(engine::views::usages_response& page, const request& req, const std::string& name,
+              engine::views::survey::disclosure level) const {
+    using engine::views::survey::disclosure;
+    for (auto [at, end] = users_.equal_range(name); at != end; ++at)
+      if (level == disclosure::names || may(req, right_to_view(at->second)))
+        page.others.push_back(at->second);
+      else if (level == disclosure::count)
+        ++page.restricted_count;
+  }
+
+private:
+  using user = engine::views::other_user;
+
+  static access::right right_to_view(const user& other) {
+    using access::resource;
+    if (other.kind == "sink")
+      return {access::role::admin, resource::cluster};
+    return {access::role::view, other.kind == "source" ? resource::signal : resource::connection,
+            other.name};
+  }
+
+  status load_connections(const api_deps& deps) {
+    const auto all = TUTTI_TRY(deps.records->table(model::connections_table));
+    for (const auto& [name, stored] : *all) {
+      const auto connection = TUTTI_TRY(model::decode<model::connection>(stored.value));
+      for (const auto& secret : std::set(connection.secrets.begin(), connection.secrets.end()))
+        users_.emplace(secret, user{"connection", name});
+    }
+    return unit{};
+  }
+
+  status load_sinks(const engine::shard_reader& rows, engine::time_ms now) {
+    const auto all = TUTTI_TRY(engine::views::all_sinks(rows, now));
+    for (const auto& sink : all) {
+      std::set<std::string> secrets{sink.definition.secret};
+      for (const auto& header : sink.definition.secret_headers)
+        secrets.insert(header.second);
+      for (const auto& secret : secrets)
+        users_.emplace(secret, user{"sink", sink.definition.name});
+    }
+    return unit{};
+  }
+
+  status load_sources(const engine::shard_reader& rows, bool are_secrets) {
+    const auto all = TUTTI_TRY(engine::views::all_sources(rows));
+    for (const auto& source : all) {
+      const auto& definition = source.definition;
+      const user found{"source", definition.signal, definition.owner};
+      if (!are_secrets)
+        users_.emplace(definition.connection, found);
+      else if (const auto settings = model::parse_text(definition.settings);
+               settings && settings->is_object())
+        users_.emplace(engine::views::survey::text_in(settings->get_object(), "secret"), found);
+    }
+    return unit{};
+  }
+
+  std::multimap<std::string, user> users_; ///< by credential
+};
+
+engine::views::dependents_query read_dependents_query(filter_reader& filters) {
+  engine::views::dependents_query query{
+    .name = filters.text("name"),
+    .version = filters.text("version"),
+    .cursor = filters.text("cursor"),
+    .event = filters.number("event", 0, 1, std::numeric_limits<std::int64_t>::max())};
+  const auto kind = filters.text("kind");
+  const auto& kinds = engine::use_kind_names;
+  if (const auto* found = std::ranges::find(kinds, kind); found != kinds.end())
+    query.kind = static_cast<engine::use_kind>(found - kinds.begin());
+  else
+    filters.refuse("kind", kind, "template, workflow, signal, connection or secret");
+  if (query.name.empty() || query.name.find('\0') != std::string::npos)
+    filters.refuse("name", query.name, "the name of the " + kind);
+  if (!query.version.empty() && query.kind != engine::use_kind::job_template)
+    filters.refuse("version", query.version, "no version, unless the kind is template");
+  if (query.event != 0 && query.kind != engine::use_kind::signal)
+    filters.refuse("event", filters.text("event"), "no event, unless the kind is signal");
+  return query;
+}
+
+/// An environment uses the shared template if it has none of its own.
+result<std::string> stored_name_of_used(const api_deps& deps, const request& req,
+                                        const engine::views::dependents_query& query) {
+  const auto is_own = TUTTI_TRY(
+    query.kind == engine::use_kind::job_template && !req.environment.empty()
+      ? has_own_template(deps, req.environment, query.name)
+      : true);
+  return is_own ? model::name_in_environment(req.environment, query.name) : query.name;
+}
+
+} // namespace
+
+engine::views::json_result list_usages(const api_deps& deps, const request& req,
+                                       filter_reader& filters, const engine::shard_reader& rows) {
+  auto query = read_dependents_query(filters);
+  const auto selection = filters.workflows();
+  TUTTI_TRY(filters.check());
+  query.first = selection.first;
+  query.name = TUTTI_TRY(stored_name_of_used(deps, req, query));
+  const auto level = disclosure_of(deps, req, query.kind, query.name);
+  engine::views::dependents_reader index{rows};
+  auto page = TUTTI_TRY(engine::views::read_usages(index, query, level, selection.filter));
+  if (query.cursor.empty()) {
+    other_credential_users others;
+    TUTTI_TRY(others.load(deps, index.unrestricted().from, query.kind));
+    others.add_to(page, req, query.name, level);
+  }
+  return response_json(page);
+}
+
+status add_credential_users(const api_deps& deps, const request& req, engine::use_kind kind,
+                            boost::json::array& elements) {
+  constexpr std::size_t users_max = 100;
+  auto rows = deps.rows;
+  rows.visible = visibility_for(req.rights);
+  engine::views::dependents_reader index{rows};
+  other_credential_users others;
+  TUTTI_TRY(others.load(deps, deps.rows, kind));
+  for (auto& element : elements) {
+    const auto name = engine::views::survey::text_in(element.as_object(), "name");
+    const auto level = disclosure_of(deps, req, kind, name);
+    auto page = TUTTI_TRY(engine::views::read_usages(
+      index, {.kind = kind, .name = name, .first = users_max, .index_only = true}, level));
+    others.add_to(page, req, name, level);
+    for (auto& usage : page.elements)
+      page.others.push_back({"workflow", std::move(usage.workflow_id), std::move(usage.owner)});
+    const auto is_incomplete = page.incomplete || page.restricted_count > 0 || !page.cursor.empty()
+                               || page.others.size() > users_max;
+    page.others.resize(std::min(page.others.size(), users_max));
+    boost::json::array users;
+    for (const auto& user : page.others)
+      users.push_back(response_json(user));
+    element.as_object()["used_by"] = {{"users", std::move(users)}, {"incomplete", is_incomplete}};
+  }
+  return unit{};
+}
+
+} // namespace tutti::http

@@ -1,0 +1,104 @@
+#include "tools/ctl/actions/usages.hpp"
+
+#include "runtime/base/shell_word.hpp"
+#include "tools/ctl/actions/bulk.hpp"
+
+namespace tutti::ctl {
+
+namespace {
+
+std::string usages_target(const std::string& kind, const std::string& name) {
+  return "/api/v3/usages?first=200&kind=" + client::percent_encode(kind)
+         + "&name=" + client::percent_encode(name);
+}
+
+std::string use_description(const json_value& usage, const json_value& use) {
+  const auto role = text_of(use, "role");
+  auto words = (role == "triggers" ? "starts on" : role == "awaited" ? "waits for" : role) + " "
+               + text_of(use, "name");
+  if (const auto version = text_of(use, "version"); !version.empty())
+    words += ", version " + version;
+  if (const auto instance = text_of(use, "workflow_instance_id"); !instance.empty())
+    words += (member(use, "computed") == true ? ", computed in instance " : " in instance ")
+             + instance;
+  return member(usage, "inactive") == true ? words + " (inactive)" : words;
+}
+
+} // namespace
+
+result<json_value> get_usages(const invocation& call, const std::string& kind,
+                              const std::string& name, const std::string& version) {
+  const auto link = call.link();
+  const auto target = with_filters(call, usages_target(kind, name))
+                      + "&version=" + client::percent_encode(version) + "&cursor=";
+  boost::json::array elements;
+  boost::json::array others;
+  std::int64_t restricted_count = 0;
+  auto is_incomplete = false;
+  for (std::string cursor;;) {
+    const auto page = TUTTI_TRY(link.get(target + client::percent_encode(cursor)));
+    std::ranges::copy(elements_of(page, "elements"), std::back_inserter(elements));
+    std::ranges::copy(elements_of(page, "others"), std::back_inserter(others));
+    restricted_count += number_of(page, "restricted_count");
+    is_incomplete = is_incomplete || member(page, "incomplete") == true;
+    const auto& info = member(page, "page_info");
+    if (member(info, "has_next_page") != true || text_of(info, "end_cursor") == cursor)
+      break;
+    cursor = text_of(info, "end_cursor");
+  }
+  return json_value(boost::json::object{{"elements", std::move(elements)},
+                                        {"others", std::move(others)},
+                                        {"restricted_count", restricted_count},
+                                        {"incomplete", is_incomplete}});
+}
+
+std::string usages_text(const invocation& call, const json_value& usages, const std::string& name) {
+  table shown{{"USED BY", "OWNER", "STEP", "USE"}, {}};
+  for (const auto& other : elements_of(usages, "others"))
+    shown.rows.push_back({text_of(other, "kind") + " " + text_of(other, "name"),
+                          text_of(other, "owner"), "", "uses " + name});
+  for (const auto& usage : elements_of(usages, "elements")) {
+    const auto id = text_of(usage, "workflow_id");
+    const auto owner = text_of(usage, "owner");
+    if (member(usage, "restricted") == true)
+      shown.rows.push_back({id, owner, "", "(restricted)"});
+    for (const auto& use : elements_of(usage, "uses"))
+      shown.rows.push_back({id, owner, text_of(use, "step_id"), use_description(usage, use)});
+  }
+  for (auto& row : shown.rows)
+    for (auto& cell : row)
+      cell = one_line(cell);
+  return usages_page(call, shown, usages, name);
+}
+
+std::string usages_page(const invocation& call, const table& shown, const json_value& usages,
+                        const std::string& name) {
+  auto page = shown.rows.empty() ? std::string{} : render(shown, call.how);
+  if (const auto count = number_of(usages, "restricted_count"); count > 0)
+    page += "Not listed: " + counted(count, "dependent") + " that you cannot view.\n";
+  if (member(usages, "incomplete") == true)
+    page += "The list may be incomplete: a run has computed more names than the server keeps.\n";
+  if (!page.empty())
+    return page;
+  return call.given.has("event") ? "The event has unblocked no step.\n"
+                                 : "No workflow uses " + one_line(name) + ".\n";
+}
+
+void warn_about_remaining_users(const invocation& call, const std::string& kind,
+                                const std::string& name) {
+  const auto page = call.link().get(usages_target(kind, name));
+  if (!page)
+    return;
+  const auto& workflows = elements_of(*page, "elements");
+  const auto& others = elements_of(*page, "others");
+  if (workflows.empty() && others.empty())
+    return;
+  const auto user = workflows.empty()
+                      ? text_of(others.front(), "kind") + " " + text_of(others.front(), "name")
+                      : "workflow " + text_of(workflows.front(), "workflow_id");
+  call.err() << "tutti: warning: the " << one_line(user) << " still uses this " << kind
+             << "; list all dependents with: tutti usages " << kind << " "
+             << one_line(shell_operand(name)) << "\n";
+}
+
+} // namespace tutti::ctl

@@ -1,0 +1,20 @@
+#pragma once
+
+#include "tools/ctl/invocation.hpp"
+
+#include <string>
+
+namespace tutti::ctl {
+
+/// All pages of `GET /usages` as one, with the filters of the call.
+result<json_value> get_usages(const invocation& call, const std::string& kind,
+                              const std::string& name, const std::string& version = {});
+
+/// A table, and what it lacks.
+std::string usages_text(const invocation& call, const json_value& usages, const std::string& name);
+
+/// After a deletion. An older server cannot tell, so a failure prints nothing.
+void warn_about_remaining_users(const invocation& call, const std::string& kind,
+                                const std::string& name);
+
+} // namespace tutti::ctl

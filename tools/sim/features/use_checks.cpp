@@ -1,0 +1,71 @@
+#include "tools/sim/features/use_checks.hpp"
+
+#include "runtime/engine/index/uses.hpp"
+#include "runtime/engine/rows/read_row.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+
+#include <set>
+
+namespace tutti::sim {
+
+namespace {
+
+struct expected_use_rows {
+  std::set<std::string> keys{};
+  std::set<std::string> unindexed_workflows{}; ///< they have the keys of protocol 5
+};
+
+status add_expected_use_rows(const engine::row_reader& shard, const engine::workflow_state& state,
+                             expected_use_rows& expected) {
+  const auto& id = state.workflow_id;
+  const auto stored
+    = TUTTI_TRY(engine::read_row<engine::workflow_uses>(shard, engine::rows::uses(id)));
+  if (!stored) {
+    expected.unindexed_workflows.insert(id);
+    return unit{};
+  }
+  const auto number = state.active_version != 0 ? state.active_version : state.latest_version;
+  const auto version = TUTTI_TRY(
+    engine::read_row<model::workflow_version>(shard, engine::rows::version(id, number)));
+  if (!version || engine::indexed_uses(state, version->workflow, *stored) != *stored)
+    return error{ec::corrupt, "the uses of " + id + " are not those of its default version"};
+  expected.keys.merge(engine::use_keys(id, *stored));
+  expected.keys.insert(engine::rows::uses(id));
+  return unit{};
+}
+
+status compare_use_index(const engine::row_reader& shard) {
+  expected_use_rows expected;
+  status outcome = unit{};
+  const auto [from, to] = engine::rows::table('W');
+  TUTTI_TRY(engine::scan_rows<engine::workflow_state>(shard, from, to, [&](auto, const auto& state) {
+    if (state.latest_version != 0)
+      outcome = add_expected_use_rows(shard, state, expected);
+    return outcome.has_value();
+  }));
+  TUTTI_TRY(outcome);
+  using enum engine::facet;
+  constexpr std::array facets{signal, subworkflow, credential,    job_template,
+                              producer, uses,      truncated_uses};
+  const auto index = engine::rows::table('e');
+  TUTTI_TRY(shard.scan(index.first, index.second, [&](std::string_view key, std::string_view) {
+    std::string id{key.substr(key.find('\0') + 1)};
+    id.pop_back();
+    if (std::ranges::count(facets, static_cast<engine::facet>(key[1])) > 0
+        && expected.keys.erase(std::string{key}) == 0 && !expected.unindexed_workflows.contains(id))
+      outcome = error{ec::corrupt, "the index of uses has an obsolete row of " + id};
+    return true;
+  }));
+  if (!expected.keys.empty())
+    return engine::corrupt_row(*expected.keys.begin(), {ec::corrupt, "the index of uses lacks it"});
+  return outcome;
+}
+
+} // namespace
+
+void check_use_index(const engine::row_reader& shard, std::vector<std::string>& violations) {
+  if (const auto compared = compare_use_index(shard); !compared)
+    violations.push_back(compared.error().message);
+}
+
+} // namespace tutti::sim
