@@ -263,6 +263,7 @@ def visit_waiting_runs(call):
     eventually(lambda: call.node.get("/late")["elements"])
     call("list_late_runs")
     call("get_lineage", focus="orders_ready")
+    call("list_usages", kind="signal", name="orders_ready")
     call("push_signal_declaration", {"signal": {"name": "orders_ready", "partitions": {"day": "daily"}, "freshness": "6h"}})
     call.each("list_signal_declarations")
     call("list_catalog", kind="signal", q="orders_ready")

@@ -35,7 +35,8 @@ TABLE = [
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
         get_run_timeline list_workflow_groups
         list_catalog get_catalog_entry
-        list_approvals list_planned_starts get_lineage list_stale_runs stream_events get_changes list_failure_causes list_all_breakpoints"""),
+        list_approvals list_planned_starts get_lineage list_usages
+        list_stale_runs stream_events get_changes list_failure_causes list_all_breakpoints"""),
     ("run on each workflow", USERS, "pause_workflows resume_workflows cancel_bulk_action"),
     ("view on each workflow", USERS, "list_bulk_actions get_bulk_action"),
     ("view on each signal", USERS, "list_partitions get_partition_grid list_signal_names list_sources list_signal_declarations"),

@@ -118,6 +118,7 @@ constexpr const char* required_cases[] = {
   "environment-values: jobs with the value",
   "generated-steps: loads",
   "typed-params: retained files",
+  "uses: computed names",
   "warnings: restarted runs",
   "while-skips: stalled loops",
   "while-skips: continued loops",

@@ -14,6 +14,7 @@
 #include "tools/sim/all_rows.hpp"
 #include "tools/sim/features/restart_invariants.hpp"
 #include "tools/sim/features/search_checks.hpp"
+#include "tools/sim/features/use_checks.hpp"
 #include "tools/sim/tagged.hpp"
 
 #include <boost/json.hpp>
@@ -473,8 +474,10 @@ void check_always(const storage::read_view& rows, shard_no shards, std::vector<s
   row_checker{rows, shards, out}.always();
   check_permits(rows, shards, false, out);
   const all_rows applied{rows, shards};
-  for (shard_no shard = 0; shard < shards; ++shard)
+  for (shard_no shard = 0; shard < shards; ++shard) {
     check_search_index(applied.reader().rows(shard), out);
+    check_use_index(applied.reader().rows(shard), out);
+  }
 }
 
 std::function<bool()> delivery_probe(const storage::read_view& view, shard_no from,

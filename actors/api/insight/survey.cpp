@@ -3,6 +3,8 @@
 #include "actors/api/environments/selection.hpp"
 #include "actors/api/insight/run_filter.hpp"
 #include "actors/api/security/permissions.hpp"
+#include "actors/api/uses/disclosure.hpp"
+#include "actors/api/uses/usages.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/http/gzip.hpp"
@@ -203,15 +205,24 @@ json_result survey_grid(survey_call& call) {
 
 json_result survey_lineage(survey_call& call) {
   auto& filters = call.filters;
+  const auto disclosure = [&call](engine::use_kind kind, const std::string& name) {
+    return disclosure_of(call.deps, call.params.asked(), kind, name);
+  };
   const survey::lineage_query query{.focus = filters.text("focus"),
                                     .hops = filters.number("hops", 2, 1, 6),
                                     .event = filters.number("event", 0, 1, survey_number_max),
                                     .datasets = filters.flag("datasets"),
-                                    .affected = filters.flag("affected")};
+                                    .affected = filters.flag("affected"),
+                                    .cursor = filters.text("cursor"),
+                                    .disclosure_of = disclosure};
   if (query.focus.empty())
     filters.refuse("focus", query.focus, "the name of a signal, workflow or dataset");
   const auto ok = filters.check();
   return ok ? survey::lineage(call.rows, query) : ok.error();
+}
+
+json_result survey_usages(survey_call& call) {
+  return list_usages(call.deps, call.params.asked(), call.filters, call.rows);
 }
 
 survey::key_range read_key_range(filter_reader& filters) {
@@ -429,6 +440,7 @@ void add_survey_routes(route_table& to, const deps_ptr& deps) {
   add(needs::view_workflow, workflow_path + "/calendar", survey_calendar);
   add_list(each, "/api/v3/starts", survey_starts, false);
   add_list(each, "/api/v3/lineage", survey_lineage, false);
+  add_list(each, "/api/v3/usages", survey_usages);
   add_list(needs::filtered(access::resource::signal), "/api/v3/signal-names", survey_signals);
   add(each, "/api/v3/catalog", survey_catalog);
   add(each, "/api/v3/catalog/entry", survey_catalog_entry);

@@ -2,13 +2,14 @@
 
 #include "actors/api/api_parts.hpp"
 #include "actors/api/named_values.hpp"
+#include "actors/api/projects/move_warnings.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/access/step_rights.hpp"
-#include "runtime/engine/index/subworkflows.hpp"
+#include "runtime/engine/definition/uses.hpp"
 #include "runtime/engine/signal/source/check.hpp"
 #include "runtime/engine/signal/source/decode.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
@@ -42,9 +43,9 @@ std::vector<access::right> rights_to_run(const api_deps& deps, const engine::wor
   model::workflow triggers;
   triggers.signal_triggers = definition.signal_triggers;
   std::ranges::move(access::signal_rights(triggers), std::back_inserter(rights));
-  for (const auto& call : engine::subworkflow_calls(definition))
-    if (call.workflow_id != state.workflow_id)
-      rights.push_back({access::role::run, access::resource::workflow, call.workflow_id});
+  for (const auto& call : engine::uses_of(definition))
+    if (call.kind == engine::use_kind::workflow && call.name != state.workflow_id)
+      rights.push_back({access::role::run, access::resource::workflow, call.name});
   return rights;
 }
 
@@ -137,9 +138,15 @@ void move_into_project(const api_deps& deps, const request& asked, const std::st
                                      : plan_source_move(deps, asked, signal, owner);
   if (auto ok = change ? check_owner_change(deps, asked, project, *change) : change.error(); !ok)
     return reply(to, ok.error());
-  const boost::json::object body{{"name", change->name},
-                                 {"owner", owner},
-                                 {"previous_owner", change->previous_owner}};
+  boost::json::object body{{"name", change->name},
+                           {"owner", owner},
+                           {"previous_owner", change->previous_owner}};
+  const auto warnings = signal.empty() ? move_warnings(deps, change->name, owner)
+                                       : std::vector<std::string>{};
+  if (!warnings)
+    return reply(to, warnings.error());
+  if (!warnings->empty())
+    body["warnings"] = boost::json::array(warnings->begin(), warnings->end());
   if (change->previous_owner == owner)
     return to(json_response(body));
   deps.ask(change->entity, change->message, [to, body](const result<engine::answer>& changed) {

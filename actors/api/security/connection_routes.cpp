@@ -2,8 +2,8 @@
 
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
-#include "actors/api/security/credential_users.hpp"
 #include "actors/api/security/permissions.hpp"
+#include "actors/api/uses/usages.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/security/connections/connection_store.hpp"
@@ -81,7 +81,7 @@ engine::views::json_result list_connections(const api_deps& deps, const request&
     elements.emplace_back(listed_connection_json(asked, connection));
   }
   if (with_users)
-    TUTTI_TRY(add_credential_users(deps, asked, access::resource::connection, elements));
+    TUTTI_TRY(add_credential_users(deps, asked, engine::use_kind::connection, elements));
   return boost::json::value(
     boost::json::object{{"page_info", std::move(page_info)}, {"elements", std::move(elements)}});
 }

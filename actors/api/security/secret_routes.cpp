@@ -1,7 +1,7 @@
 #include "actors/api/security/secret_routes.hpp"
 
 #include "actors/api/preconditions.hpp"
-#include "actors/api/security/credential_users.hpp"
+#include "actors/api/uses/usages.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/security/secrets/step_tokens.hpp"
@@ -76,7 +76,7 @@ json_result list_secrets(const api_deps& deps, const request& asked) {
   };
   TUTTI_TRY(deps.secrets->each(std::max(prefix, cursor), take));
   if (with_users)
-    TUTTI_TRY(add_credential_users(deps, asked, access::resource::secret, elements));
+    TUTTI_TRY(add_credential_users(deps, asked, engine::use_kind::secret, elements));
   return boost::json::value{{"page_info", std::move(info)}, {"elements", std::move(elements)}};
 }
 

@@ -3,11 +3,13 @@
 #include "actors/api/environments/responses.hpp"
 #include "actors/api/executors/responses.hpp"
 #include "actors/api/system/join_token.hpp"
+#include "actors/api/uses/dangling_names.hpp"
 #include "runtime/engine/bulk/json.hpp"
 #include "runtime/engine/plan/plan.hpp"
 #include "runtime/engine/views/backfills/responses.hpp"
 #include "runtime/engine/views/survey/calendar.hpp"
 #include "runtime/engine/views/survey/starts.hpp"
+#include "runtime/engine/views/uses/usages.hpp"
 #include "runtime/engine/views/warnings.hpp"
 #include "runtime/model/response/schema.hpp"
 
@@ -22,6 +24,8 @@ void add_declared_schemas(boost::json::object& schemas) {
     &table_of<engine::views::stored_backfill_response>(),
     &table_of<engine::action_plan_response>(),
     &table_of<environment_response>(),
+    &table_of<engine::views::usages_response>(),
+    &table_of<dangling_name>(),
     &table_of<join_token_response>(),
     &table_of<engine::views::survey::calendar_response>(),
     &table_of<engine::views::survey::starts_response>(),

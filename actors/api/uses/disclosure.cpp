@@ -25,8 +25,9 @@ bool is_template_owner(const api_deps& deps, const request& req, const std::stri
     owners.insert(model::project_owner(name.substr(0, dot)));
   return std::ranges::any_of(owners, [&](const std::string& owner) {
     const auto project = model::project_of_owner(owner);
-    return project ? may(req, {access::role::edit, access::resource::project, std::string{*project}})
-                   : owner == req.user;
+    return project
+             ? may(req, {access::role::edit, access::resource::project, std::string{*project}})
+             : owner == req.user;
   });
 }
 

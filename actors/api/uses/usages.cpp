@@ -116,10 +116,10 @@ engine::views::dependents_query read_dependents_query(filter_reader& filters) {
 /// An environment uses the shared template if it has none of its own.
 result<std::string> stored_name_of_used(const api_deps& deps, const request& req,
                                         const engine::views::dependents_query& query) {
-  const auto is_own = TUTTI_TRY(
-    query.kind == engine::use_kind::job_template && !req.environment.empty()
-      ? has_own_template(deps, req.environment, query.name)
-      : true);
+  const auto is_own = TUTTI_TRY(query.kind == engine::use_kind::job_template
+                                    && !req.environment.empty()
+                                  ? has_own_template(deps, req.environment, query.name)
+                                  : true);
   return is_own ? model::name_in_environment(req.environment, query.name) : query.name;
 }
 

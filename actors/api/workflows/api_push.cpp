@@ -8,6 +8,7 @@
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/api/trials/callers.hpp"
 #include "actors/api/trials/routes.hpp"
+#include "actors/api/uses/dangling_names.hpp"
 #include "actors/api/workers/routes.hpp"
 #include "actors/api/workflows/approver_warnings.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
@@ -378,6 +379,20 @@ void add_validation_warnings(json::object& response, dsl::scoped_warnings warnin
     scopes.emplace_back(dsl::warning_scope_names.at(static_cast<std::size_t>(scope)));
 }
 
+response with_dangling_names(const submission& sent, json::value body) {
+  const auto dangling = sent.readable
+                          ? find_dangling_names(*sent.deps, sent.asked, sent.body.workflow)
+                          : std::vector<dangling_name>{};
+  if (!dangling)
+    return to_response(dangling.error());
+  json::array listed;
+  for (const auto& name : *dangling)
+    listed.push_back(response_json(name));
+  if (!listed.empty())
+    body.as_object()["dangling"] = std::move(listed);
+  return json_response(body);
+}
+
 void validate(submission& x, push_verdict verdict) {
   const auto& to = x.to;
   const auto retention_warning = preview_retention_warning(*x.deps, x.body.workflow.id,
@@ -385,7 +400,7 @@ void validate(submission& x, push_verdict verdict) {
   if (!retention_warning)
     return to(to_response(retention_warning.error()));
   if (x.details)
-    return to(json_response(details_json(x, verdict, *retention_warning)));
+    return to(with_dangling_names(x, details_json(x, verdict, *retention_warning)));
   if (verdict.invalid)
     return to(definition_error(x, *verdict.invalid));
   if (verdict.unfit) {
@@ -404,7 +419,7 @@ void validate(submission& x, push_verdict verdict) {
   if (auto hints = x.yaml ? hints_json(x) : json::array{}; !hints.empty())
     answer.get_object()["hints"] = std::move(hints);
   add_validation_warnings(answer.get_object(), warnings_of_steps(x), *retention_warning);
-  to(json_response(answer));
+  to(with_dangling_names(x, std::move(answer)));
 }
 
 } // namespace

@@ -1,5 +1,6 @@
 #include "runtime/engine/index/uses.hpp"
 
+#include "runtime/base/invariant.hpp"
 #include "runtime/engine/definition/uses.hpp"
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/environments/names.hpp"

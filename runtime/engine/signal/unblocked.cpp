@@ -20,7 +20,8 @@ void record_unblocked(const std::string& signal, std::int64_t seq_id, const watc
   const auto& step = listener.outer_step ? *listener.outer_step : listener.by.who;
   if (step.kind != entity_kind::step || is_inline(step.workflow_id) || !all_speak(protocol_6, ctx))
     return;
-  const auto slot = fmt::format("{}/{}/{:02}", step.workflow_id, step.step_id,
+  // A cursor has the slot, and must not reveal the steps of a restricted workflow.
+  const auto slot = fmt::format("{}/{:x}/{:02}", step.workflow_id, stable_hash(step.step_id),
                                 step.instance_id % instances_max);
   out.rows.push_back({rows::unblocked_prefix(signal, seq_id) + slot + '\0', model::encode(step)});
 }

@@ -3,7 +3,8 @@
 #include "runtime/engine/messages/outcome.hpp"
 #include "runtime/engine/state/step.hpp"
 
-/// Reports to the index of uses the names that no push has seen. A step that has none sends nothing.
+/// Reports to the index of uses the names that no push has seen. A step that has none sends
+/// nothing.
 namespace tutti::engine {
 
 /// After the dependencies are evaluated: their signals, and the template of a dynamic call.

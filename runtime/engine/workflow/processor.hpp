@@ -32,6 +32,7 @@ public:
   // clang-format off
   status on(const restart_instance& x) { return versions_.on(x); }
   status on(const look_up_approvals& x) { return versions_.on(x); }
+  status on(const record_uses& x) { return versions_.on(x); }
   status on(const annotate_run& x) { return runs_.on(x); }
   status on(const put_blob_rows& x) { return bundles_.on(x); }
   status on(const look_up_cache& x) { return cache_.on(x); }

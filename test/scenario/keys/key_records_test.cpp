@@ -498,7 +498,7 @@ TEST_CASE("an upgrade indexes the connections of a workflow that is not pushed a
     views::survey::merged_scan scan{read};
     const auto name = std::string{model::connection_prefix} + "dwh";
     scan.add_all(rows::facet_prefix(facet::credential, name));
-    return scan.more() && read.entry("wf")->credentials == std::vector{name};
+    return scan.more() && read.uses("wf").at(0).name == "dwh";
   };
   CHECK(!is_indexed());
   upgrade(w);

@@ -14,8 +14,10 @@ std::string usages_target(const std::string& kind, const std::string& name) {
 
 std::string use_description(const json_value& usage, const json_value& use) {
   const auto role = text_of(use, "role");
-  auto words = (role == "triggers" ? "starts on" : role == "awaited" ? "waits for" : role) + " "
-               + text_of(use, "name");
+  auto words = (role == "triggers"  ? "starts on"
+                : role == "awaited" ? "waits for"
+                                    : role)
+               + " " + text_of(use, "name");
   if (const auto version = text_of(use, "version"); !version.empty())
     words += ", version " + version;
   if (const auto instance = text_of(use, "workflow_instance_id"); !instance.empty())

@@ -10,7 +10,11 @@ namespace tutti::ctl {
 result<json_value> get_usages(const invocation& call, const std::string& kind,
                               const std::string& name, const std::string& version = {});
 
-/// A table, and what it lacks.
+/// The table, and what it lacks.
+std::string usages_page(const invocation& call, const table& shown, const json_value& usages,
+                        const std::string& name);
+
+/// The same with the table for all kinds.
 std::string usages_text(const invocation& call, const json_value& usages, const std::string& name);
 
 /// After a deletion. An older server cannot tell, so a failure prints nothing.

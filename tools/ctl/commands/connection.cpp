@@ -1,3 +1,4 @@
+#include "tools/ctl/actions/usages.hpp"
 #include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/api/trials.hpp"
 #include "tools/ctl/command.hpp"
@@ -34,6 +35,7 @@ exit_code erase_connection(const invocation& call) {
   if (!response)
     return report(call, response.error(), "tutti connection list");
   print(call, *response, "Deleted " + one_line(name) + "\n");
+  warn_about_remaining_users(call, "connection", name);
   return exit_code::ok;
 }
 

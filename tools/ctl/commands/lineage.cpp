@@ -3,6 +3,9 @@
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
+#include <map>
+#include <set>
+
 namespace tutti::ctl {
 
 namespace {
@@ -10,6 +13,8 @@ namespace {
 std::string edge_verb(const std::string& kind) {
   if (kind == "awaited")
     return "awaited by";
+  if (kind == "uses")
+    return "used by";
   if (kind == "watches")
     return "watched by";
   return kind == "reads" ? "read by" : kind;
@@ -17,7 +22,8 @@ std::string edge_verb(const std::string& kind) {
 
 list_row affected_row(const json_value& workflow) {
   return {text_of(workflow, "name"), text_of(workflow, "owner"), text_of(workflow, "due"),
-          text_of(member(workflow, "last_run"), "status")};
+          member(workflow, "restricted") == true ? "(restricted)"
+                                                 : text_of(member(workflow, "last_run"), "status")};
 }
 
 list_row edge_row(const json_value& x) {
@@ -28,10 +34,95 @@ list_row edge_row(const json_value& x) {
           time_cell(x, "last_time"), missing.empty() ? off : "missing: " + missing};
 }
 
+std::string unblocked_cell(const json_value& event) {
+  constexpr std::size_t shown_max = 3;
+  const auto& steps = elements_of(event, "unblocked");
+  std::string cell;
+  for (std::size_t i = 0; i < std::min(steps.size(), shown_max); ++i)
+    cell += (i == 0 ? "" : ", ") + run_label(steps[i]) + " " + text_of(steps[i], "step_id");
+  if (steps.size() > shown_max || member(event, "more_unblocked") == true)
+    return cell.empty() ? "(restricted)" : cell + " and more";
+  return cell.empty() ? "-" : cell;
+}
+
 list_row event_row(const json_value& x) {
   const auto& source = member(x, "source");
-  return {text_of(x, "seq_id"), time_cell(x, "time"), cut(text_of(x, "params"), 60),
-          source.is_null() ? "a client" : run_label(source), run_labels(x, "started")};
+  return {text_of(x, "seq_id"),          time_cell(x, "time"),
+          cut(text_of(x, "params"), 60), source.is_null() ? "a client" : run_label(source),
+          run_labels(x, "started"),      unblocked_cell(x)};
+}
+
+/// Merges the pages of a lineage, which overlap.
+class lineage_pages {
+public:
+  void add(const json_value& page) {
+    // Depths count from the node at which the page continues.
+    const auto offset = depths_[text_of(page, "focus")];
+    for (const auto* list : {"nodes", "edges", "affected"})
+      for (auto element : elements_of(page, list)) {
+        const auto id = text_of(element, "id");
+        if (!id.empty())
+          element.as_object()["depth"]
+            = depths_.emplace(id, offset + number_of(element, "depth")).first->second;
+        if (seen_.emplace(list, id.empty() ? edge_key(element) : id).second)
+          lists_[list].push_back(std::move(element));
+      }
+    for (const auto& cursor : strings_of(page, "next_cursors"))
+      if (seen_.emplace("cursors", cursor).second)
+        cursors_.push_back(cursor);
+  }
+
+  status complete(const server_link& link, const std::string& target, json_value& first) {
+    add(first);
+    if (cursors_.empty())
+      return unit{};
+    auto& merged = first.as_object();
+    merged["incomplete"] = false;
+    while (!cursors_.empty()) {
+      const auto page
+        = TUTTI_TRY(link.get(target + "&cursor=" + client::percent_encode(cursors_.back())));
+      cursors_.pop_back();
+      add(page);
+      if (member(page, "incomplete") == true)
+        merged["incomplete"] = true;
+      if (number_of(page, "restricted_count") > number_of(first, "restricted_count"))
+        merged["restricted_count"] = member(page, "restricted_count");
+    }
+    merged.erase("next_cursors");
+    for (auto& [name, elements] : lists_)
+      merged[name] = std::move(elements);
+    return unit{};
+  }
+
+private:
+  static std::string edge_key(const json_value& edge) {
+    return text_of(edge, "from") + '\0' + text_of(edge, "to") + '\0' + text_of(edge, "kind") + '\0'
+           + text_of(edge, "step_id");
+  }
+
+  std::map<std::string, boost::json::array> lists_;
+  std::map<std::string, std::int64_t> depths_;
+  std::set<std::pair<std::string, std::string>> seen_;
+  std::vector<std::string> cursors_;
+};
+
+result<json_value> get_lineage(const invocation& call) {
+  const auto link = call.link();
+  const auto target = with_filters(call, "/api/v3/lineage?datasets=true&affected=true&focus="
+                                           + client::percent_encode(call.given.words[0]));
+  auto lineage = TUTTI_TRY(link.get(target));
+  if (call.given.has("all"))
+    TUTTI_TRY(lineage_pages{}.complete(link, target, lineage));
+  return lineage;
+}
+
+std::string lineage_footer(const json_value& lineage) {
+  auto footer = list_footer(lineage);
+  if (!elements_of(lineage, "next_cursors").empty())
+    footer += "To list everything downstream, use --all.\n";
+  if (number_of(lineage, "restricted_count") > 0)
+    footer += "Not listed: linked workflows that you cannot view.\n";
+  return footer;
 }
 
 list_row signal_name_row(const json_value& x) {
@@ -40,13 +131,13 @@ list_row signal_name_row(const json_value& x) {
 }
 
 exit_code handle_lineage(const invocation& call) {
+  if (call.given.words.empty() && call.given.has("all"))
+    return report_usage(call, "--all requires NAME");
   if (call.given.words.empty())
     return show_list(
       call, "lineage", "signal-names",
       {{"SIGNAL", "EVENTS", "LAST", "PARAMS"}, signal_name_row, "No signal matches."});
-  const auto answer
-    = call.link().get(with_filters(call, "/api/v3/lineage?datasets=true&affected=true&focus="
-                                           + client::percent_encode(call.given.words[0])));
+  const auto answer = get_lineage(call);
   if (!answer)
     return report(call, answer.error(), "tutti help lineage");
   auto page = list_text(
@@ -54,14 +145,15 @@ exit_code handle_lineage(const invocation& call) {
     {{"FROM", "", "TO", "STEP", "LAST", "NOTE"}, edge_row, "No producers or consumers."}, call.how);
   if (const auto& events = elements_of(*answer, "events"); !events.empty())
     page += "\n"
-            + list_text(events, {{"EVENT", "TIME", "PARAMS", "BY", "STARTED"}, event_row, ""},
+            + list_text(events,
+                        {{"EVENT", "TIME", "PARAMS", "BY", "STARTED", "UNBLOCKED"}, event_row, ""},
                         call.how);
   if (const auto& affected = elements_of(*answer, "affected"); !affected.empty())
     page += "\n"
             + list_text(affected,
                         {{"AFFECTED IF LATE", "OWNER", "DUE", "LAST RUN"}, affected_row, ""},
                         call.how);
-  print(call, *answer, page + list_footer(*answer));
+  print(call, *answer, page + lineage_footer(*answer));
   return exit_code::ok;
 }
 
@@ -74,6 +166,7 @@ command lineage_command() {
     .summary = "show the producers and consumers of a signal or dataset",
     .arguments = {"[NAME]", 0, 1},
     .flags = {{"hops", 0, "N", "lineage depth, 1 to 6; 2 by default"},
+              {"all", 0, "", "list everything downstream, also beyond 200 nodes"},
               {"event", 0, "N", "show the events up to this number"},
               {"match", 0, "TEXT", "without NAME: only signals that contain TEXT"},
               list_size_flag,

@@ -152,6 +152,18 @@ exit_code handle_project_usage(const invocation& call) {
   return exit_code::ok;
 }
 
+/// A caller may have moved too. Repeating the move changes nothing, and has the remaining warnings.
+void warn_about_lost_calls(const invocation& call, const std::string& route, json_value& moved) {
+  if (elements_of(moved, "warnings").empty())
+    return;
+  const boost::json::object body{{"workflow_id", text_of(moved, "name")}};
+  if (call.given.words.size() > 2)
+    if (const auto again = call.link().send_again("POST", route, compact(body), "application/json"))
+      moved.as_object()["warnings"] = elements_of(*again, "warnings");
+  for (const auto& warning : strings_of(moved, "warnings"))
+    call.err() << "tutti: warning: " << one_line(warning) << "\n";
+}
+
 exit_code handle_project_move(const invocation& call) {
   const auto& words = call.given.words;
   const auto route = route_of_project(words[0]) + "/actions/move";
@@ -173,6 +185,8 @@ exit_code handle_project_move(const invocation& call) {
       }
     }
   }
+  for (auto& response : moved)
+    warn_about_lost_calls(call, route, response);
   auto code = exit_code::ok;
   for (const auto& failure : failures)
     code = report(call, failure);

@@ -1,5 +1,6 @@
 #include "actors/security/secrets/secret_store.hpp"
 #include "runtime/base/base64.hpp"
+#include "tools/ctl/actions/usages.hpp"
 #include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -103,6 +104,7 @@ exit_code erase_secret(const invocation& call) {
   if (!answer)
     return report(call, answer.error());
   print(call, *answer, "Deleted " + one_line(call.given.words[0]) + "\n");
+  warn_about_remaining_users(call, "secret", call.given.words[0]);
   return exit_code::ok;
 }
 

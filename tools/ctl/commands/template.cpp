@@ -1,7 +1,7 @@
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/actions/usages.hpp"
 #include "tools/ctl/api/paging.hpp"
-#include "tools/ctl/api/template_usages.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -10,6 +10,12 @@ namespace tutti::ctl {
 namespace {
 
 constexpr auto templates_route = "/api/v3/job-templates";
+
+/// An empty `version` is left out.
+std::string template_route(const std::string& name, const std::string& version) {
+  return std::string{templates_route} + "/" + client::percent_encode(name)
+         + (version.empty() ? "" : "?version=" + client::percent_encode(version));
+}
 
 /// The argument at `index`, or `fallback`.
 std::string template_argument(const invocation& call, std::size_t index, const char* fallback) {
@@ -102,25 +108,47 @@ exit_code show_template(const invocation& call) {
   return exit_code::ok;
 }
 
-result<boost::json::array> usages_of_named_template(const invocation& call) {
-  return find_template_usages(call.link(), with_filters(call, "/api/v3/workflows"),
-                              call.given.words[0], template_argument(call, 1, ""));
+/// The usages with one element for each step or restricted workflow.
+result<json_value> usages_of_named_template(const invocation& call) {
+  auto usages
+    = TUTTI_TRY(get_usages(call, "template", call.given.words[0], template_argument(call, 1, "")));
+  boost::json::array steps;
+  for (const auto& usage : elements_of(usages, "elements")) {
+    boost::json::object step{{"workflow_id", text_of(usage, "workflow_id")},
+                             {"workflow_version_id", number_of(usage, "workflow_version_id")},
+                             {"step_id", ""},
+                             {"job_type", call.given.words[0]},
+                             {"version", nullptr},
+                             {"owner", text_of(usage, "owner")}};
+    if (member(usage, "restricted") == true)
+      steps.emplace_back(step).as_object()["restricted"] = true;
+    for (const auto& use : elements_of(usage, "uses")) {
+      step["step_id"] = member(use, "step_id");
+      step["job_type"] = member(use, "name");
+      step["version"] = member(use, "version");
+      steps.push_back(step);
+    }
+  }
+  usages.as_object()["elements"] = std::move(steps);
+  return usages;
 }
 
 exit_code list_template_usages(const invocation& call) {
   const auto usages = usages_of_named_template(call);
   if (!usages)
     return report(call, usages.error());
-  table shown{{"WORKFLOW", "VERSION", "STEP", "TEMPLATE", "TEMPLATE VERSION"}, {}};
-  for (const auto& usage : *usages)
-    shown.rows.push_back(
-      {one_line(text_of(usage, "workflow_id")), text_of(usage, "workflow_version_id"),
-       one_line(text_of(usage, "step_id")), one_line(text_of(usage, "job_type")),
-       member(usage, "version").is_null() ? "(set at run time)"
-                                          : one_line(text_of(usage, "version"))});
-  print(call, boost::json::object{{"elements", *usages}},
-        usages->empty() ? "No workflow uses " + one_line(call.given.words[0]) + ".\n"
-                        : render(shown, call.how));
+  table shown{{"WORKFLOW", "VERSION", "STEP", "TEMPLATE", "TEMPLATE VERSION", "OWNER"}, {}};
+  for (const auto& usage : elements_of(*usages, "elements")) {
+    const auto cell = [&](const char* name) { return one_line(text_of(usage, name)); };
+    if (member(usage, "restricted") == true)
+      shown.rows.push_back({cell("workflow_id"), "", "(restricted)", "", "", cell("owner")});
+    else
+      shown.rows.push_back(
+        {cell("workflow_id"), cell("workflow_version_id"), cell("step_id"), cell("job_type"),
+         member(usage, "version").is_null() ? "(set at run time)" : cell("version"),
+         cell("owner")});
+  }
+  print(call, *usages, usages_page(call, shown, *usages, call.given.words[0]));
   return exit_code::ok;
 }
 
@@ -131,7 +159,8 @@ status check_template_deletion(const invocation& call, const std::string& versio
     TUTTI_TRY(call.link().get(template_route(name, version)));
   if (call.given.has("force"))
     return unit{};
-  const auto usages = TUTTI_TRY(usages_of_named_template(call));
+  const auto found = TUTTI_TRY(usages_of_named_template(call));
+  const auto& usages = elements_of(found, "elements");
   if (usages.empty())
     return unit{};
   return error{ec::conflict,
@@ -184,7 +213,6 @@ command template_command() {
         .summary = "list the steps that use a job template, directly or by inheritance",
         .arguments = {"NAME [VERSION]", 1, 2},
         .flags = with_filter_flags({}),
-        .help = "  Reads the default version of each workflow that you can view.\n",
         .run = list_template_usages},
        {.name = "delete",
         .summary = "delete one version of a job template, or all versions",

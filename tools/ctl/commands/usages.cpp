@@ -24,8 +24,10 @@ command usages_command() {
     .group = command_group::monitor,
     .summary = "list the workflows that use a shared object",
     .arguments = {"KIND NAME [VERSION]", 2, 3},
-    .flags = with_filter_flags({{"event", 0, "N", "the steps that this signal event has unblocked"}}),
-    .help = "  KIND is template, workflow, signal, connection or secret. VERSION is for templates.\n",
+    .flags
+    = with_filter_flags({{"event", 0, "N", "the steps that this signal event has unblocked"}}),
+    .help
+    = "  KIND is template, workflow, signal, connection or secret. VERSION is for templates.\n",
     .examples = "  tutti usages connection dwh\n"
                 "  tutti usages signal sales/orders --event 12\n",
     .run = handle_usages,

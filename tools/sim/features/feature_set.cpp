@@ -55,6 +55,7 @@ constexpr std::array feature_entries{
   feature_entry{{"typed-params", ""}, make_typed_params, true},
   feature_entry{{"generated-steps", "kept-expressions"}, make_generated_steps, true},
   feature_entry{{"environment-values", "production-values"}, make_environment_values, true},
+  feature_entry{{"uses", "forgotten-uses"}, make_uses, true},
 };
 
 constexpr time_ms feature_poll_ms = 250;

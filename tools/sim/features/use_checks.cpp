@@ -38,15 +38,17 @@ status compare_use_index(const engine::row_reader& shard) {
   expected_use_rows expected;
   status outcome = unit{};
   const auto [from, to] = engine::rows::table('W');
-  TUTTI_TRY(engine::scan_rows<engine::workflow_state>(shard, from, to, [&](auto, const auto& state) {
-    if (state.latest_version != 0)
-      outcome = add_expected_use_rows(shard, state, expected);
-    return outcome.has_value();
-  }));
+  TUTTI_TRY(
+    engine::scan_rows<engine::workflow_state>(shard, from, to, [&](auto, const auto& state) {
+      if (state.latest_version != 0)
+        outcome = add_expected_use_rows(shard, state, expected);
+      return outcome.has_value();
+    }));
   TUTTI_TRY(outcome);
-  using enum engine::facet;
-  constexpr std::array facets{signal, subworkflow, credential,    job_template,
-                              producer, uses,      truncated_uses};
+  using engine::facet;
+  constexpr std::array facets{facet::signal,        facet::subworkflow, facet::credential,
+                              facet::job_template,  facet::producer,    facet::uses,
+                              facet::truncated_uses};
   const auto index = engine::rows::table('e');
   TUTTI_TRY(shard.scan(index.first, index.second, [&](std::string_view key, std::string_view) {
     std::string id{key.substr(key.find('\0') + 1)};

@@ -26,11 +26,10 @@ workflow: {id: uses-early, owner: sim, jobs: [
   job: {id: a, type: shell, sub_type: uses-template, script: work}]})");
     // The option makes this push wait for protocol 6.
     enqueue_push(R"(tutti: 1
-workflow: {id: uses, owner: sim, fail_on_warning: false, run_strategy: parallel,
-  params: {"!n<long>": "return params.getFromInstance('workflow_instance_id');"}, jobs: [
+workflow: {id: uses, owner: sim, fail_on_warning: false, run_strategy: parallel, jobs: [
   job: {id: pause, type: sleep, sleep_seconds: 5},
-  job: {id: a, type: noop, announce: {"uses/${n}": {n: 1}}},
-  job: {id: b, type: noop, wait_for: {"uses/${n}": {n: 1}}}]})");
+  job: {id: a, type: noop, announce: {"uses/${workflow_instance_id}": {n: 1}}},
+  job: {id: b, type: noop, wait_for: {"uses/${workflow_instance_id}": {n: 1}}}]})");
     for (auto runs = 0; runs < 3; ++runs)
       enqueue_start(uses_workflow);
   }

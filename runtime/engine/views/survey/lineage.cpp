@@ -163,11 +163,14 @@ public:
 
 private:
   bool is_visible(const lineage_node& node) const {
-    return node.is_signal() ? read_.from.shows_signal(node.name)
-                            : node.kind != node_kind::workflow || read_.from.shows_workflow(node.name);
+    return node.is_signal()
+             ? read_.from.shows_signal(node.name)
+             : node.kind != node_kind::workflow || read_.from.shows_workflow(node.name);
   }
 
-  bool is_at_page_start() const { return !open_.empty() && open_.front().first.id() == page_.node_id; }
+  bool is_at_page_start() const {
+    return !open_.empty() && open_.front().first.id() == page_.node_id;
+  }
 
   /// Some neighbors of the current node are left out. Each node has one sequence of cursors, so a
   /// client that skips repeated cursors comes to an end.
@@ -232,13 +235,12 @@ private:
     if (!has_capacity(visits_, lineage_visits_max))
       return;
     const auto kind = node.is_signal() ? use_kind::signal : use_kind::workflow;
-    const auto page
-      = context_.usages({.kind = kind,
-                         .name = node.name,
-                         .cursor = is_at_page_start() ? page_.after : std::string{},
-                         .first = limits_.dependents_max,
-                         .side = node.is_signal() && depth < 0 ? use_side::producers
-                                                               : use_side::consumers});
+    const auto page = context_.usages(
+      {.kind = kind,
+       .name = node.name,
+       .cursor = is_at_page_start() ? page_.after : std::string{},
+       .first = limits_.dependents_max,
+       .side = node.is_signal() && depth < 0 ? use_side::producers : use_side::consumers});
     visits_ += page.visits;
     restricted_count_ += page.restricted_count;
     incomplete_ = incomplete_ || page.incomplete;

@@ -1,5 +1,6 @@
 #include "runtime/engine/views/uses/dependents.hpp"
 
+#include "runtime/base/invariant.hpp"
 #include "runtime/engine/signal/unblocked.hpp"
 #include "runtime/model/environments/names.hpp"
 
