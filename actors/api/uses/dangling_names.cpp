@@ -1,6 +1,7 @@
 #include "actors/api/uses/dangling_names.hpp"
 
 #include "actors/security/authorization/checks.hpp"
+#include "actors/security/projects/class_credentials.hpp"
 #include "actors/security/secrets/secret_store.hpp"
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/engine/definition/uses.hpp"
@@ -21,9 +22,10 @@ result<bool> may_secret_exist(const api_deps& deps, const request& req, const st
   if (!deps.secrets || model::secret_reference{.secret = name}.is_wildcard()
       || !may(req, {access::role::view, access::resource::secret, name}))
     return true;
+  const auto source = TUTTI_TRY(actors::secret_source(*deps.records, name));
   auto exists = false;
-  TUTTI_TRY(deps.secrets->each(name, [&](const std::string& first, const actors::sealed_secret&) {
-    exists = first == name;
+  TUTTI_TRY(deps.secrets->each(source, [&](const std::string& first, const actors::sealed_secret&) {
+    exists = first == source;
     return false;
   }));
   return exists;
@@ -33,7 +35,8 @@ result<bool> may_connection_exist(const api_deps& deps, const request& req,
                                   const std::string& name) {
   if (!deps.records || !may(req, {access::role::view, access::resource::connection, name}))
     return true;
-  const auto stored = TUTTI_TRY(deps.records->get(model::connections_table, name));
+  const auto source = TUTTI_TRY(actors::connection_source(*deps.records, name));
+  const auto stored = TUTTI_TRY(deps.records->get(model::connections_table, source));
   return stored.has_value();
 }
 

@@ -1,5 +1,6 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
+#include "runtime/dsl/connection_reader.hpp"
 #include "runtime/model/projects/project.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/send_definition.hpp"
@@ -13,6 +14,7 @@
 #include <filesystem>
 #include <iterator>
 #include <map>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -26,10 +28,13 @@ struct check_result {
   std::vector<diagnostic> hints;
   std::string workflow_id{};
   strict_rule strict{};
+  std::set<std::string> defined{}; ///< `workflow:ID` and `connection:NAME`
+  boost::json::array dangling{};
 };
 
 /// @returns an error when the server could not be asked
-result<findings> examine_remotely(const server_link& link, const definition_file& file) {
+result<findings> examine_remotely(const server_link& link, const definition_file& file,
+                                  boost::json::array& dangling) {
   if (file.incomplete)
     return findings{mistakes_of(file, *file.incomplete), {}};
   const auto answer = send_definition(link, "PUT",
@@ -43,6 +48,7 @@ result<findings> examine_remotely(const server_link& link, const definition_file
   auto hints = hints_of(file);
   for (auto& warning : server_warnings(*answer))
     hints.push_back(std::move(warning));
+  std::ranges::copy(elements_of(*answer, "dangling"), std::back_inserter(dangling));
   return findings{{}, std::move(hints)};
 }
 
@@ -55,13 +61,18 @@ result<check_result> check_file(const server_link* server, const std::string& na
     return definitions.error();
   check_result checked{name, {}, {}};
   for (const auto& file : definitions->files) {
-    const auto found = server && !file.kind() ? examine_remotely(*server, file) : examine(file);
+    const auto found = server && !file.kind() ? examine_remotely(*server, file, checked.dangling)
+                                              : examine(file);
     if (!found)
       return found.error();
     checked.mistakes.insert(checked.mistakes.end(), found->mistakes.begin(), found->mistakes.end());
     checked.hints.insert(checked.hints.end(), found->hints.begin(), found->hints.end());
     checked.strict.add(file);
     checked.workflow_id = text_of(workflow_of(file), "id");
+    if (!file.kind())
+      checked.defined.insert("workflow:" + checked.workflow_id);
+    else if (const auto connection = dsl::read_connection(file.text))
+      checked.defined.insert("connection:" + connection->name);
   }
   return checked;
 }
@@ -185,29 +196,44 @@ void say(const invocation& call, const check_result& x, bool remote) {
                << ", which also checks the server's job templates\n";
 }
 
+/// The server does not know what the other files define.
+void hint_at_dangling_names(std::vector<check_result>& results) {
+  std::set<std::string> defined;
+  for (auto& checked : results)
+    defined.merge(checked.defined);
+  for (auto& checked : results)
+    for (const auto& name : checked.dangling)
+      if (!defined.contains(text_of(name, "kind") + ":" + text_of(name, "name")))
+        checked.hints.push_back(diagnostics_of({text_of(name, "message")}).front());
+}
+
 exit_code handle_validate(const invocation& call) {
   const bool remote = call.given.has("remote") || call.given.has("server");
   const auto link = call.link();
   boost::json::array all;
   bool valid = true;
   std::map<std::string, std::string> first_files;
-  for (const auto& argument : call.given.words) {
-    auto results = check_argument(call, remote ? &link : nullptr, argument);
-    // A file that cannot be read is a mistake on the command line; a silent server is not.
-    if (!results && results.error().code == ec::bad_request)
-      return report_usage(call, results.error().message);
-    if (!results)
-      return report(call, results.error());
-    for (auto& checked : *results) {
-      hint_at_same_id(checked, first_files);
-      if (call.given.has("strict"))
-        checked.strict.apply(checked.hints, checked.mistakes);
-      valid = valid && checked.mistakes.empty();
-      if (call.json)
-        all.push_back(as_json(checked));
-      say(call, checked, remote);
-    }
+  std::vector<check_result> results;
+  std::optional<error> failure;
+  for (const auto& argument : call.given.words)
+    if (auto more = failure ? *failure : check_argument(call, remote ? &link : nullptr, argument))
+      std::ranges::move(*more, std::back_inserter(results));
+    else
+      failure = more.error();
+  hint_at_dangling_names(results);
+  for (auto& checked : results) {
+    hint_at_same_id(checked, first_files);
+    if (call.given.has("strict"))
+      checked.strict.apply(checked.hints, checked.mistakes);
+    valid = valid && checked.mistakes.empty();
+    if (call.json)
+      all.push_back(as_json(checked));
+    say(call, checked, remote);
   }
+  // A file that cannot be read is a mistake on the command line; a silent server is not.
+  if (failure)
+    return failure->code == ec::bad_request ? report_usage(call, failure->message)
+                                            : report(call, *failure);
   if (call.json)
     call.out() << pretty(all);
   return valid ? exit_code::ok : exit_code::refused;
