@@ -7,8 +7,9 @@
 
 namespace tutti::engine {
 
-using deployment_inbox = message_list<accept_deployment, object_deployed, forget_deployments,
-                                      count_bundle_uses, put_blob_rows, timer_fired>;
+using deployment_inbox
+  = message_list<accept_deployment, object_deployed, forget_deployments, count_bundle_uses,
+                 put_blob_rows, timer_fired, publish_deployment>;
 
 result<outcome> decide(deployments_memory& memory, const message& what, const surroundings& ctx);
 

@@ -2,8 +2,11 @@
 
 #include "runtime/engine/deployment/entity.hpp"
 #include "runtime/engine/deployment/project_blobs.hpp"
+#include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/deployment/workflow_rules.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
+#include "runtime/engine/state/deployment_history.hpp"
 
 #include <algorithm>
 #include <map>
@@ -61,7 +64,9 @@ public:
       write_row(pinned_version_key(target_, report.workflow_id), report);
       reported_ = report;
     }
-    if (--progress_.open_writes > 0) {
+    --(report.is_forwarded ? progress_.open_forwards : progress_.open_writes);
+    progress_.open_forwards += report.forwarded_count;
+    if (progress_.open_writes > 0 || progress_.open_forwards > 0) {
       write_row(deployment_progress_key(target_), progress_);
       return unit{};
     }
@@ -76,8 +81,20 @@ public:
       return refuse(deployment_in_progress(target_, history.front()));
     for (const auto& entry : history)
       erase_entry(entry);
+    if (!history.empty() && all_speak(protocol_6, ctx_))
+      for (shard_no shard = 0; shard < ctx_.options->shards; ++shard)
+        send(deployments_copy_entity(target_.project, shard),
+             publish_deployment{{target_.full_name(), 0}});
     drops_uploads_ = request.environment.empty();
     return respond(0);
+  }
+
+  status on(const publish_deployment& request) {
+    out_.at_rest = true;
+    if (request.latest.number == 0)
+      return erase_prefix(publication_key(request.latest.target));
+    write_row(publication_key(request.latest.target), request);
+    return unit{};
   }
 
   void on(const count_bundle_uses& report) { count_uses(report.bundles, report.change); }
@@ -149,7 +166,7 @@ private:
   status dispatch(deployment_write& write) {
     ++progress_.open_writes;
     send(write.to, deploy_object{target_.project, target_.environment, std::move(write.request),
-                                 write.is_pinned});
+                                 write.is_pinned, write.number});
     return unit{};
   }
 
@@ -182,7 +199,11 @@ private:
     erase_row(deployment_progress_key(target_));
     if (reported_)
       erase_row(pinned_version_key(target_, reported_->workflow_id));
-    const auto [from, to] = rows::range_of_prefix(pinned_version_key(target_, {}));
+    return erase_prefix(pinned_version_key(target_, {}));
+  }
+
+  status erase_prefix(const std::string& prefix) {
+    const auto [from, to] = rows::range_of_prefix(prefix);
     return ctx_.rows->scan(from, to, [&](std::string_view key, std::string_view) {
       erase_row(std::string{key});
       return true;
@@ -199,6 +220,8 @@ private:
 } // namespace
 
 result<outcome> decide(deployments_memory& memory, const message& what, const surroundings& ctx) {
+  if (const auto* write = what.get_if<deploy_object>())
+    return decide_deployed(memory, *write, ctx);
   return process(deployment_processor{memory, ctx}, what);
 }
 

@@ -9,6 +9,11 @@ namespace tutti::engine {
 
 using deployed_inbox = message_list<deploy_object>;
 
+deployment_pin deployment_of(const deploy_object& write);
+
+/// Stores the rows of job templates that `out` overwrites, for the runs of earlier deployments.
+status keep_replaced_templates(const deploy_object& write, const row_reader& reader, outcome& out);
+
 /// Replaces the response to `request` by a report to its deployment.
 void report_to_deployment(const deploy_object& write, const envelope& request, outcome& out);
 
@@ -17,9 +22,10 @@ template <class Memory>
 result<outcome> decide_deployed(Memory& memory, const deploy_object& write,
                                 const surroundings& ctx) {
   const auto request = TUTTI_TRY(decode_envelope(write.request));
-  auto out = decide(memory, *request.what, ctx);
-  if (out)
-    report_to_deployment(write, request, *out);
+  auto out = TUTTI_TRY(decide(memory, *request.what, ctx));
+  if (request.to.kind == entity_kind::job_template)
+    TUTTI_TRY(keep_replaced_templates(write, *ctx.rows, out));
+  report_to_deployment(write, request, out);
   return out;
 }
 

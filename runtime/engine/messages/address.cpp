@@ -88,7 +88,8 @@ std::string to_string(const entity_id& id) {
   if (id.kind == entity_kind::bulk_actions)
     return "bulk actions";
   if (id.kind == entity_kind::deployments)
-    return "deployments of project " + text;
+    return "deployments of project " + text
+           + (id.instance_id == 0 ? "" : " in shard " + std::to_string(id.instance_id - 1));
   if (id.kind == entity_kind::permits)
     return "tag permits";
   if (id.kind == entity_kind::output_data)
@@ -139,7 +140,8 @@ std::uint64_t mix(std::uint64_t x) {
 shard_no shard_of(const entity_id& id, shard_no shards) {
   if (id.kind == entity_kind::cluster || id.kind == entity_kind::records)
     return 0;
-  if (id.kind == entity_kind::job_template && id.instance_id != 0)
+  if ((id.kind == entity_kind::job_template || id.kind == entity_kind::deployments)
+      && id.instance_id != 0)
     return static_cast<shard_no>((id.instance_id - 1) % shards);
   if (id.kind == entity_kind::purge || id.kind == entity_kind::census
       || id.kind == entity_kind::breakpoints || id.kind == entity_kind::blob_ledger)

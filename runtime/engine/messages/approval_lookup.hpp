@@ -1,10 +1,12 @@
 #pragma once
 
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/deployment_pin.hpp"
 #include "runtime/engine/messages/intervals.hpp"
 #include "runtime/engine/messages/traits.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,12 +34,14 @@ struct look_up_approvals {
   std::vector<called_workflow> workflows{};
   std::int64_t index = 0;    ///< of the receiver in `workflows`
   std::string environment{}; ///< of the run
+  std::optional<deployment_pin> deployment{};
 
   template <class Self = look_up_approvals>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "step", &Self::step), field(2, "workflows", &Self::workflows),
-                      field(3, "index", &Self::index), field(4, "environment", &Self::environment));
+                      field(3, "index", &Self::index), field(4, "environment", &Self::environment),
+                      field(5, "deployment", &Self::deployment));
   }
 };
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/deployment_pin.hpp"
 #include "runtime/engine/messages/traits.hpp"
 #include "runtime/model/definition.hpp"
 
@@ -78,14 +79,16 @@ struct deploy_object {
   std::string environment{};
   std::string request{}; ///< an encoded `envelope`
   bool reports_version = false;
+  std::int64_t number = 0;   ///< of the deployment; 0 if it was planned before protocol 6
+  bool is_forwarded = false; ///< the receiver of another write has sent it
 
   template <class Self = deploy_object>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "project", &Self::project),
-                      field(2, "environment", &Self::environment),
-                      field(3, "request", &Self::request),
-                      field(4, "reports_version", &Self::reports_version));
+    return field_list(
+      field(1, "project", &Self::project), field(2, "environment", &Self::environment),
+      field(3, "request", &Self::request), field(4, "reports_version", &Self::reports_version),
+      field(5, "number", &Self::number), field(6, "is_forwarded", &Self::is_forwarded));
   }
 };
 
@@ -96,13 +99,98 @@ struct object_deployed {
   std::string workflow_id{}; ///< only with `reports_version`
   std::int64_t version = 0;
   std::string failure{};
+  bool is_forwarded = false;
+  std::int64_t forwarded_count = 0; ///< further writes that will report
 
   template <class Self = object_deployed>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "environment", &Self::environment),
                       field(2, "workflow_id", &Self::workflow_id),
-                      field(3, "version", &Self::version), field(4, "failure", &Self::failure));
+                      field(3, "version", &Self::version), field(4, "failure", &Self::failure),
+                      field(5, "is_forwarded", &Self::is_forwarded),
+                      field(6, "forwarded_count", &Self::forwarded_count));
+  }
+};
+
+/// The latest deployment of a target, as each shard stores it. It is sent before the first new
+/// version, and again after the last one.
+struct publish_deployment {
+  static constexpr message_traits traits{.name = "publish_deployment", .protocol = 6};
+
+  deployment_pin latest{}; ///< number 0 erases the target
+  bool is_complete = false;
+  bool pins_runs = false;
+  std::int64_t oldest_in_use = 0; ///< its workflows keep their bundles
+
+  template <class Self = publish_deployment>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "latest", &Self::latest),
+                      field(2, "is_complete", &Self::is_complete),
+                      field(3, "pins_runs", &Self::pins_runs),
+                      field(4, "oldest_in_use", &Self::oldest_in_use));
+  }
+};
+
+enum class queue_action : std::uint8_t {
+  keep = 0,
+  move = 1,
+  stop = 2,
+};
+
+/// Runs of a workflow that agree in this execute the same definitions.
+struct run_generation {
+  std::int64_t version = 0;
+  std::int64_t deployment = 0; ///< 0: they are not pinned
+
+  auto operator<=>(const run_generation&) const = default;
+
+  template <class Self = run_generation>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "version", &Self::version),
+                      field(2, "deployment", &Self::deployment));
+  }
+};
+
+/// Moves or stops queued runs. The workflow sends it to itself for each further slice.
+struct update_queued_runs {
+  static constexpr message_traits traits{.name = "update_queued_runs", .protocol = 6};
+
+  queue_action action = queue_action::keep;
+  std::vector<run_generation> outdated{};
+  deployment_pin cause{};
+  std::string caller{};
+  std::int64_t next_instance = 0;
+
+  template <class Self = update_queued_runs>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "action", &Self::action), field(2, "outdated", &Self::outdated),
+                      field(3, "cause", &Self::cause), field(4, "caller", &Self::caller),
+                      field(5, "next_instance", &Self::next_instance));
+  }
+};
+
+/// Gives a queued run another version and deployment.
+struct move_run {
+  static constexpr message_traits traits{.name = "move_run", .protocol = 6};
+
+  std::int64_t move_count = 0; ///< of the run, including this move
+  std::int64_t version = 0;
+  std::optional<model::workflow> definition{}; ///< as in `create_run`
+  std::optional<deployment_pin> deployment{};
+  model::properties properties{};
+
+  template <class Self = move_run>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "move_count", &Self::move_count),
+                      field(2, "version", &Self::version),
+                      field(3, "definition", &Self::definition),
+                      field(4, "deployment", &Self::deployment),
+                      field(5, "properties", &Self::properties));
   }
 };
 
@@ -149,20 +237,20 @@ struct deployment_mark {
   bool file_is_active = true;
   bool is_retired = false;
   bool was_active = false; ///< before it was retired
+  bool pins_runs = false;  ///< from the file; applies even if its project pins no runs
 
   bool operator==(const deployment_mark&) const = default;
 
   template <class Self = deployment_mark>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "project", &Self::project), field(2, "number", &Self::number),
-                      field(3, "digest", &Self::digest), field(4, "path", &Self::path),
-                      field(5, "source_url", &Self::source_url),
-                      field(6, "version", &Self::version),
-                      field(7, "file_properties", &Self::file_properties),
-                      field(8, "file_is_active", &Self::file_is_active),
-                      field(9, "is_retired", &Self::is_retired),
-                      field(10, "was_active", &Self::was_active));
+    return field_list(
+      field(1, "project", &Self::project), field(2, "number", &Self::number),
+      field(3, "digest", &Self::digest), field(4, "path", &Self::path),
+      field(5, "source_url", &Self::source_url), field(6, "version", &Self::version),
+      field(7, "file_properties", &Self::file_properties),
+      field(8, "file_is_active", &Self::file_is_active), field(9, "is_retired", &Self::is_retired),
+      field(10, "was_active", &Self::was_active), field(11, "pins_runs", &Self::pins_runs));
   }
 };
 
@@ -170,11 +258,13 @@ struct deployment_mark {
 struct deployed_push {
   deployment_mark mark{};
   ordered_map<std::int64_t> bundle_sizes{}; ///< by digest; the project has the bytes
+  bool keeps_retention = false;             ///< as if an operator had set the present one
 
   template <class Self = deployed_push>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "mark", &Self::mark), field(2, "bundle_sizes", &Self::bundle_sizes));
+    return field_list(field(1, "mark", &Self::mark), field(2, "bundle_sizes", &Self::bundle_sizes),
+                      field(3, "keeps_retention", &Self::keeps_retention));
   }
 };
 

@@ -102,7 +102,7 @@ using all_messages = message_list<
   release_cache_key, clear_cache, submit_calls, call_finished, look_up_approvals,
   approvals_looked_up, check_call_turn,
   extend_bulk_action, feed_backfill,
-  record_uses>;
+  record_uses, publish_deployment, update_queued_runs, move_run>;
 
 template <class T>
 inline constexpr std::size_t message_index = all_messages::index_of<T>();

@@ -63,13 +63,15 @@ struct launch_run {
   /// Of `start_on`, if the key has events that the run was not created with.
   std::optional<run_signals> signals{};
   std::optional<ordered_map<std::int64_t>> signal_ids{};
-  bool keeps_events = false; ///< `signals` adds to the events that the run has
+  bool keeps_events = false;   ///< `signals` adds to the events that the run has
+  std::int64_t move_count = 0; ///< of the `move_run` that must come first
 
   template <class self = launch_run>
   static constexpr auto fields() {
     return field_list(model::field(1, "dequeued_at", &self::dequeued_at),
                       model::field(650, "signals", &self::signals),
                       model::field(651, "signal_ids", &self::signal_ids),
+                      model::field(880, "move_count", &self::move_count),
                       model::field(652, "keeps_events", &self::keeps_events));
   }
 };

@@ -2,6 +2,7 @@
 
 #include "runtime/base/value_members.hpp"
 #include "runtime/engine/messages/address.hpp"
+#include "runtime/engine/messages/deployment_pin.hpp"
 #include "runtime/engine/messages/intervals.hpp"
 #include "runtime/engine/messages/leaf_counts.hpp"
 #include "runtime/engine/messages/run_signals.hpp"
@@ -53,6 +54,7 @@ struct run_properties {
   bool bypass_cache = false; ///< also in its children
   /// From a run above. See `fails_on_warning`.
   bool inherits_fail_on_warning = false;
+  std::optional<deployment_pin> deployment{};
 
   bool operator==(const run_properties&) const = default;
 
@@ -68,6 +70,7 @@ struct run_properties {
                       field(530, "bundle_workflow_id", &Self::bundle_workflow_id),
                       field(800, "bypass_cache", &Self::bypass_cache),
                       field(870, "inherits_fail_on_warning", &Self::inherits_fail_on_warning),
+                      field(880, "deployment", &Self::deployment),
                       field(110, "param_access", &Self::param_access));
   }
 

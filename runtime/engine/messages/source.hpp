@@ -34,10 +34,12 @@ struct delete_source {
 
   std::uint64_t unused = 0;
   std::optional<std::int64_t> expected_version{};
+  bool retires = false; ///< its progress stays for the next `put_source`; protocol 6
 
   template <class Self = delete_source>
   static constexpr auto fields() {
     return field_list(model::field(1, "unused", &Self::unused),
+                      model::field(880, "retires", &Self::retires),
                       model::field(501, "expected_version", &Self::expected_version));
   }
 };

@@ -40,25 +40,27 @@ struct child_order {
   /// The step can wait for the calls of earlier dates, and has not done so. Protocol 6.
   bool may_await_turn = false;
   bool fails_on_warning = false;
+  std::optional<deployment_pin> deployment{}; ///< of the parent
+  std::vector<std::string> arguments{};       ///< the params that the step sets only for the child
 
   template <class self = child_order>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "request", &self::request),
-                      field(2, "correlation_id", &self::correlation_id),
-                      field(3, "group_info", &self::group_info), field(4, "run_ts", &self::run_ts),
-                      field(5, "tree_concurrency", &self::tree_concurrency),
-                      field(6, "shown_workflow_id", &self::shown_workflow_id),
-                      field(7, "shown_owner", &self::shown_owner),
-                      field(8, "first_timezone", &self::first_timezone),
-                      field(370, "schedule", &self::schedule), field(371, "trial", &self::trial),
-                      field(650, "interval", &self::interval), field(10, "signals", &self::signals),
-                      field(800, "bypass_cache", &self::bypass_cache),
-                      field(870, "fails_on_warning", &self::fails_on_warning),
-                      field(400, "priority", &self::priority),
-                      field(520, "upstream_digest", &self::upstream_digest),
-                      field(860, "may_await_turn", &self::may_await_turn),
-                      field(70, "parent_owner", &self::parent_owner));
+    return field_list(
+      field(1, "request", &self::request), field(2, "correlation_id", &self::correlation_id),
+      field(3, "group_info", &self::group_info), field(4, "run_ts", &self::run_ts),
+      field(5, "tree_concurrency", &self::tree_concurrency),
+      field(6, "shown_workflow_id", &self::shown_workflow_id),
+      field(7, "shown_owner", &self::shown_owner),
+      field(8, "first_timezone", &self::first_timezone), field(370, "schedule", &self::schedule),
+      field(371, "trial", &self::trial), field(650, "interval", &self::interval),
+      field(10, "signals", &self::signals), field(800, "bypass_cache", &self::bypass_cache),
+      field(870, "fails_on_warning", &self::fails_on_warning),
+      field(400, "priority", &self::priority),
+      field(520, "upstream_digest", &self::upstream_digest),
+      field(860, "may_await_turn", &self::may_await_turn),
+      field(880, "deployment", &self::deployment), field(881, "arguments", &self::arguments),
+      field(70, "parent_owner", &self::parent_owner));
   }
 };
 

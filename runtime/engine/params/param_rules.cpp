@@ -20,7 +20,7 @@ namespace {
 
 result<std::optional<template_schema>> template_in_scope(const step_scope& in) {
   const auto* all = takes_template(*in.definition) ? &in.run->params() : nullptr;
-  return template_of(*in.definition, all, templates_in(*in.rows));
+  return template_of(*in.definition, all, templates_in(*in.rows, in.run->properties().deployment));
 }
 
 params::step_inputs inputs_of(const step_scope& in) {

@@ -4,6 +4,7 @@
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/state/deployment_history.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/merge.hpp"
 #include "runtime/params/pass_down.hpp"
@@ -98,10 +99,17 @@ status merge_workflow(template_schema& schema, const model::param_map& workflow_
 
 } // namespace
 
-template_reader templates_in(const row_reader& reader) {
-  return [&reader](std::string_view job_type,
-                   std::string_view version) -> result<std::optional<model::job_template>> {
-    return read_row<model::job_template>(reader, rows::job_template(job_type, version));
+template_reader templates_in(const row_reader& reader, const std::optional<deployment_pin>& pin) {
+  return [&reader, pin](std::string_view job_type,
+                        std::string_view version) -> result<std::optional<model::job_template>> {
+    const auto key = rows::job_template(job_type, version);
+    const auto row = TUTTI_TRY(template_row_as_of(reader, key, pin));
+    if (!row)
+      return std::optional<model::job_template>{};
+    auto found = model::decode<model::job_template>(*row);
+    if (!found)
+      return corrupt_row(key, found.error());
+    return std::optional{std::move(*found)};
   };
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/deployment_pin.hpp"
 #include "runtime/engine/rows/row_reader.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/job_template.hpp"
@@ -18,8 +19,8 @@ namespace tutti::engine {
 using template_reader = std::function<result<std::optional<model::job_template>>(
   std::string_view job_type, std::string_view version)>;
 
-/// Templates among the rows of a shard.
-template_reader templates_in(const row_reader& rows);
+/// Templates among the rows of a shard. With a pin, those of its project are as of that deployment.
+template_reader templates_in(const row_reader& rows, const std::optional<deployment_pin>& pin = {});
 
 struct template_schema {
   std::string job_type;

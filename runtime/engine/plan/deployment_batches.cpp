@@ -1,3 +1,4 @@
+#include "runtime/engine/definition/uses.hpp"
 #include "runtime/engine/deployment/workflow_rules.hpp"
 #include "runtime/engine/plan/deployment_plan.hpp"
 #include "runtime/engine/record/state.hpp"
@@ -16,24 +17,34 @@ constexpr std::size_t deployment_batch_bytes = std::size_t{768} << 10U;
 constexpr int ordered_call_depth_max = 16;
 
 enum class deployment_stage : std::uint8_t {
-  /// First, so that a renamed workflow never runs under both names.
-  retired_starters,
   /// No step may find a connection without its limit.
   limits,
   dependencies,
+  /// Each shard learns the number when it has the templates, and before any version changes.
+  opening,
+  /// Before the workflows, so that a renamed one never runs under both names.
+  retired_starters,
   workflows,
+  completion,
+  queued_runs,
   /// The first events of a source must find the triggers subscribed.
   subscriptions,
   sources,
   retired_dependencies,
 };
 
+/// A retired workflow has no version to move runs to.
+bool updates_queue(const project_object& object, queue_action queued) {
+  return !object.outdated_runs.empty() && queued != queue_action::keep
+         && (queued == queue_action::stop || object.action != object_action::retire);
+}
+
 class deployment_writes {
 public:
-  deployment_writes(const std::vector<project_object>& objects, const std::string& author,
-                    time_ms now)
-    : author_(author),
-      now_(now) {
+  deployment_writes(const std::vector<project_object>& objects, const batch_settings& settings)
+    : settings_(settings),
+      author_(settings.author),
+      now_(settings.now) {
     for (const auto& object : objects) {
       if (object.kind == object_kind::workflow)
         workflows_[object.name].object = &object;
@@ -42,8 +53,40 @@ public:
     }
   }
 
-  void add_definition(const project_object& object) {
-    std::visit([&](const auto& definition) { write(object, definition); }, object.definition);
+  status read_calls(const project_object& object) {
+    const auto push = TUTTI_TRY(std::get<packed_push>(object.definition).unpack());
+    for (const auto& used : uses_of(push.request.workflow))
+      if (used.kind == use_kind::workflow)
+        workflows_.at(object.name).calls.insert(used.name);
+    return unit{};
+  }
+
+  /// Releases the definition.
+  status add_definition(project_object& object) {
+    if (const auto* packed = std::get_if<packed_push>(&object.definition))
+      write(object, TUTTI_TRY(packed->unpack()));
+    else
+      std::visit([&](const auto& definition) { write(object, definition); }, object.definition);
+    object.definition = {};
+    return unit{};
+  }
+
+  void add_publication() {
+    for (const auto stage : {deployment_stage::opening, deployment_stage::completion})
+      for (shard_no shard = 0; shard < settings_.shards; ++shard)
+        add(stage, deployments_copy_entity(settings_.target.project, shard),
+            publish_deployment{.latest = {settings_.target.full_name(), settings_.number},
+                               .is_complete = stage == deployment_stage::completion,
+                               .pins_runs = settings_.pins_runs,
+                               .oldest_in_use = settings_.oldest_in_use});
+  }
+
+  void add_queue_update(const project_object& object) {
+    add(deployment_stage::queued_runs, workflow_entity(object.name),
+        update_queued_runs{.action = settings_.queued,
+                           .outdated = object.outdated_runs,
+                           .cause = {settings_.target.full_name(), settings_.number},
+                           .caller = author_});
   }
 
   void add_retirement(const project_object& object) {
@@ -55,7 +98,8 @@ public:
             change_activation{.version = {}, .caller = author_, .retires = true});
         break;
       case object_kind::source:
-        add(deployment_stage::retired_starters, signal_entity(name), delete_source{});
+        add(deployment_stage::retired_starters, signal_entity(name),
+            delete_source{.retires = settings_.number != 0});
         break;
       case object_kind::signal:
         add(last, signal_entity(name), declare_signal{});
@@ -93,13 +137,16 @@ private:
   struct ranked_workflow {
     const project_object* object = nullptr;
     std::optional<int> rank{};
+    std::set<std::string> calls{};
   };
 
   template <class Request>
   deployment_write& add(deployment_stage stage, const entity_id& to, Request request,
                         int rank = 0) {
+    auto bytes = encode_envelope({to, make_message(std::move(request))});
+    bytes.shrink_to_fit();
     return stages_[{stage, rank}].emplace_back(
-      deployment_write{to, encode_envelope({to, make_message(std::move(request))})});
+      deployment_write{.to = to, .request = std::move(bytes), .number = settings_.number});
   }
 
   /// Above the ranks of the workflows that it calls, unless calls form a cycle. -1: not written.
@@ -108,11 +155,10 @@ private:
     if (found == workflows_.end() || !found->second.object->is_written()
         || depth > ordered_call_depth_max)
       return -1;
-    auto& [object, rank] = found->second;
+    auto& [object, rank, calls] = found->second;
     if (!rank) {
       rank = 0;
-      for (const auto& child :
-           literal_subworkflows(std::get<push_definition>(object->definition).request.workflow)) {
+      for (const auto& child : calls) {
         const auto below = rank_of(child, depth + 1);
         rank = std::max(*rank, std::min(below + 1, ordered_call_depth_max));
       }
@@ -120,7 +166,7 @@ private:
     return *rank;
   }
 
-  static void write(const project_object& /*object*/, std::monostate /*none*/) {}
+  static void write(const project_object& /*object*/, const auto& /*other*/) {}
 
   void write(const project_object& object, push_definition push) {
     auto rank = rank_of(object.name, 0);
@@ -184,6 +230,7 @@ private:
     return change;
   }
 
+  const batch_settings& settings_;
   const std::string& author_;
   time_ms now_;
   std::map<std::string, ranked_workflow> workflows_;
@@ -193,15 +240,31 @@ private:
 
 } // namespace
 
-std::vector<deployment_batch> deployment_batches(const std::vector<project_object>& objects,
-                                                 const std::string& author, time_ms now) {
-  deployment_writes writes{objects, author, now};
-  for (const auto& object : objects) {
+bool has_writes(const std::vector<project_object>& objects, queue_action queued) {
+  return std::ranges::any_of(objects, [&](const auto& object) {
+    return object.is_written() || object.action == object_action::retire
+           || updates_queue(object, queued);
+  });
+}
+
+result<std::vector<deployment_batch>> deployment_batches(std::vector<project_object> objects,
+                                                         const batch_settings& settings) {
+  invariant(settings.number != 0 || settings.queued == queue_action::keep,
+            "queued runs change only with protocol 6");
+  deployment_writes writes{objects, settings};
+  for (const auto& object : objects)
+    if (object.kind == object_kind::workflow && object.is_written())
+      TUTTI_TRY(writes.read_calls(object));
+  for (auto& object : objects) {
     if (object.is_written())
-      writes.add_definition(object);
+      TUTTI_TRY(writes.add_definition(object));
     else if (object.action == object_action::retire)
       writes.add_retirement(object);
+    if (updates_queue(object, settings.queued))
+      writes.add_queue_update(object);
   }
+  if (settings.number != 0)
+    writes.add_publication();
   return writes.take_batches();
 }
 

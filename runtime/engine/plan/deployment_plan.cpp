@@ -1,6 +1,5 @@
 #include "runtime/engine/plan/deployment_plan.hpp"
 
-#include "runtime/access/step_rights.hpp"
 #include "runtime/base/md5.hpp"
 #include "runtime/engine/deployment/workflow_rules.hpp"
 #include "runtime/engine/plan/deployment_capacity.hpp"
@@ -24,15 +23,7 @@ namespace {
 
 /// A definition without what the server adds to it.
 struct authored_content {
-  std::string operator()(std::monostate /*none*/) const { return {}; }
-
-  /// JSON does not change when a release adds a field.
-  std::string operator()(const push_definition& push) const {
-    auto request = push.request;
-    request.git_info.reset();
-    return fmt::format("{}\n{}\n{}", model::json_text(request), push.deployed->mark.path,
-                       push.source ? push.source->text : "");
-  }
+  std::string operator()(const auto& /*other*/) const { return {}; }
 
   std::string operator()(model::job_template value) const {
     if (value.metadata) {
@@ -112,14 +103,19 @@ public:
         object.action = object_action::skip;
       return unit{};
     }
-    auto& push = std::get<push_definition>(object.definition);
-    const auto has_new_child = set_digest(object, push);
+    auto& packed = std::get<packed_push>(object.definition);
+    auto push = packed.unpack();
+    if (!push) {
+      object.refusal = push.error();
+      return unit{};
+    }
+    const auto has_new_child = set_digest(object, *push);
     if (state.latest_version == 0)
       return unit{};
     check_owner(object, "workflow", owner);
     const auto is_overwritten = mark && mark->version != state.latest_version;
     if (mark && !mark->is_retired && !is_overwritten && !has_new_child
-        && mark->digest == push.deployed->mark.digest) {
+        && mark->digest == packed.deployed.mark.digest) {
       object.action = object_action::unchanged;
       object.deployed_version = mark->version;
       return unit{};
@@ -128,7 +124,7 @@ public:
     if (is_overwritten)
       object.warnings.push_back(fmt::format(
         "this replaces version {}, which was pushed outside a deployment", state.latest_version));
-    if (push.request.is_active && !is_active_when_deployed(state, true))
+    if (push->request.is_active && !is_active_when_deployed(state, true))
       object.warnings.emplace_back("the workflow was deactivated, and stays inactive");
     return unit{};
   }
@@ -140,9 +136,6 @@ public:
     if (!object.is_written()) {
       if (!exists || (source && source->owner != owner_))
         object.action = object_action::skip;
-      if (source && object.action == object_action::retire)
-        object.warnings.emplace_back(
-          "the source loses its cursor and its unreadable messages; its events stay");
     } else if (exists) {
       if (source)
         check_owner(object, "source", source->owner);
@@ -156,7 +149,10 @@ public:
 private:
   /// Returns whether a pinned subworkflow gets a new version.
   bool set_digest(project_object& object, push_definition& push) {
-    auto content = authored_content{}(push);
+    push.request.git_info.reset();
+    // JSON does not change when a release adds a field.
+    auto content = fmt::format("{}\n{}\n{}", model::json_text(push.request),
+                               push.deployed->mark.path, push.source ? push.source->text : "");
     auto has_new_child = false;
     for (const auto& [step_id, child_id] : object.pins) {
       const auto child = workflows_.find(child_id);
@@ -166,10 +162,10 @@ private:
                                                  step_id, child_id));
         continue;
       }
-      content += std::get<push_definition>(child->second->definition).deployed->mark.digest;
+      content += std::get<packed_push>(child->second->definition).deployed.mark.digest;
       has_new_child = has_new_child || child->second->is_written();
     }
-    push.deployed->mark.digest = md5_hex(content);
+    std::get<packed_push>(object.definition).deployed.mark.digest = md5_hex(content);
     workflows_.emplace(object.name, &object);
     return has_new_child;
   }
@@ -187,33 +183,21 @@ private:
   std::map<std::string, const project_object*> workflows_;
 };
 
-void warn_about_retired_uses(std::vector<project_object>& objects) {
-  std::map<std::pair<object_kind, std::string>, project_object*> retired;
-  for (auto& object : objects)
-    if (object.action == object_action::retire)
-      retired[{object.kind, object.name}] = &object;
-  for (const auto& user : objects) {
-    const auto warn = [&](object_kind kind, const std::string& name) {
-      if (const auto used = retired.extract({kind, name}))
-        used.mapped()->warnings.push_back(
-          fmt::format("{} [{}] still uses it", to_string(user.kind), user.name));
-    };
-    if (const auto* source = std::get_if<model::source>(&user.definition);
-        source && user.action != object_action::skip)
-      warn(object_kind::connection, source->connection);
-    const auto* push = std::get_if<push_definition>(&user.definition);
-    if (!push || retired.empty())
-      continue;
-    for (const auto& id : literal_subworkflows(push->request.workflow))
-      warn(object_kind::workflow, id);
-    for (const auto& right :
-         access::credential_rights(access::all_steps(push->request.workflow.steps)))
-      if (right.on == access::resource::connection)
-        warn(object_kind::connection, right.name);
-  }
+} // namespace
+
+packed_push::packed_push(const push_definition& push)
+  : deployed(push.deployed.value()),
+    bytes_(model::encode(push)) {
+  bytes_.shrink_to_fit();
 }
 
-} // namespace
+result<push_definition> packed_push::unpack() const {
+  auto push = model::decode<push_definition>(bytes_);
+  if (!push)
+    return bad_request("the definition is nested too deeply to be stored");
+  push->deployed = deployed;
+  return push;
+}
 
 std::string_view to_string(object_kind kind) {
   constexpr std::array names{"workflow", "template", "connection", "signal", "source"};
@@ -229,18 +213,8 @@ status compare_objects(const shard_reader& from, const deployment_target& target
     TUTTI_TRY(object.kind == object_kind::workflow ? comparison.compare_workflow(object)
                                                    : comparison.compare_other(object));
   }
-  warn_about_retired_uses(objects);
-  return check_deployment_capacity(from, objects);
-}
 
-std::vector<std::string> literal_subworkflows(const model::workflow& definition) {
-  std::vector<std::string> ids;
-  for (const auto* step : access::all_steps(definition.steps)) {
-    const auto* param = step->params ? step->params->find("subworkflow_id") : nullptr;
-    if (const auto* id = param && param->literal ? param->literal->as<std::string>() : nullptr)
-      ids.push_back(*id);
-  }
-  return ids;
+  return check_deployment_capacity(from, objects);
 }
 
 } // namespace tutti::engine

@@ -36,8 +36,24 @@ enum class object_action : std::uint8_t {
   skip = 5, ///< it is not for this target, or is already gone
 };
 
-/// The push of a workflow has `deployed`, and properties with an owner.
-using object_definition = std::variant<std::monostate, push_definition, model::job_template,
+/// A push that has `deployed`, and properties with an owner. It stays encoded, because a plan has
+/// thousands, and a parsed one takes twenty times the memory.
+class packed_push {
+public:
+  explicit packed_push(const push_definition& push);
+
+  /// Fails for a definition that is nested too deeply to be stored.
+  result<push_definition> unpack() const;
+
+  std::size_t size() const { return bytes_.size(); }
+
+  deployed_push deployed;
+
+private:
+  std::string bytes_;
+};
+
+using object_definition = std::variant<std::monostate, packed_push, model::job_template,
                                        model::connection, model::signal_declaration, model::source>;
 
 struct project_object {
@@ -53,6 +69,7 @@ struct project_object {
   std::int64_t deployed_version = 0; ///< of an unchanged workflow
   std::vector<std::string> warnings{};
   std::optional<error> refusal{};
+  std::vector<run_generation> outdated_runs{}; ///< for `batch_settings::queued`
 
   bool is_written() const {
     return action == object_action::create || action == object_action::update;
@@ -64,12 +81,23 @@ struct project_object {
 status compare_objects(const shard_reader& from, const deployment_target& target,
                        std::vector<project_object>& objects);
 
+struct batch_settings {
+  deployment_target target{};
+  std::int64_t number = 0; ///< 0 before protocol 6, which then gets no new message
+  shard_no shards = 1;
+  std::string author{};
+  time_ms now = 0;
+  bool pins_runs = false;
+  std::int64_t oldest_in_use = 0;
+  queue_action queued = queue_action::keep;
+};
+
+/// Whether the batches would change an object or a run.
+bool has_writes(const std::vector<project_object>& objects, queue_action queued);
+
 /// Each object is written after those that it uses, and retired before them.
 /// @pre the objects are compared
-std::vector<deployment_batch> deployment_batches(const std::vector<project_object>& objects,
-                                                 const std::string& author, time_ms now);
-
-/// The workflows that a definition calls by a literal ID.
-std::vector<std::string> literal_subworkflows(const model::workflow& definition);
+result<std::vector<deployment_batch>> deployment_batches(std::vector<project_object> objects,
+                                                         const batch_settings& settings);
 
 } // namespace tutti::engine

@@ -40,8 +40,9 @@ public:
 
   /// Workflows and sources go first, because they use and create the rest.
   result<std::vector<envelope>> plan(record_change last) {
-    each_name(rows::source(prefix_), prefix_,
-              [&](const auto& name, auto) { add(signal_entity(name), delete_source{}); });
+    for (const auto& key : {rows::source(prefix_), rows::retired_source(prefix_)})
+      each_name(key, prefix_,
+                [&](const auto& name, auto) { add(signal_entity(name), delete_source{}); });
     each_name(rows::workflow(prefix_), prefix_, [&](const auto&, auto row) { add_workflow(row); });
     if (!is_occupied_)
       add_passive_objects();

@@ -94,7 +94,9 @@ private:
                         const std::string& version_name) {
     const auto& rows = engine_.applied().of(workflow_entity(id));
     const auto workflow = TUTTI_TRY(load_workflow(id, rows));
-    const auto number = resolve_version(workflow.state, version_name);
+    const auto names
+      = TUTTI_TRY(versions_as_of(rows, workflow.state, scope_.run->properties().deployment));
+    const auto number = resolve_version(workflow.state, version_name, names);
     found_.digest = stable_hash(fmt::format("{} {}", id, number ? *number : 0), found_.digest);
     if (!number)
       return unit{};

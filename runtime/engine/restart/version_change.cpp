@@ -30,6 +30,7 @@ status take_version(run_spec& next, const restart_instance& request) {
   next.versions = version_history::changed_now;
   next.version_id = request.version->number;
   next.properties.bundle_workflow_id.clear();
+  next.properties.deployment = request.child ? request.child->deployment : std::nullopt;
   next.properties.run_as = run_as_of(*request.version->definition);
   if (!request.restart)
     return unit{};

@@ -17,7 +17,8 @@ void run_processor::request_approval_lookup(std::size_t at) {
   lookups.requested.add(number);
   changed_ = true;
   look_up_approvals request{.step = step_at(at),
-                            .environment = model::environment_of(mem_.run->defining_workflow())};
+                            .environment = model::environment_of(mem_.run->defining_workflow()),
+                            .deployment = mem_.run->properties().deployment};
   const auto caller = with_called_names(definition_at(at), *mem_.run);
   if (auto finding = add_called_workflows(request, caller); !finding.empty())
     return send(mem_.id, approvals_looked_up{request.step.step_id, std::move(finding)});

@@ -3,6 +3,8 @@
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/processor.hpp"
 #include "runtime/engine/run/progress.hpp"
+#include "runtime/engine/start/build.hpp"
+#include "runtime/engine/start/moved_run.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/step_failure.hpp"
 
@@ -47,14 +49,8 @@ status run_processor::on(const create_run& x) {
     out_.at_rest = true;
     return unit{};
   }
-  // The result is fixed, so only its hooks run.
-  if (x.failure) {
-    step_state start;
-    start.timeline.push_back(*x.failure);
-    mem_.state.ended_by = failure_text(start);
-    mem_.state.verdict = run_status::failed;
-    model::append_timeline(mem_.state.timeline, *x.failure);
-  }
+  if (x.failure)
+    fail_before_start(*x.failure);
   TUTTI_TRY(x.event ? on(*x.event) : status{unit{}});
   // Its step reads the copied steps from their rows.
   if (x.launch && !x.copied_steps.empty())
@@ -67,12 +63,55 @@ status run_processor::on(const create_run& x) {
   return unit{};
 }
 
+void run_processor::fail_before_start(const model::timeline_event& failure) {
+  step_state start;
+  start.timeline.push_back(failure);
+  mem_.state.ended_by = failure_text(start);
+  mem_.state.verdict = run_status::failed;
+  model::append_timeline(mem_.state.timeline, failure);
+}
+
+status run_processor::on(const move_run& request) {
+  if (!mem_.run)
+    return not_here_yet();
+  create_run moved;
+  moved.spec = mem_.run->spec;
+  moved.spec.version_id = request.version;
+  moved.definition = request.definition;
+  auto& spec = moved.spec;
+  // Other runs of this shard rely on the copy.
+  if (request.definition)
+    write_row(rows::definition(spec.workflow_id, spec.internal_id, request.version),
+              *request.definition);
+  out_.at_rest = over() || !mem_.state.launched;
+  if (over() || request.move_count <= mem_.state.move_count)
+    return unit{};
+  invariant(!mem_.state.launched, "a launch waits for the moves before it");
+  const auto workflow = TUTTI_TRY(context_of(moved))->workflow;
+  const auto evaluated = rebuild_moved_run(spec, request, mem_.run->workflow->workflow,
+                                           workflow->workflow, ctx_);
+  note(model::log_level::info,
+       "A deployment has moved the queued run to version " + std::to_string(request.version) + ".");
+  mem_.state.move_count = request.move_count;
+  mem_.state.verdict.reset();
+  mem_.state.ended_by.clear();
+  if (!evaluated)
+    fail_before_start(
+      failure_event(evaluated.error(), "Failed to move the workflow instance", ctx_.now));
+  write_row(rows::run_spec(spec.workflow_id, spec.instance_id, spec.run_id), spec);
+  mem_.run = std::make_shared<const run_context>(std::move(spec), workflow, nullptr);
+  set_up_steps(mem_);
+  return unit{};
+}
+
 status run_processor::on(const launch_run& request) {
   if (!mem_.run)
     return not_here_yet();
   // A run that was stopped meanwhile still takes the events, for its restart.
   if (mem_.state.launched || (over() && !request.signals))
     return unit{};
+  if (!over() && mem_.state.move_count < request.move_count)
+    return postpone();
   if (mem_.run->spec.single_step) {
     const auto stored = load_run_spec(mem_.id, *ctx_.rows);
     if (!stored || !*stored)

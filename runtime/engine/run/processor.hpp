@@ -21,6 +21,7 @@ public:
   status on(const approvals_looked_up& response);
   status on(const create_run& x);
   status on(const launch_run& x);
+  status on(const move_run& request);
   status on(const terminate_run& x);
   status on(const timer_fired& x);
   status on(const extend_timeouts& downtime);
@@ -54,6 +55,8 @@ private:
 
   result<run_ptr> context_of(const create_run& x) const;
   status store_copied_steps(const std::vector<copied_step>& steps);
+  /// The result is fixed, so only its hooks will run.
+  void fail_before_start(const model::timeline_event& failure);
   void begin();
 
   // -- next_steps.cpp -----------------------------------------------------------------------------

@@ -96,8 +96,10 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   spec.signals = in.request->signals;
   if (spec.signals)
     spec.signals->events = signal_events_of(spec.signals, spec.initiator);
-  if (in.request->child)
-    take_order(spec, *in.request->child);
+  if (const auto& order = in.request->child) {
+    take_order(spec, *order);
+    spec.properties.deployment = order->deployment;
+  }
   auto& props = in.snapshot->properties;
   spec.properties.create_time = in.snapshot->create_time.value_or(0);
   if (props.owner)
@@ -203,6 +205,13 @@ model::timeline_event initiator_event(const model::initiator& who, time_ms now) 
       }
   }
   return model::log_event(now, model::log_level::info, std::move(text));
+}
+
+void store_planned_schedule(run_spec& spec, const model::workflow& planned,
+                            const model::workflow& current) {
+  spec.schedule = schedule_to_store(schedule_of(spec, planned));
+  if (const auto& zone = first_timezone_of(planned); zone != first_timezone_of(current))
+    spec.first_timezone = zone.empty() ? "UTC" : zone;
 }
 
 } // namespace tutti::engine

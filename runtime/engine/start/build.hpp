@@ -35,4 +35,8 @@ model::timeline_event initiator_event(const model::initiator& who, time_ms now);
 void add_trigger_params(run_spec& spec, const model::workflow& definition,
                         std::int64_t time_trigger, time_ms now);
 
+/// Steps and restarts would otherwise take the trigger and its zone from the run's version.
+void store_planned_schedule(run_spec& spec, const model::workflow& planned,
+                            const model::workflow& current);
+
 } // namespace tutti::engine

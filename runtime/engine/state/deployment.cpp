@@ -33,6 +33,10 @@ entity_id deployments_entity(std::string project) {
   return {entity_kind::deployments, std::move(project), 0, 0, {}};
 }
 
+entity_id deployments_copy_entity(std::string project, shard_no shard) {
+  return {entity_kind::deployments, std::move(project), shard + 1, 0, {}};
+}
+
 model::blob_scope project_blob_scope(std::string_view project) {
   return {model::project_owner(project)};
 }

@@ -33,13 +33,15 @@ struct deployment_write {
   std::string request{}; ///< an encoded `envelope`
   /// By step: the workflow of an earlier batch whose new version the step must call.
   ordered_map<std::string> pins{};
-  bool is_pinned = false; ///< a later write has a pin on this one
+  bool is_pinned = false;  ///< a later write has a pin on this one
+  std::int64_t number = 0; ///< as in `deploy_object`
 
   template <class Self = deployment_write>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "to", &Self::to), field(2, "request", &Self::request),
-                      field(3, "pins", &Self::pins), field(4, "is_pinned", &Self::is_pinned));
+                      field(3, "pins", &Self::pins), field(4, "is_pinned", &Self::is_pinned),
+                      field(5, "number", &Self::number));
   }
 };
 
@@ -59,13 +61,16 @@ struct deployment_progress {
   std::int64_t sent_batches = 0;
   std::int64_t open_writes = 0;
   std::vector<std::string> failures{};
+  /// Can be negative while writes are open, because a forwarded write can report first.
+  std::int64_t open_forwards = 0;
 
   template <class Self = deployment_progress>
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "sent_batches", &Self::sent_batches),
                       field(2, "open_writes", &Self::open_writes),
-                      field(3, "failures", &Self::failures));
+                      field(3, "failures", &Self::failures),
+                      field(4, "open_forwards", &Self::open_forwards));
   }
 };
 
@@ -74,6 +79,8 @@ struct deployments_memory {
 };
 
 entity_id deployments_entity(std::string project);
+/// Receives `publish_deployment`.
+entity_id deployments_copy_entity(std::string project, shard_no shard);
 model::blob_scope project_blob_scope(std::string_view project);
 
 result<deployments_memory> load_deployments(const entity_id& id, const row_reader& reader);

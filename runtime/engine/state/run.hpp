@@ -65,24 +65,24 @@ struct run_state {
   /// A restarted step or iteration can undo the cause before such a step has a row.
   std::optional<interval_set> started_by_rules{};
   std::optional<approval_lookups> lookups{};
+  std::int64_t move_count = 0; ///< of the last `move_run`
 
   bool operator==(const run_state&) const;
 
   template <class self = run_state>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "status", &self::status), field(2, "launched", &self::launched),
-                      field(3, "start_time", &self::start_time),
-                      field(4, "end_time", &self::end_time),
-                      field(5, "timeout_due", &self::timeout_due),
-                      field(6, "ending", &self::ending), field(7, "timeline", &self::timeline),
-                      field(8, "steps", &self::steps), field(9, "leaves", &self::leaves),
-                      field(10, "own_status", &self::own_status),
-                      field(11, "ended_by", &self::ended_by), field(12, "again", &self::again),
-                      field(591, "timeouts_extended_until", &self::timeouts_extended_until),
-                      field(760, "started_by_rules", &self::started_by_rules),
-                      field(761, "lookups", &self::lookups), field(400, "events", &self::events),
-                      field(70, "verdict", &self::verdict));
+    return field_list(
+      field(1, "status", &self::status), field(2, "launched", &self::launched),
+      field(3, "start_time", &self::start_time), field(4, "end_time", &self::end_time),
+      field(5, "timeout_due", &self::timeout_due), field(6, "ending", &self::ending),
+      field(7, "timeline", &self::timeline), field(8, "steps", &self::steps),
+      field(9, "leaves", &self::leaves), field(10, "own_status", &self::own_status),
+      field(11, "ended_by", &self::ended_by), field(12, "again", &self::again),
+      field(591, "timeouts_extended_until", &self::timeouts_extended_until),
+      field(760, "started_by_rules", &self::started_by_rules),
+      field(761, "lookups", &self::lookups), field(400, "events", &self::events),
+      field(880, "move_count", &self::move_count), field(70, "verdict", &self::verdict));
   }
 };
 

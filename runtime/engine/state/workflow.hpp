@@ -89,6 +89,8 @@ struct run_summary {
   bool has_inputs = false;                   ///< its instance has a row of `key_row::inputs`
   run_trigger trigger = run_trigger::unknown;
   std::vector<std::uint64_t> terms{}; ///< the `search_term`s of its params and its error
+  std::int64_t deployment = 0;        ///< the number of its `deployment_pin`; 0 = none
+  std::int64_t move_count = 0;        ///< of the last `move_run`
 
   bool operator==(const run_summary&) const = default;
 
@@ -113,7 +115,8 @@ struct run_summary {
       field(650, "key", &self::key), field(651, "past_key", &self::past_key),
       field(652, "keyed_as", &self::keyed_as), field(653, "is_partial", &self::is_partial),
       field(654, "has_inputs", &self::has_inputs), field(840, "trigger", &self::trigger),
-      field(841, "terms", &self::terms));
+      field(841, "terms", &self::terms), field(880, "deployment", &self::deployment),
+      field(881, "move_count", &self::move_count));
   }
 };
 

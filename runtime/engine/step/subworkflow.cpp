@@ -102,6 +102,7 @@ child_order order_of(const step_memory& mem, bool explicit_params, bool replacem
   out.trial = run.properties().trial;
   out.bypass_cache = run.properties().bypass_cache;
   out.fails_on_warning = fails_on_warning(run);
+  out.deployment = run.properties().deployment;
   if (explicit_params) {
     pass_down_dates(run, out);
     return out;

@@ -49,6 +49,17 @@ result<bool> is_param_file_needed(const blob_manifest& blob, const workflow_stat
   return ok ? result<bool>{is_needed} : ok.error();
 }
 
+/// Whether a run of an earlier deployment may still call a version with this bundle.
+result<bool> may_be_called_by_pin(const blob_manifest& bundle, const workflow_state& state,
+                                  const row_reader& reader) {
+  if (!state.deployed || bundle.last_version == 0)
+    return false;
+  const auto target = deployment_target_of(state);
+  const auto oldest = TUTTI_TRY(read_publication(reader, target)).oldest_in_use;
+  const auto names = TUTTI_TRY(versions_as_of(reader, state, deployment_pin{target, oldest}));
+  return oldest != 0 && bundle.last_version >= names.by_default();
+}
+
 void collect_bundles(const std::optional<model::param_map>& params, std::set<std::string>& found) {
   const auto* param = params ? params->find(model::bundle_param) : nullptr;
   const auto* value = param && param->literal ? param->literal->as<std::string>() : nullptr;
@@ -256,6 +267,8 @@ result<bool> bundle_store::is_bundle_needed(std::string_view digest, const blob_
     return true;
   if (auto is_needed = is_param_file_needed(bundle, state_, *ctx_.rows); !is_needed || *is_needed)
     return is_needed;
+  if (TUTTI_TRY(may_be_called_by_pin(bundle, state_, *ctx_.rows)))
+    return true;
   auto is_pinned = false;
   const auto ok = ctx_.rows->scan(rows::version_pin(state_.workflow_id, bundle.first_version, 0),
                                   rows::version_pin(state_.workflow_id, bundle.last_version + 1, 0),

@@ -155,6 +155,7 @@ result<bool> deadline_monitor::start_alert_run(const start_event_hooks& alert) {
   // Params that only a trigger can supply stay unevaluated; a hook may not need them.
   std::ignore = evaluate_run(spec, inputs, ctx_);
   spec.version_id = version;
+  TUTTI_TRY(versions_.pin(spec));
   spec.run_id = ++watch_.alert_runs;
   retention_.pin_if_old(version, -spec.run_id);
   spec.create_time = ctx_.now;

@@ -1,14 +1,14 @@
 #include "runtime/engine/workflow/processor.hpp"
 
-#include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/index/datasets.hpp"
 #include "runtime/engine/state/child_run.hpp"
+#include "runtime/engine/workflow/versions/deployed_write.hpp"
 
 namespace tutti::engine {
 
 result<outcome> decide(workflow_memory& memory, const message& what, const surroundings& ctx) {
   if (const auto* write = what.get_if<deploy_object>())
-    return decide_deployed(memory, *write, ctx);
+    return decide_deployed_workflow(memory, *write, ctx);
   auto out = process(workflow_processor{memory, ctx}, what);
   if (out)
     tell_refusal(what, *out);

@@ -5,6 +5,7 @@
 #include "runtime/engine/workflow/keys/upkeep.hpp"
 #include "runtime/engine/workflow/runs/day_counts.hpp"
 #include "runtime/engine/workflow/versions/editor.hpp"
+#include "runtime/engine/workflow/versions/queue_updater.hpp"
 
 namespace tutti::engine {
 
@@ -55,6 +56,7 @@ public:
 
   status on(const feed_backfill& x) { return backfills_.on(x); }
   status on(const change_backfill& x) { return backfills_.on(x); }
+  status on(const update_queued_runs& x) { return updater_.on(x); }
   status on(const offer_key& x) { return key_starts_.on(x); }
   status on(const advance_key& x) { return key_starts_.on(x); }
   status on(const rerun_keys& x) { return key_starts_.on(x); }
@@ -100,6 +102,7 @@ private:
   past_dependencies past_{*this, records_, backfill_rows_, versions_, runs_, queue_};
   backfill_driver backfills_{*this,    backfill_rows_, timeline_, versions_,  runs_,
                              bundles_, keys_,          queue_,    admission_, past_};
+  queue_updater updater_{*this, versions_, runs_, bundles_, retention_, queue_, backfills_};
   key_starter key_starts_{*this, records_, timeline_, versions_, keys_, queue_, admission_};
   key_upkeep key_upkeep_{*this, records_, backfill_rows_, versions_, runs_, keys_, key_starts_};
   workflow_triggers triggers_{*this, timeline_,  versions_, runs_,

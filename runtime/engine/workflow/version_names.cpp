@@ -8,20 +8,30 @@
 namespace tutti::engine {
 
 result<std::int64_t> resolve_version(const workflow_state& state, const std::string& text) {
+  return resolve_version(state, text, {state.active_version, state.latest_version});
+}
+
+result<std::int64_t> resolve_version(const workflow_state& state, const std::string& text,
+                                     const named_versions& names) {
+  if (names.latest == 0 && state.latest_version != 0)
+    return version_not_found(state.workflow_id, text,
+                             "Workflow [" + state.workflow_id
+                               + "] is newer than the deployment of the calling run; restart that "
+                                 "run with the active version");
   std::string word;
   for (auto c : text)
     word += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
   if (word == "active") {
-    if (state.active_version == 0)
+    if (names.active == 0)
       return version_not_found(state.workflow_id, "active",
                                "Cannot find an active version for workflow [" + state.workflow_id
                                  + "]");
-    return state.active_version;
+    return names.active;
   }
   if (word == "latest")
-    return state.latest_version;
+    return names.latest;
   if (word == "default")
-    return state.active_version != 0 ? state.active_version : state.latest_version;
+    return names.by_default();
   std::int64_t number = 0;
   const auto* end = text.data() + text.size();
   auto read = std::from_chars(text.data(), end, number);

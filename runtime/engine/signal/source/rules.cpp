@@ -3,6 +3,7 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/precondition.hpp"
+#include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/signal/source/check.hpp"
 #include "runtime/engine/signal/source/decode.hpp"
@@ -96,6 +97,19 @@ status inherit_source_progress(source_state& source, const source_state& before,
   return erase_source_cursor(definition.signal, *ctx.rows, out);
 }
 
+status erase_source_data(source_state& source, const row_reader& reader, outcome& out) {
+  TUTTI_TRY(kept_messages{source, reader, out}.remove_all());
+  return erase_source_progress(source, reader, out);
+}
+
+result<std::optional<source_state>> take_retired_source(const std::string& signal,
+                                                        const row_reader& reader, outcome& out) {
+  auto retired = TUTTI_TRY(read_row<source_state>(reader, rows::retired_source(signal)));
+  if (retired)
+    out.rows.push_back({rows::retired_source(signal), std::nullopt});
+  return retired;
+}
+
 /// Nothing, and a refusal, if the signal has no source.
 result<std::optional<source_state>> required_source(const std::string& signal,
                                                     const surroundings& ctx, outcome& out) {
@@ -172,16 +186,21 @@ status change_source(const std::string& signal, const put_source& request, const
     out.refusal = ok.error();
     return unit{};
   }
-  const auto& before = stored;
+
   std::int64_t count = 0;
   const auto count_one = [&](const source_state&) { return ++count < sources_per_shard_max; };
   // Only a deployment has no client. Its plan has checked the limit, and it must complete.
-  TUTTI_TRY(before || ctx.client == 0 ? unit{} : scan_sources(*ctx.rows, "", count_one));
+  TUTTI_TRY(stored || ctx.client == 0 ? unit{} : scan_sources(*ctx.rows, "", count_one));
   if (count == sources_per_shard_max) {
     out.refusal = error{ec::conflict,
                         fmt::format("the shard of signal [{}] has {} sources, which is the limit",
                                     signal, count)};
     return unit{};
+  }
+  auto before = TUTTI_TRY(stored ? stored : take_retired_source(signal, *ctx.rows, out));
+  if (!stored && before && before->definition.owner != request.definition.owner) {
+    TUTTI_TRY(erase_source_data(*before, *ctx.rows, out));
+    before.reset();
   }
   source_state source{request.definition, {}};
   source.definition.signal = signal;
@@ -206,6 +225,8 @@ status change_source(const std::string& signal, const delete_source& request,
     out.refusal = ok.error();
     return unit{};
   }
+  if (!stored)
+    stored = TUTTI_TRY(take_retired_source(signal, *ctx.rows, out));
   if (!stored) {
     out.refusal = source_not_found(signal);
     return unit{};
@@ -213,8 +234,12 @@ status change_source(const std::string& signal, const delete_source& request,
   erase_source_due(*stored, out);
   out.rows.push_back({rows::source(signal), std::nullopt});
   out.answer = workflow_acted{signal, stored->definition.version, {}};
-  TUTTI_TRY(kept_messages{*stored, *ctx.rows, out}.remove_all());
-  return erase_source_progress(*stored, *ctx.rows, out);
+  if (!request.retires)
+    return erase_source_data(*stored, *ctx.rows, out);
+  // The next slice of a review finds no source.
+  stored->status.kept.is_under_review = false;
+  out.rows.push_back({rows::retired_source(signal), model::encode(*stored)});
+  return unit{};
 }
 
 status change_source(const std::string& signal, const commit_source& request,

@@ -59,6 +59,10 @@ std::string rows::source(std::string_view signal) {
   return source_key('s').text(signal).key;
 }
 
+std::string rows::retired_source(std::string_view signal) {
+  return source_key('r').text(signal).key;
+}
+
 std::string rows::source_cursor(std::string_view signal) {
   return source_key('c').text(signal).key;
 }

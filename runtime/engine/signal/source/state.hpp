@@ -137,6 +137,8 @@ namespace rows {
 std::string source(std::string_view signal);                                 ///< source_state
 std::string source_cursor(std::string_view signal);                          ///< JSON
 std::string source_unreadable(std::string_view signal, std::int64_t number); ///< a ring
+/// The `source_state` of a source whose file was removed. Its other rows stay.
+std::string retired_source(std::string_view signal);
 /// The text of a `cursor_page`.
 std::string source_page(std::string_view signal, std::string_view name);
 /// An `unreadable_message` with its original, in the order of arrival.

@@ -42,6 +42,7 @@ public:
                                                             const backfill_record* backfill);
 
 private:
+  status start_requested(const start_run& request);
   status create_instance(const start_run& x, std::int64_t version, const start_origin& origin);
   status check_restart_version(const run_spec& spec, const workflow_ptr& definition);
   result<std::optional<error>> trigger_violation(const start_run& x, std::int64_t version);

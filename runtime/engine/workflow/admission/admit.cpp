@@ -106,6 +106,7 @@ run_summary run_admission::summary_for(const run_spec& spec,
   run_summary out;
   out.uuid = spec.uuid;
   out.version_id = spec.version_id;
+  out.deployment = spec.properties.deployment ? spec.properties.deployment->number : 0;
   out.create_time = ctx_.now;
   out.clearings = state_.clearings;
   const auto date = run_date_of(spec, definition);

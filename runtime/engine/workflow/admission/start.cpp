@@ -11,6 +11,7 @@
 #include "runtime/engine/workflow/admission/admission.hpp"
 #include "runtime/engine/workflow/other_runs.hpp"
 #include "runtime/engine/workflow/precondition.hpp"
+#include "runtime/engine/workflow/version_names.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
@@ -19,6 +20,22 @@ namespace tutti::engine {
 
 status run_admission::on(const start_run& request) {
   in_demand_ = true;
+  if (!request.child || !request.child->deployment)
+    return start_requested(request);
+  const auto names = TUTTI_TRY(versions_.names_for(request.child->deployment));
+  if (!names)
+    return postpone();
+  if (state_.latest_version == 0)
+    return start_requested(request);
+  const auto version = resolve_version(state_, request.version, *names);
+  if (!version)
+    return refuse(version.error());
+  auto pinned = request;
+  pinned.version = std::to_string(*version);
+  return start_requested(pinned);
+}
+
+status run_admission::start_requested(const start_run& request) {
   const auto version = versions_.resolve(request.version);
   if (version && versions_.is_purging(*version))
     return postpone();
@@ -39,14 +56,6 @@ namespace {
 
 bool is_from_start_on(const start_run& request) {
   return request.signals && !request.signals->chain.empty();
-}
-
-/// Steps and restarts would otherwise take the trigger and its zone from the run's version.
-void store_planned_schedule(run_spec& spec, const model::workflow& planned,
-                            const model::workflow& current) {
-  spec.schedule = schedule_to_store(schedule_of(spec, planned));
-  if (const auto& zone = first_timezone_of(planned); zone != first_timezone_of(current))
-    spec.first_timezone = zone.empty() ? "UTC" : zone;
 }
 
 bool has_trigger(const model::workflow& definition, const model::initiator& by) {
@@ -158,6 +167,7 @@ status run_admission::create_instance(const start_run& x, std::int64_t version,
   spec->workflow_id = state_.workflow_id;
   spec->instance_id = state_.latest_instance_id + 1;
   spec->run_id = 1;
+  TUTTI_TRY(versions_.pin(*spec));
   link_past_instance(*spec, definition->workflow, origin);
   if (!good)
     return admit_failed(std::move(*spec), x.request.initiator, origin, key, good.error());
@@ -220,6 +230,8 @@ status run_admission::on(const admit_restart& request) {
   const auto definition = TUTTI_TRY(versions_.definition_of(spec.version_id));
   if (auto ok = check_restart_version(spec, definition); !ok || out_.refusal)
     return ok;
+  if (spec.versions == version_history::changed_now)
+    TUTTI_TRY(versions_.pin(spec));
   renew_properties(spec, state_.snapshot, definition->workflow, ctx_.now);
   if (blocks(state_, *summary))
     queue_.unblock(*latest, *summary);

@@ -30,6 +30,8 @@ public:
 
   /// Cancels the times of all backfills that have no run yet.
   status cancel_all(const std::string& caller);
+  /// Applies the action to the times that have no run yet.
+  status update_pending(const update_queued_runs& request);
   status on_timer();
   /// Ends every decision: backfills follow the runs that it changed, and get their next turn.
   status save();

@@ -293,6 +293,24 @@ status backfill_driver::cancel_all(const std::string& caller) {
   return unit{};
 }
 
+status backfill_driver::update_pending(const update_queued_runs& request) {
+  for (const auto id : index_.unfinished) {
+    auto* backfill = TUTTI_TRY(ledger_.get(id));
+    const auto common = TUTTI_TRY(backfill_request_of(*backfill));
+    const auto version = versions_.resolve(common.version);
+    if (backfill->stopping || !version
+        || std::ranges::count(request.outdated, *version, &run_generation::version) == 0)
+      continue;
+    if (request.action == queue_action::move) {
+      TUTTI_TRY(use_default_version(*backfill));
+    } else {
+      backfill->stopped_by = request.caller;
+      TUTTI_TRY(cancel_pending_times(*backfill));
+    }
+  }
+  return unit{};
+}
+
 status backfill_driver::resume_backfill(backfill_record& backfill, const change_backfill& request) {
   if (backfill.stopping)
     return refuse(backfill_still_stopping(backfill.id));

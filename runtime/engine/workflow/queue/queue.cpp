@@ -54,6 +54,7 @@ bool run_queue::is_launch_due() const {
 
 void run_queue::launch(run_ref run, run_summary summary) {
   auto request = keys_.launch_request(run, summary);
+  request.move_count = summary.move_count;
   deadlines_.watch(summary);
   runs_.record_launch(run, std::move(summary));
   send(instance_entity(state_.workflow_id, run.first, run.second), std::move(request));

@@ -19,6 +19,18 @@ bool run_retention::pin_if_old(std::int64_t version, std::int64_t instance) {
   return true;
 }
 
+void run_retention::change_version(std::int64_t instance, run_summary& summary,
+                                   std::int64_t version) {
+  if (summary.version_id == version)
+    return;
+  if (summary.pinned || instance <= own_.cursor)
+    erase_row(rows::version_pin(state_.workflow_id, summary.version_id, instance));
+  // Later instances can now have a lower version, and no pin.
+  own_.pins_above = state_.latest_instance_id;
+  summary.version_id = version;
+  summary.pinned = pin_if_old(version, instance);
+}
+
 status run_retention::purge_unused_copies() {
   auto needed = versions_.default_version();
   if (needed <= own_.lowest_copy || own_.cursor < own_.pins_above)

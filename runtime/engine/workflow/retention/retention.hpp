@@ -43,6 +43,8 @@ public:
   /// Versions rise with instances as a rule, so the oldest instance tells which are in use. This
   /// pins the version of a run that breaks the rule, and returns whether it did.
   bool pin_if_old(std::int64_t version, std::int64_t instance);
+  /// Gives a queued run another version.
+  void change_version(std::int64_t instance, run_summary& summary, std::int64_t version);
 
 private:
   time_ms expiry_time(const retention_sweep& sweep, std::int64_t instance, time_ms end) const;

@@ -155,6 +155,8 @@ model::properties_snapshot workflow_editor::snapshot_after(const push_definition
     props.due.reset();
   if (x.deployed)
     props = deployed_properties(state_, given);
+  if (x.deployed && x.deployed->keeps_retention)
+    props.retention = state_.snapshot.properties.retention;
   // Taken also when nothing changed, as recorded responses show.
   next.author = x.author;
   // The time of a snapshot is its version, so it must move on.

@@ -15,6 +15,20 @@ result<std::int64_t> version_store::resolve(const std::string& text) const {
   return resolve_version(state_, text);
 }
 
+result<std::optional<named_versions>>
+version_store::names_for(const std::optional<deployment_pin>& caller) const {
+  if (TUTTI_TRY(caller ? is_incomplete(*ctx_.rows, *caller) : false))
+    return std::optional<named_versions>{};
+  const auto names = TUTTI_TRY(versions_as_of(*ctx_.rows, state_, caller));
+  return std::optional{names};
+}
+
+status version_store::pin(run_spec& spec) const {
+  auto& deployment = spec.properties.deployment;
+  deployment = TUTTI_TRY(deployment_of_run(*ctx_.rows, state_, spec.version_id, deployment));
+  return unit{};
+}
+
 std::int64_t version_store::default_version() const {
   return state_.active_version != 0 ? state_.active_version : state_.latest_version;
 }
@@ -116,7 +130,10 @@ status version_store::on(const restart_instance& request) {
   out_.client = request.version->client;
   if (state_.latest_version == 0)
     return refuse(no_such_workflow());
-  const auto number = resolve(request.version->name);
+  const auto names = TUTTI_TRY(names_for(request.child ? request.child->deployment : std::nullopt));
+  if (!names)
+    return postpone();
+  const auto number = resolve_version(state_, request.version->name, *names);
   if (!number)
     return refuse(number.error());
   const auto definition = TUTTI_TRY(definition_of(*number));
@@ -135,11 +152,14 @@ status version_store::on(const look_up_approvals& request) {
     return unit{};
   };
   const auto current = [&] { return next.workflows[static_cast<std::size_t>(next.index)]; };
-  if (state_.latest_version == 0)
+  const auto names = TUTTI_TRY(names_for(request.deployment));
+  if (!names)
+    return postpone();
+  if (names->latest == 0)
     return respond("a subworkflow does not exist");
   // Deactivating a workflow does not remove its approval.
-  const auto version = resolve_version(state_, current().version);
-  const auto definition = TUTTI_TRY(definition_of(version ? *version : state_.latest_version));
+  const auto version = resolve_version(state_, current().version, *names);
+  const auto definition = TUTTI_TRY(definition_of(version ? *version : names->latest));
   for (const auto& step : definition->workflow.steps) {
     if (contains_approval(step))
       return respond("a subworkflow has one");
@@ -161,6 +181,14 @@ status version_store::send_create(run_spec&& spec, create_run&& request) {
     request.definition = definition->workflow;
   request.spec = std::move(spec);
   send(std::move(to), std::move(request));
+  return unit{};
+}
+
+status version_store::send_move(entity_id run, move_run request) {
+  const auto definition = TUTTI_TRY(definition_of(request.version));
+  if (seed_copy(request.version, shard_of(run, ctx_.options->shards)))
+    request.definition = definition->workflow;
+  send(std::move(run), std::move(request));
   return unit{};
 }
 

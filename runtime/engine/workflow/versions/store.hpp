@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/state/deployment_history.hpp"
 #include "runtime/engine/workflow/component.hpp"
 
 namespace tutti::engine {
@@ -17,6 +18,11 @@ public:
   status on(const record_uses& report);
 
   result<std::int64_t> resolve(const std::string& text) const;
+  /// What names mean to a run with this pin. Nothing while its deployment is being applied.
+  result<std::optional<named_versions>>
+  names_for(const std::optional<deployment_pin>& caller) const;
+  /// Gives a run its deployment. @pre `spec` has its version, and the pin of its parent, if any
+  status pin(run_spec& spec) const;
   std::int64_t default_version() const;
 
   result<workflow_ptr> default_definition() { return definition_of(default_version()); }
@@ -34,6 +40,7 @@ public:
   status update_catalog();
   /// Sends the definition along if the shard of the run has no copy of it.
   status send_create(run_spec&& spec, create_run&& request);
+  status send_move(entity_id run, move_run request);
   /// A run of such a version has to wait a moment, or the purge could erase its fresh copy.
   bool is_purging(std::int64_t version) const;
   void forget_copies_below(std::int64_t version);

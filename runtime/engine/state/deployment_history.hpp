@@ -1,0 +1,59 @@
+#pragma once
+
+#include "runtime/engine/messages/deployment.hpp"
+#include "runtime/engine/rows/row_reader.hpp"
+#include "runtime/engine/state/workflow.hpp"
+
+#include <optional>
+#include <string>
+
+/// Workflows and job templates as of a deployment. Each deployment stores what it replaces, so the
+/// state as of N is what the first later deployment has replaced, or else the present state.
+namespace tutti::engine {
+
+/// What `active`, `latest` and `default` mean. Stored.
+struct named_versions {
+  std::int64_t active = 0;
+  std::int64_t latest = 0;
+
+  std::int64_t by_default() const { return active != 0 ? active : latest; }
+
+  template <class Self = named_versions>
+  static constexpr auto fields() {
+    using model::field;
+    return field_list(field(1, "active", &Self::active), field(2, "latest", &Self::latest));
+  }
+};
+
+/// A `publish_deployment`, and the prefix of the target's replaced templates.
+std::string publication_key(std::string_view target);
+/// The row at `template_key` before a deployment; empty if there was none.
+std::string replaced_template_key(const deployment_pin& by, std::string_view template_key);
+/// The `named_versions` before a deployment.
+std::string replaced_versions_key(std::string_view workflow_id, const deployment_pin& by);
+/// The `deployment_pin` of the last deployment that had a version.
+std::string last_deployment_key(std::string_view workflow_id, std::string_view target,
+                                std::int64_t version);
+
+/// Its number is 0 if there is none.
+result<publish_deployment> read_publication(const row_reader& reader, std::string_view target);
+
+/// Whether workflows may still lack their versions of this deployment.
+result<bool> is_incomplete(const row_reader& reader, const deployment_pin& pin);
+
+/// Empty unless a deployment has written the workflow.
+std::string deployment_target_of(const workflow_state& state);
+
+/// The deployment of a new run of `version`. `caller` is that of its parent.
+result<std::optional<deployment_pin>>
+deployment_of_run(const row_reader& reader, const workflow_state& state, std::int64_t version,
+                  const std::optional<deployment_pin>& caller = {});
+
+result<named_versions> versions_as_of(const row_reader& reader, const workflow_state& state,
+                                      const std::optional<deployment_pin>& pin);
+
+result<std::optional<std::string>> template_row_as_of(const row_reader& reader,
+                                                      const std::string& template_key,
+                                                      const std::optional<deployment_pin>& pin);
+
+} // namespace tutti::engine
