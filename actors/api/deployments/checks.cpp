@@ -13,6 +13,7 @@
 #include "actors/api/workflows/risky_settings.hpp"
 #include "actors/security/connections/connection_store.hpp"
 #include "runtime/dsl/changes.hpp"
+#include "runtime/engine/deployment/workflow_rules.hpp"
 #include "runtime/engine/plan/push_plan.hpp"
 #include "runtime/engine/signal/source/state.hpp"
 #include "runtime/engine/state/retention_policy.hpp"
@@ -66,8 +67,6 @@ public:
     for (std::size_t index = 0; index < draft_.objects.size(); ++index) {
       auto& object = draft_.objects[index];
       auto& document = draft_.manifest.documents[index];
-      if (object.refusal)
-        draft_.reject(index, *object.refusal);
       if (object.action == retire && is_ignored(document.path))
         draft_.reject(
           index,
@@ -75,9 +74,9 @@ public:
             "this file was skipped or has no definitions, so the {} [{}] would be retired; to "
             "retire it, delete the file or add it to [exclude] in the project file",
             to_string(object.kind), document.name)));
-      const auto* push = std::get_if<engine::push_definition>(&object.definition);
+      const auto* push = std::get_if<engine::packed_push>(&object.definition);
       if (push)
-        document.deployed_digest = push->deployed->mark.digest;
+        document.deployed_digest = push->deployed.mark.digest;
       if (push && (object.is_written() || (object.action == unchanged && changes_templates)))
         judge_deployed_workflow(draft_, index, *deps_.language, deps_.now(),
                                 deps_.default_params.get());
@@ -88,6 +87,11 @@ public:
       if (const auto ok = check_object(object, difference); !ok)
         draft_.reject(index, ok.error());
       changes.emplace_back(change_json(document, difference, object.warnings));
+      // The response is held as values, and then as text.
+      constexpr std::size_t bytes_per_character = 6;
+      if (!draft_.charge_memory(index, bytes_per_character
+                                         * boost::json::serialize(changes.back()).size()))
+        break;
     }
     if (req_.notes && !guarded_changes_.empty())
       req_.notes->changes.emplace_back("access_control_or_retention_of",
@@ -130,6 +134,9 @@ private:
       return unit{};
     if (object.kind == engine::object_kind::workflow)
       return check_workflow(object, difference);
+    // A viewer of the project may be denied its connections and sources.
+    if (!draft_.is_editor)
+      return unit{};
     difference = difference_of_settings(object);
     // The steps of all teams may use a template that an administrator has pushed.
     if (const auto* present = std::get_if<model::job_template>(&object.present);
@@ -169,8 +176,8 @@ private:
     return unit{};
   }
 
-  result<engine::push_plan> plan_of(const engine::project_object& object) const {
-    const auto* push = std::get_if<engine::push_definition>(&object.definition);
+  result<engine::push_plan> plan_of(const engine::project_object& object,
+                                    const std::optional<engine::push_definition>& push) const {
     if (!push)
       return engine::plan_no_push(deps_.rows, object.name);
     return engine::plan_push({.rows = &deps_.rows,
@@ -193,12 +200,16 @@ private:
   }
 
   status check_workflow(engine::project_object& object, object_difference& difference) {
-    const auto plan = TUTTI_TRY(plan_of(object));
+    std::optional<engine::push_definition> push;
+    if (const auto* packed = std::get_if<engine::packed_push>(&object.definition)) {
+      push = TUTTI_TRY(packed->unpack());
+      TUTTI_TRY(check_shorter_retention(object, *push));
+    }
+    const auto plan = TUTTI_TRY(plan_of(object, push));
     const auto before = TUTTI_TRY(present_definition(object.name, plan.before));
     const auto properties_before = model::to_json(plan.before.properties);
     if (plan.before.active_version != 0)
       difference.triggers_before = dsl::enabled_triggers({before, properties_before});
-    const auto* push = std::get_if<engine::push_definition>(&object.definition);
     if (!push)
       return unit{};
     const auto after = model::to_json(push->request.workflow);
@@ -209,7 +220,32 @@ private:
       difference.changes = dsl::changed_parts({before, properties_before},
                                               {after, properties_after});
     add_workflow_warnings(push->request, plan, object.warnings);
-    return check_workflow_rights(push->request, plan);
+    return draft_.is_editor ? check_workflow_rights(push->request, plan)
+                            : require_on_workflow(req_, access::role::view, object.name);
+  }
+
+  /// A rollback keeps the longer retention. A pull request learns what production will require.
+  status check_shorter_retention(engine::project_object& object,
+                                 engine::push_definition& push) const {
+    const auto keeps_longer = draft_.is_rollback && draft_.is_published;
+    const auto is_preview = !draft_.is_editor || !draft_.target.environment.empty();
+    if (!keeps_longer && !(is_preview && req_.rights))
+      return unit{};
+    const auto id = keeps_longer ? object.name : std::string{model::plain_name(object.name)};
+    const auto state = TUTTI_TRY(engine::views::read_workflow(deps_.rows, id));
+    if (!state || state->latest_version == 0)
+      return unit{};
+    const auto next = engine::deployed_properties(*state, *push.request.properties).retention;
+    if (next == state->snapshot.properties.retention
+        || !TUTTI_TRY(shortens_retention(deps_, id, next.value_or(model::retention{}))))
+      return unit{};
+    push.deployed->keeps_retention = keeps_longer;
+    std::get<engine::packed_push>(object.definition).deployed = *push.deployed;
+    object.warnings.emplace_back(
+      keeps_longer ? "the workflow keeps its longer retention, so that the rollback removes no runs"
+                   : "this shortens the retention in production, so deploying it there requires "
+                     "admin on the project");
+    return unit{};
   }
 
   void add_workflow_warnings(const model::workflow_create_request& body,
@@ -248,12 +284,18 @@ private:
 
 } // namespace
 
+status compare_deployment(const api_deps& deps, const request& req, deployment_draft& draft) {
+  deployment_checks{deps, req, draft}.check_names();
+  TUTTI_TRY(engine::compare_objects(deps.rows, draft.target, draft.objects));
+  for (std::size_t index = 0; index < draft.objects.size(); ++index)
+    if (const auto& refusal = draft.objects[index].refusal)
+      draft.reject(index, *refusal);
+  return unit{};
+}
+
 result<boost::json::array> check_deployment(const api_deps& deps, const request& req,
                                             deployment_draft& draft) {
-  deployment_checks checks{deps, req, draft};
-  checks.check_names();
-  TUTTI_TRY(engine::compare_objects(deps.rows, draft.target, draft.objects));
-  auto changes = checks.check_objects();
+  auto changes = deployment_checks{deps, req, draft}.check_objects();
   if (draft.failure)
     return *draft.failure;
   return changes;

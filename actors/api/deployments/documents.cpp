@@ -113,7 +113,6 @@ public:
         if (is_due(document))
           add_leftover(document, previous, prunes);
     }
-    read_possible_users_of_retired();
     reject_undeclared_params();
     for (const auto& entry : draft_.templates)
       if (auto* own = std::get_if<model::job_template>(&draft_.objects[entry.second].definition))
@@ -135,16 +134,8 @@ private:
 
   /// Counts an object that was read. Over the budget, abandons the draft and returns false.
   bool charge_memory(std::size_t index) {
-    memory_ += memory_of_object(draft_.objects[index]);
-    if (memory_ <= draft_.memory_max)
+    if (draft_.charge_memory(index, memory_of_object(draft_.objects[index])))
       return true;
-    draft_.reject(
-      index,
-      bad_request(fmt::format(
-        "with aliases and defaults expanded, the definitions up to this file need more than the {} "
-        "MiB of memory that a deployment may use; split the project, move params that all jobs "
-        "share to their workflow, or add memory",
-        draft_.memory_max >> 20U)));
     draft_.templates.clear();
     draft_.objects.clear();
     return false;
@@ -160,21 +151,6 @@ private:
       const auto next = draft_.templates.lower_bound(prefix);
       return next != draft_.templates.end() && next->first.starts_with(prefix);
     };
-  }
-
-  /// The plan warns if an unchanged workflow uses what is retired.
-  void read_possible_users_of_retired() {
-    using enum engine::object_action;
-    if (std::ranges::count(draft_.objects, retire, &engine::project_object::action) == 0)
-      return;
-    for (std::size_t index = 0; index < documents_.size(); ++index)
-      if (auto& object = draft_.objects[index]; object.action == unchanged) {
-        object.action = create;
-        if (const auto ok = read_workflow(documents_[index], object); !ok)
-          draft_.reject(index, ok.error());
-        if (!charge_memory(index))
-          return;
-      }
   }
 
   /// With a misspelled or renamed param, environments would run with the default of production.
@@ -209,10 +185,6 @@ private:
     }
     if (auto ok = object.is_written() ? read_object(document, object) : unit{}; !ok)
       return draft_.reject(index, ok.error());
-    if (const auto* push = std::get_if<engine::push_definition>(&object.definition))
-      std::erase_if(undeclared_params_, [&](const auto& name) {
-        return declares_environment_param(push->request.workflow, name);
-      });
     object.name = draft_.stored_name(document.name);
     const auto [first, is_new] = paths_.emplace(
       std::tuple{object.kind, document.name, object.action == engine::object_action::skip},
@@ -248,7 +220,7 @@ private:
         "triggers; restore the file, or deploy with --prune");
   }
 
-  status read_object(manifest_document& document, engine::project_object& object) const {
+  status read_object(manifest_document& document, engine::project_object& object) {
     if (!document.pins.empty()
         && (!document.is_json || document.kind != engine::object_kind::workflow))
       return bad_request("only a workflow in JSON can have pins");
@@ -344,14 +316,14 @@ private:
     auto body = TUTTI_TRY(model::parse_text(document.text));
     for (const auto& [pointer, child_id] : document.pins) {
       const auto step_id = TUTTI_TRY(step_of_pin(body, pointer, child_id));
-      if (draft_.takes_workflow(child_id))
+      if (!draft_.pins_runs() && draft_.takes_workflow(child_id))
         object.pins.set(step_id, draft_.stored_name(child_id));
     }
     TUTTI_TRY(dsl::expand_short_forms(body, &hints));
     return model::from_json<model::workflow_create_request>(body);
   }
 
-  status read_workflow(manifest_document& document, engine::project_object& object) const {
+  status read_workflow(manifest_document& document, engine::project_object& object) {
     std::vector<dsl::mistake> hints;
     const auto templates = [&](std::string_view job_type, std::string_view version) {
       auto found = draft_.template_reader()(job_type, version);
@@ -390,19 +362,25 @@ private:
     const auto git = git_of(document);
     if (draft_.manifest.git)
       body.git_info = git;
-    auto& push = object.definition.emplace<engine::push_definition>();
+    engine::push_definition push;
     push.request = std::move(body);
     push.source = std::move(source);
     push.deployed.emplace().mark = {.project = draft_.target.project,
                                     .path = document.path,
                                     .source_url = source_link(draft_.project_file.source_url, git)};
-    return engine::adapt_to_environment(draft_.environment, push.request, own_templates());
+    push.deployed->mark.pins_runs = !document.is_json
+                                    && dsl::edition_of_workflow(document.text).pins_runs;
+    TUTTI_TRY(engine::adapt_to_environment(draft_.environment, push.request, own_templates()));
+    std::erase_if(undeclared_params_, [&](const auto& name) {
+      return declares_environment_param(push.request.workflow, name);
+    });
+    object.definition.emplace<engine::packed_push>(push);
+    return unit{};
   }
 
   deployment_draft& draft_;
   std::vector<manifest_document>& documents_;
   std::string owner_;
-  std::size_t memory_ = 0;
   std::vector<std::string> undeclared_params_; ///< those of `environment_params` not yet found
   /// By kind, name, and whether it is for other targets.
   std::map<std::tuple<engine::object_kind, std::string, bool>, std::string> paths_;
@@ -438,7 +416,10 @@ void read_documents(deployment_draft& draft, const deployment_manifest& previous
 void judge_deployed_workflow(deployment_draft& draft, std::size_t index,
                              const params::expression_evaluator& language, engine::time_ms now,
                              const params::operator_defaults* default_params) {
-  const auto& body = std::get<engine::push_definition>(draft.objects[index].definition).request;
+  const auto push = std::get<engine::packed_push>(draft.objects[index].definition).unpack();
+  if (!push)
+    return draft.reject(index, push.error());
+  const auto& body = push->request;
   auto verdict = judge_push(body, draft.limits, language, now, draft.template_reader(),
                             body.properties->owner->name, default_params);
   auto& failure = verdict.invalid ? verdict.invalid : verdict.unfit;

@@ -34,6 +34,33 @@ engine::template_reader deployment_draft::template_reader() const {
   };
 }
 
+bool deployment_draft::charge_memory(std::size_t index, std::size_t bytes) {
+  memory += bytes;
+  if (memory > memory_max)
+    reject(index, bad_request(fmt::format(
+                    "with aliases and defaults expanded, the definitions up to this file need more "
+                    "than the {} MiB of memory that a deployment may use; split the project, or "
+                    "move params that all jobs share to their workflow",
+                    memory_max >> 20U)));
+  return memory <= memory_max;
+}
+
+void deployment_draft::report(std::size_t index, deployment_consequence found) {
+  constexpr std::ptrdiff_t of_one_kind_max = 1000;
+  auto& count = consequence_counts[found.kind];
+  if (++count == of_one_kind_max + 1)
+    warnings.push_back(fmt::format("only the first {} consequences of the kind {} are listed",
+                                   of_one_kind_max, to_string(found.kind)));
+  if (count > of_one_kind_max)
+    return;
+  found.path = manifest.documents[index].path;
+  if (objects[index].action == engine::object_action::unchanged)
+    warnings.push_back(found.path + ": " + found.message);
+  else
+    objects[index].warnings.push_back(found.message);
+  consequences.push_back(std::move(found));
+}
+
 void deployment_draft::reject(std::size_t index, const error& cause) {
   objects[index].action = engine::object_action::skip;
   reject(manifest.documents[index].path, cause);

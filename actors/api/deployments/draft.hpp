@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/api/deployments/consequence.hpp"
 #include "actors/api/deployments/manifest.hpp"
 #include "actors/api/deployments/memory_budget.hpp"
 #include "runtime/dsl/project_file.hpp"
@@ -26,7 +27,22 @@ struct deployment_draft {
   std::map<std::string, std::size_t> templates{}; ///< indexes of objects, by stored name
   /// The errors of all files, or the first error that is no file's fault.
   std::optional<error> failure{};
-  std::size_t memory_max = deployment_memory_max(); ///< of `objects`, in bytes
+  std::size_t memory_max = deployment_memory_max(); ///< in bytes
+  std::size_t memory = 0;
+  bool is_published = true; ///< false until all members speak protocol 6
+  bool is_rollback = false;
+  bool is_editor = true; ///< false for the dry run of a caller who may only view the target
+  std::vector<std::string> warnings{}; ///< those that belong to no changed object
+  std::vector<deployment_consequence> consequences{};
+  std::map<consequence_kind, std::ptrdiff_t> consequence_counts{}; ///< also of those not listed
+
+  bool pins_runs() const { return is_published && project_file.defaults.pins_runs; }
+
+  /// Over the budget, rejects the object and returns false.
+  bool charge_memory(std::size_t index, std::size_t bytes);
+
+  /// Records a consequence of an object, and its warning.
+  void report(std::size_t index, deployment_consequence found);
 
   std::string stored_name(std::string_view plain_name) const;
 

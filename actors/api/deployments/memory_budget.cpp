@@ -34,22 +34,20 @@ std::size_t memory_of_parsed(std::string_view compact_json) {
 } // namespace
 
 std::size_t deployment_memory_max() {
-  // Two deployments are planned side by side, and each copies its definitions to store them.
+  constexpr std::size_t bytes_max = std::size_t{256} << 20U;
+  // Two deployments are planned side by side, and the node needs the rest.
   constexpr std::size_t shares = 4;
   auto bytes = static_cast<std::size_t>(config::own_machine_share().memory_bytes);
   // These limits also count memory that is reserved and never used.
   for (const auto resource : {RLIMIT_DATA, RLIMIT_AS})
     if (rlimit limit{}; ::getrlimit(resource, &limit) == 0)
       bytes = std::min<std::size_t>(bytes, limit.rlim_cur / 2);
-  return bytes / shares;
+  return std::min(bytes / shares, bytes_max);
 }
 
 std::size_t memory_of_object(const engine::project_object& object) {
   const overload measure{[](std::monostate) { return std::size_t{0}; },
-                         [](const engine::push_definition& push) {
-                           return memory_of_parsed(model::json_text(push.request))
-                                  + (push.source ? push.source->text.size() : 0);
-                         },
+                         [](const engine::packed_push& push) { return push.size(); },
                          [](const model::job_template& own) {
                            return memory_of_parsed(model::json_text(own));
                          },

@@ -4,7 +4,7 @@
 
 #include <cstddef>
 
-/// A deployment has all its changed definitions in memory at once. Aliases, defaults and shared
+/// A deployment has all its changed definitions in memory, encoded. Aliases, defaults and shared
 /// source files can make them a thousand times as large as the request.
 namespace tutti::http {
 

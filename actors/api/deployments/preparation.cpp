@@ -1,6 +1,9 @@
 #include "actors/api/deployments/preparation.hpp"
 
+#include "actors/api/deployments/affected_runs.hpp"
 #include "actors/api/deployments/checks.hpp"
+#include "actors/api/deployments/commit_order.hpp"
+#include "actors/api/deployments/dependents.hpp"
 #include "actors/api/deployments/documents.hpp"
 #include "actors/api/deployments/responses.hpp"
 #include "actors/api/environments/store.hpp"
@@ -10,6 +13,8 @@
 #include "runtime/base/reason.hpp"
 #include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/messages/deployment_reasons.hpp"
+#include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/state/deployment_history.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -39,7 +44,12 @@ public:
       draft_{.target = options.target,
              .limits = deps.limits,
              .stored_templates = engine::views::templates_of(deps.rows),
-             .rows = &deps.rows},
+             .rows = &deps.rows,
+             .is_published = !deps.protocol || deps.protocol() >= engine::protocol_6,
+             .is_rollback = options.action == engine::deployment_action::rollback,
+             .is_editor = !options.is_dry_run
+                          || may(req, {access::role::edit, access::resource::project,
+                                       options.target.full_name()})},
       entry_{.environment = options.target.environment,
              .number = base.number + 1,
              .uuid = deps.make_uuid(),
@@ -49,6 +59,8 @@ public:
 
   result<prepared_deployment> run() {
     TUTTI_TRY(read_draft());
+    TUTTI_TRY(compare_deployment(deps_, req_, draft_));
+    TUTTI_TRY(draft_.failure ? unit{} : find_consequences());
     auto changes = TUTTI_TRY(check_deployment(deps_, req_, draft_));
     auto missing = TUTTI_TRY(find_bundles());
     entry_.git = draft_.manifest.git;
@@ -58,6 +70,8 @@ public:
     auto& response = prepared.response;
     response["status"] = "PLANNED";
     if (!options_.is_dry_run) {
+      if (needs_allow_breaking() && !options_.allows_breaking)
+        return breaking_error();
       if (!missing.empty())
         return engine::missing_project_blobs(project_, std::move(missing));
       TUTTI_TRY(store(prepared));
@@ -66,10 +80,81 @@ public:
     response["counts"] = action_counts_json(entry_.counts);
     response["changes"] = std::move(changes);
     response["missing_bundles"] = boost::json::value_from(missing);
+    response["warnings"] = boost::json::value_from(draft_.warnings);
+    response["needs_allow_breaking"] = needs_allow_breaking();
+    auto& consequences = response["consequences"].emplace_array();
+    for (const auto& found : draft_.consequences)
+      consequences.emplace_back(response_json(found));
     return prepared;
   }
 
 private:
+  status find_consequences() {
+    const auto updates_queues = options_.queued != engine::queue_action::keep;
+    if (!draft_.is_published && updates_queues)
+      return error{
+        ec::conflict,
+        "cannot move or stop queued runs until all members are upgraded; deploy without --queued"};
+    if (!draft_.is_published && draft_.project_file.defaults.pins_runs)
+      draft_.warnings.emplace_back("runs are not pinned to this deployment, because the cluster is "
+                                   "being upgraded; deploy again after the upgrade");
+    TUTTI_TRY(report_dependents(deps_, req_, draft_, options_.is_dry_run));
+    const auto runs = TUTTI_TRY(
+      engine::find_unfinished_runs(deps_.rows,
+                                   {.base = {options_.target.full_name(), base_.number},
+                                    .restored_number = draft_.is_rollback ? entry_.from_number : 0,
+                                    .updates_queues = updates_queues},
+                                   draft_.objects));
+    report_unfinished_runs(draft_, runs, options_.queued);
+    // A finished run can be restarted, so the deployments in the history count as used too.
+    oldest_in_use_ = std::max<std::int64_t>(1, entry_.number + 1 - options_.target.kept_count());
+    if (runs.oldest_deployment != 0)
+      oldest_in_use_ = std::min(oldest_in_use_, runs.oldest_deployment);
+    return unit{};
+  }
+
+  status check_commit_order(const deployment_manifest& previous) {
+    if (draft_.is_rollback || base_.number == 0)
+      return unit{};
+    const auto& git = draft_.manifest.git;
+    auto found = git ? compare_commits(base_, *git) : std::nullopt;
+    const auto is_other_branch = entry_.from_environment != base_.from_environment
+                                 || (git && base_.git && git->branch != base_.git->branch);
+    if (!found && is_other_branch && base_.number > 1
+        && base_.action != engine::deployment_action::rollback) {
+      const auto earlier
+        = TUTTI_TRY(engine::read_deployment(rows_, options_.target, base_.number - 1));
+      const auto before = TUTTI_TRY(read_stored_manifest(rows_, project_, earlier));
+      if (const auto paths = undone_paths(before, previous, draft_.manifest); !paths.empty())
+        found
+          = {.kind = consequence_kind::undone_changes,
+             .message = fmt::format(
+               "the files lack the changes of deployment {} to {:.300}; update the branch first",
+               base_.number, fmt::to_string(fmt::join(paths, ", ")))};
+    }
+    if (found) {
+      draft_.warnings.push_back(found->message);
+      draft_.consequences.push_back(std::move(*found));
+    }
+    return unit{};
+  }
+
+  bool needs_allow_breaking() const {
+    return draft_.project_file.defaults.protects_dependents
+           && draft_.consequence_counts.contains(consequence_kind::broken_dependent);
+  }
+
+  error breaking_error() const {
+    auto failure
+      = with_reason(bad_request("the deployment would break its dependents, so nothing was "
+                                "changed; update them first, or add --allow-breaking"),
+                    error_reason::breaking_deployment);
+    for (const auto& found : draft_.consequences)
+      if (found.kind == consequence_kind::broken_dependent)
+        failure.details.push_back(found.path + ": " + found.message);
+    return failure;
+  }
+
   status read_draft() {
     TUTTI_TRY(open_target(true));
     auto manifest = TUTTI_TRY(
@@ -77,6 +162,7 @@ private:
     const auto previous = TUTTI_TRY(read_stored_manifest(rows_, project_, base_));
     draft_.manifest = std::move(manifest);
     ignores_the_same_ = draft_.manifest.ignored == previous.ignored;
+    TUTTI_TRY(check_commit_order(previous));
     read_documents(draft_, previous, options_.prunes);
     // The files of a rollback can be older than a param, and an invalid project file lists none.
     const auto allows_others = options_.action == engine::deployment_action::rollback
@@ -203,10 +289,10 @@ private:
       (stored ? entry_.bundles : missing).push_back(digest);
     }
     for (std::size_t index = 0; index < draft_.objects.size(); ++index)
-      if (auto* push = std::get_if<engine::push_definition>(&draft_.objects[index].definition)) {
-        push->deployed->mark.number = entry_.number;
+      if (auto* push = std::get_if<engine::packed_push>(&draft_.objects[index].definition)) {
+        push->deployed.mark.number = entry_.number;
         for (const auto& digest : draft_.manifest.documents[index].bundles)
-          push->deployed->bundle_sizes.set(digest, sizes[digest]);
+          push->deployed.bundle_sizes.set(digest, sizes[digest]);
       }
     return missing;
   }
@@ -218,8 +304,9 @@ private:
   }
 
   status store(prepared_deployment& prepared) {
-    const auto batches = engine::deployment_batches(draft_.objects, entry_.author, deps_.now());
-    if (batches.empty() && repeats_base()) {
+    const auto published = TUTTI_TRY(engine::read_publication(rows_, options_.target.full_name()));
+    if (!engine::has_writes(draft_.objects, options_.queued) && repeats_base()
+        && published.pins_runs == draft_.pins_runs()) {
       prepared.response = deployment_json(project_, base_);
       prepared.response["status"] = "UNCHANGED";
       return open_target(false);
@@ -234,8 +321,18 @@ private:
           model::bundle_max_bytes >> 20U)};
     const auto manifest = TUTTI_TRY(deps_.blobs->store_bytes(scope, bytes));
     entry_.manifest = manifest.sha256;
-    for (const auto& batch : batches) {
-      const auto stored = TUTTI_TRY(deps_.blobs->store_bytes(scope, model::encode(batch)));
+    auto batches = TUTTI_TRY(engine::deployment_batches(
+      std::move(draft_.objects), {.target = options_.target,
+                                  .number = draft_.is_published ? entry_.number : 0,
+                                  .shards = deps_.rows.shards,
+                                  .author = entry_.author,
+                                  .now = deps_.now(),
+                                  .pins_runs = draft_.pins_runs(),
+                                  .oldest_in_use = oldest_in_use_,
+                                  .queued = options_.queued}));
+    for (auto& batch : batches) {
+      const auto stored
+        = TUTTI_TRY(deps_.blobs->store_bytes(scope, model::encode(std::exchange(batch, {}))));
       entry_.batches.push_back(stored.sha256);
     }
     entry_.create_time = deps_.now();
@@ -252,6 +349,7 @@ private:
   deployment_draft draft_;
   engine::deployment entry_;
   bool ignores_the_same_ = true;
+  std::int64_t oldest_in_use_ = 0;
 };
 
 } // namespace

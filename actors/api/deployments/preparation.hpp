@@ -16,6 +16,8 @@ struct deployment_options {
   engine::deployment_action action = engine::deployment_action::deploy;
   bool is_dry_run = false;
   bool prunes = false;
+  bool allows_breaking = false;
+  engine::queue_action queued = engine::queue_action::keep;
   std::optional<std::int64_t> expected_number{};
   std::string from_environment{};
   std::int64_t from_number = 0; ///< 0: the default

@@ -170,16 +170,26 @@ status check_promotion_options(const request& req, const deployment_options& opt
                            access::role::view);
 }
 
+result<engine::queue_action> parse_queue_action(const std::string& name) {
+  if (name.empty() || name == "keep")
+    return engine::queue_action::keep;
+  if (name != "move" && name != "stop")
+    return bad_request(fmt::format("queued must be keep, move or stop, not [{:.100}]", name));
+  return name == "move" ? engine::queue_action::move : engine::queue_action::stop;
+}
+
 result<deployment_options> read_deployment_options(const api_deps& deps, const request& req,
                                                    engine::deployment_action action) {
   using enum engine::deployment_action;
   constexpr auto number_max = std::numeric_limits<std::int32_t>::max();
-  auto target = TUTTI_TRY(read_deployment_target(req, access::role::edit));
   filter_reader read{req, deps.now()};
   deployment_options options;
-  options.target = std::move(target);
   options.action = action;
   options.is_dry_run = read.flag("dry_run");
+  options.target = TUTTI_TRY(
+    read_deployment_target(req, options.is_dry_run ? access::role::view : access::role::edit));
+  options.allows_breaking = read.flag("allow_breaking");
+  options.queued = TUTTI_TRY(parse_queue_action(read.text("queued")));
   options.prunes = action == rollback || read.flag("prune");
   if (const auto expected = read.number("expected_number", -1, 0, number_max); expected >= 0)
     options.expected_number = expected;

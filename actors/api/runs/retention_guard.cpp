@@ -53,4 +53,11 @@ void add_retention_change(boost::json::object& response,
     .emplace_back(engine::retention_warning(*change, now));
 }
 
+result<bool> shortens_retention(const api_deps& deps, const std::string& workflow_id,
+                                const model::retention& next) {
+  model::properties properties;
+  properties.retention = next;
+  return TUTTI_TRY(retention_plan_for(deps, workflow_id, properties)).shortens;
+}
+
 } // namespace tutti::http

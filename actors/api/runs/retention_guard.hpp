@@ -25,4 +25,7 @@ void add_retention_change(boost::json::object& response,
                           const std::optional<engine::retention_change>& change,
                           engine::time_ms now);
 
+result<bool> shortens_retention(const api_deps& deps, const std::string& workflow_id,
+                                const model::retention& next);
+
 } // namespace tutti::http

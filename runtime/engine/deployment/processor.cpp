@@ -41,10 +41,8 @@ public:
     count_uses(entry, 1);
     if (auto ok = require_used_blobs(); !ok || out_.refusal)
       return ok;
-    const auto kept = target_.environment.empty() ? production_deployments_kept
-                                                  : environment_deployments_kept;
     for (const auto& old : history)
-      if (old.number <= entry.number - kept)
+      if (old.number <= entry.number - target_.kept_count())
         erase_entry(old);
     entry.create_time = ctx_.now;
     write_row(deployment_key(target_, entry.number), entry);

@@ -26,6 +26,11 @@ struct deployment_target {
   std::string full_name() const {
     return environment.empty() ? project : project + "@" + environment;
   }
+
+  /// The length of its history.
+  std::int64_t kept_count() const {
+    return environment.empty() ? production_deployments_kept : environment_deployments_kept;
+  }
 };
 
 struct deployment_write {

@@ -68,6 +68,9 @@ exit_code promote_deployment(const invocation& call, const deployment_target& ta
 command deployment_command() {
   const flag dry_run{"dry-run", 0, "", "show the plan and change nothing"};
   const flag expected{"expected-deployment", 0, "N", "fail unless N is the latest deployment"};
+  const flag breaking{"allow-breaking", 0, "", "deploy although a dependent breaks"};
+  const flag queued{"queued", 0, "ACTION",
+                    "keep (default), move or stop queued runs of earlier definitions"};
   return {
     .name = "deployment",
     .group = command_group::define,
@@ -76,7 +79,7 @@ command deployment_command() {
             "  --env to an environment.\n",
     .examples = "  tutti deployment list sales\n"
                 "  tutti deployment promote sales --from pr-42 --prune\n"
-                "  tutti deployment rollback sales --dry-run\n",
+                "  tutti deployment rollback sales --queued move\n",
     .subcommands
     = {{.name = "list",
         .summary = "list the recent deployments",
@@ -89,7 +92,7 @@ command deployment_command() {
        {.name = "rollback",
         .summary = "apply an earlier deployment again",
         .arguments = {"PROJECT [NUMBER]", 1, 2},
-        .flags = {dry_run, expected},
+        .flags = {dry_run, expected, queued, breaking},
         .help
         = "  The default is the deployment before the latest. Objects that it did not have are\n"
           "  retired.\n",
@@ -101,7 +104,9 @@ command deployment_command() {
                   {"commit", 0, "SHA", "fail unless the deployment has this Git commit"},
                   {"prune", 0, "", "retire objects that the deployment does not have"},
                   dry_run,
-                  expected},
+                  expected,
+                  queued,
+                  breaking},
         .help = "  The default is the latest deployment of that environment.\n",
         .run = with_deployment_target<promote_deployment>}},
   };

@@ -133,12 +133,15 @@ std::vector<diagnostic> project_file_hints(const local_project& project,
 result<std::vector<check_result>> check_project_files(const invocation& call, bool remote,
                                                       const std::string& directory) {
   const auto project = load_project(call, directory);
-  const auto errors = project ? check_project(call, *project, remote) : project.error();
+  file_errors warnings;
+  const auto errors = project ? check_project(call, *project, remote, warnings) : project.error();
   if (!errors)
     return errors.error();
   std::map<std::string, findings> by_file;
   for (const auto& [name, mistakes] : *errors)
     by_file[name].mistakes = mistakes;
+  for (const auto& [name, hints] : warnings)
+    by_file[name].hints = hints;
   // After an error, the other files may not have been checked.
   if (errors->empty())
     for (const auto& file : project->files)

@@ -86,8 +86,10 @@ std::string deployment_result_page(const json_value& response, const look& how) 
   if (outcome == "PLANNED")
     return page
            + fmt::format("Plan for {}: {}\nNothing was changed. To apply this plan, replace "
-                         "--dry-run with: --expected-deployment {}\n",
-                         target, deployment_counts(response), number_of(response, "base_number"));
+                         "--dry-run with: --expected-deployment {}{}\n",
+                         target, deployment_counts(response), number_of(response, "base_number"),
+                         member(response, "needs_allow_breaking") == true ? " --allow-breaking"
+                                                                          : "");
   if (outcome == "UNCHANGED")
     return page + fmt::format("{} is up to date: {}\n", target, deployment_counts(response));
   return page + deployment_failure_lines(response)

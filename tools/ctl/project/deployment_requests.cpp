@@ -2,6 +2,7 @@
 
 #include "tools/ctl/output/deployment_pages.hpp"
 
+#include <algorithm>
 #include <thread>
 
 namespace tutti::ctl {
@@ -51,6 +52,8 @@ std::string deployment_options(const arguments& given) {
   for (const auto& [option, name] : {std::pair{"prune", "prune"},
                                      {"triggers", "triggers"},
                                      {"ttl", "ttl"},
+                                     {"allow-breaking", "allow_breaking"},
+                                     {"queued", "queued"},
                                      {"expected-deployment", "expected_number"},
                                      {"commit", "commit"}})
     if (given.has(option))
@@ -75,6 +78,14 @@ exit_code finish_deployment(const invocation& call, const deployment_target& tar
         + (target.environment.empty() ? "" : " --env " + target.environment));
   print(call, response, deployment_result_page(response, call.how));
   const auto outcome = text_of(response, "status");
+  const auto has_queued = [](const auto& found) { return number_of(found, "queued") > 0; };
+  // Without the number, a second rollback would undo this one.
+  if (outcome == "APPLIED" && text_of(response, "action") == "ROLLBACK" && !call.given.has("queued")
+      && std::ranges::any_of(elements_of(response, "consequences"), has_queued))
+    call.err() << "Next: tutti deployment rollback " << target.project << " "
+               << number_of(response, "from_number")
+               << (target.environment.empty() ? "" : " --env " + target.environment)
+               << " --queued move\n";
   return outcome == "APPLIED" || outcome == "UNCHANGED" || outcome == "PLANNED"
            ? exit_code::ok
            : exit_code::run_failed;

@@ -52,8 +52,11 @@ result<json_value> send_project(const invocation& call, const deployment_target&
   auto body = manifest_of(call, project);
   if (body.size() > inline_max_bytes) {
     const auto sha256 = blobs::sha256_hex(body);
-    TUTTI_TRY(upload_project_blob(link, target, sha256, body));
-    body = compact(boost::json::object{{"manifest_sha256", sha256}});
+    // A viewer can plan, but cannot upload.
+    if (const auto stored = upload_project_blob(link, target, sha256, body))
+      body = compact(boost::json::object{{"manifest_sha256", sha256}});
+    else if (stored.error().code != ec::forbidden || options.find("dry_run") == std::string::npos)
+      return stored.error();
   }
   auto response = link.send_again("POST", target.route() + options, body, "application/json");
   if (response || response.error().reason != error_reason::bundle_not_found)
@@ -103,8 +106,8 @@ exit_code push_project(const invocation& call, const std::string& directory) {
   return finish_deployment(call, *target, *std::move(response));
 }
 
-result<file_errors> check_project(const invocation& call, const local_project& project,
-                                  bool remote) {
+result<file_errors> check_project(const invocation& call, const local_project& project, bool remote,
+                                  file_errors& warnings) {
   if (!project.errors.empty())
     return project.errors;
   if (project.files.empty())
@@ -118,7 +121,16 @@ result<file_errors> check_project(const invocation& call, const local_project& p
   const auto plan = target ? send_project(call, *target, project, "&dry_run=true") : target.error();
   if (!plan && plan.error().reason != error_reason::invalid_deployment)
     return plan.error();
-  return plan ? file_errors{} : errors_by_file(project, plan.error());
+  if (!plan)
+    return errors_by_file(project, plan.error());
+  auto findings = bad_request({});
+  for (const auto& found : elements_of(*plan, "consequences"))
+    if (const auto kind = text_of(found, "kind");
+        kind == "DANGLING_NAME" || kind == "BROKEN_DEPENDENT")
+      findings.details.push_back(text_of(found, "path") + ": error: " + text_of(found, "message"));
+  if (!findings.details.empty())
+    warnings = errors_by_file(project, findings);
+  return file_errors{};
 }
 
 } // namespace tutti::ctl

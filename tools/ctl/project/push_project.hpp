@@ -8,8 +8,9 @@ namespace tutti::ctl {
 exit_code push_project(const invocation& call, const std::string& directory);
 
 /// The errors for which a push would be rejected, as far as they can be found without a server
-/// unless `remote` is set. Fails if the server cannot check the project.
-result<file_errors> check_project(const invocation& call, const local_project& project,
-                                  bool remote);
+/// unless `remote` is set. Fails if the server cannot check the project. `warnings` gets the
+/// server's findings about names and dependents.
+result<file_errors> check_project(const invocation& call, const local_project& project, bool remote,
+                                  file_errors& warnings);
 
 } // namespace tutti::ctl

@@ -1,0 +1,295 @@
+#include "actors/api/deployments/dependents.hpp"
+
+#include "actors/api/api_parts.hpp"
+#include "actors/api/uses/dangling_names.hpp"
+#include "runtime/engine/definition/uses.hpp"
+#include "runtime/engine/params/call_arguments.hpp"
+#include "runtime/engine/params/template_link.hpp"
+#include "runtime/engine/signal/source/state.hpp"
+#include "runtime/engine/state/deployment_history.hpp"
+#include "runtime/engine/views/rows.hpp"
+#include "runtime/engine/views/uses/dependents.hpp"
+#include "runtime/model/environments/names.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+namespace tutti::http {
+
+namespace {
+
+class dependent_checks {
+public:
+  dependent_checks(const api_deps& deps, const request& req, deployment_draft& draft)
+    : deps_(deps),
+      req_(req),
+      draft_(draft) {
+    for (std::size_t index = 0; index < draft.objects.size(); ++index)
+      if (const auto& object = draft.objects[index]; object.action != action::skip)
+        indexes_[{object.kind, object.name}] = index;
+  }
+
+  /// The index of uses does not know the new definitions yet.
+  status read_uses(std::size_t index, bool checks_unchanged) {
+    const auto& object = draft_.objects[index];
+    if (const auto* source = std::get_if<model::source>(&object.definition))
+      check_connection_of(*source);
+    if (object.kind != kind::workflow
+        || !(object.is_written() || (checks_unchanged && object.action == action::unchanged)))
+      return unit{};
+    const auto definition = TUTTI_TRY(planned_definition(object.name));
+    const auto exists = [this](const engine::use& used) {
+      return is_in_project(used) ? std::optional{true} : std::nullopt;
+    };
+    auto dangling = TUTTI_TRY(find_dangling_names(deps_, req_, definition, exists));
+    for (auto& name : dangling)
+      draft_.report(index,
+                    {.kind = consequence_kind::dangling_name, .message = std::move(name.message)});
+    for (const auto& used :
+         object.is_written() ? engine::uses_of(definition) : std::vector<engine::use>{})
+      if (used.kind == engine::use_kind::signal || is_in_project(used))
+        new_users_[{used.kind, used.name}].insert(index);
+    return unit{};
+  }
+
+  /// @pre all uses are read
+  status check(std::size_t index) {
+    const auto& object = draft_.objects[index];
+    const auto is_retired = object.action == action::retire;
+    if (!is_retired && object.action != action::update)
+      return unit{};
+    if (object.kind == kind::workflow)
+      return check_workflow(index);
+    if (object.kind == kind::job_template)
+      return check_template(index);
+    if (is_retired && object.kind == kind::source)
+      return check_lost_signal(index, object.name);
+    if (is_retired && object.kind == kind::connection)
+      return check_users(index, {.kind = engine::use_kind::connection, .name = object.name}, {});
+    return unit{};
+  }
+
+private:
+  using action = engine::object_action;
+  using kind = engine::object_kind;
+  using dependent = engine::views::dependent;
+  using problem_finder = std::function<std::vector<std::string>(const model::workflow&,
+                                                                const std::vector<engine::use>&)>;
+
+  const engine::project_object* find(kind of_kind, const std::string& name) const {
+    const auto found = indexes_.find({of_kind, name});
+    return found != indexes_.end() ? &draft_.objects[found->second] : nullptr;
+  }
+
+  /// The use of a retired object is reported as a broken dependent, and not as a dangling name.
+  bool is_in_project(const engine::use& used) const {
+    if (used.kind == engine::use_kind::job_template)
+      return find(kind::job_template,
+                  used.name + ":" + (used.version.empty() ? "default" : used.version))
+             != nullptr;
+    return (used.kind == engine::use_kind::workflow && find(kind::workflow, used.name))
+           || (used.kind == engine::use_kind::connection && find(kind::connection, used.name));
+  }
+
+  result<model::workflow> stored_definition(const std::string& id) const {
+    const auto state = TUTTI_TRY(engine::views::read_workflow(deps_.rows, id));
+    if (!state)
+      return model::workflow{};
+    const engine::named_versions names{state->active_version, state->latest_version};
+    auto version = TUTTI_TRY(engine::views::read_version(deps_.rows, id, names.by_default()));
+    return version ? std::move(version->workflow) : model::workflow{};
+  }
+
+  result<model::workflow> planned_definition(const std::string& id) const {
+    const auto* object = find(kind::workflow, id);
+    if (!object || !object->is_written())
+      return stored_definition(id);
+    auto push = TUTTI_TRY(std::get<engine::packed_push>(object->definition).unpack());
+    return std::move(push.request.workflow);
+  }
+
+  /// The active workflows of the target that use a name after the deployment.
+  result<std::vector<dependent>> users_of(std::size_t index,
+                                          engine::views::dependents_query query) {
+    constexpr std::size_t checked_max = 20'000;
+    auto users = TUTTI_TRY(written_users_of(query));
+    for (auto more = true; more;) {
+      auto page = TUTTI_TRY(engine::views::read_dependents(deps_.rows, query));
+      for (auto& user : page.dependents)
+        if (remains_dependent(user, query))
+          users.push_back(std::move(user));
+      query.cursor = std::move(page.cursor);
+      more = page.more && users.size() < checked_max;
+      if (page.more && !more)
+        draft_.objects[index].warnings.push_back(
+          fmt::format("only the first {} dependents were checked", users.size()));
+    }
+    return users;
+  }
+
+  result<std::vector<dependent>> written_users_of(const engine::views::dependents_query& query) {
+    std::vector<dependent> users;
+    for (const auto index : new_users_[{query.kind, query.name}]) {
+      dependent user;
+      user.workflow_id = draft_.objects[index].name;
+      user.owner = model::project_owner(draft_.target.full_name());
+      user.uses = engine::uses_of(TUTTI_TRY(planned_definition(user.workflow_id)));
+      std::erase_if(user.uses, [&](const auto& used) {
+        return used.kind != query.kind || used.name != query.name
+               || (!query.version.empty() && used.version != query.version);
+      });
+      if (!user.uses.empty())
+        users.push_back(std::move(user));
+    }
+    return users;
+  }
+
+  bool remains_dependent(const dependent& user,
+                         const engine::views::dependents_query& query) const {
+    const auto* own = find(kind::workflow, user.workflow_id);
+    // The index lists a use through a template as the template is now.
+    const auto is_through_changed_template = [&](const engine::use& used) {
+      const auto* through = used.kind == engine::use_kind::job_template
+                              ? find(kind::job_template, used.name + ":" + used.version)
+                              : nullptr;
+      return through && through->is_written() && query.kind != engine::use_kind::job_template
+             && std::ranges::count(
+                  engine::uses_of(*std::get<model::job_template>(through->definition).definition),
+                  query.name, &engine::use::name)
+                  == 0;
+    };
+    return user.is_active && model::environment_of(user.workflow_id) == draft_.environment.name
+           && !(own && (own->is_written() || own->action == action::retire))
+           && !std::ranges::all_of(user.uses, is_through_changed_template);
+  }
+
+  /// Without `find_problems`, the object is retired, which breaks all its users.
+  status check_users(std::size_t index, const engine::views::dependents_query& query,
+                     const problem_finder& find_problems) {
+    const auto users = TUTTI_TRY(users_of(index, query));
+    for (const auto& user : users) {
+      if (!find_problems) {
+        report(index, consequence_kind::broken_dependent, user, "still uses it");
+        continue;
+      }
+      const auto problems = find_problems(TUTTI_TRY(planned_definition(user.workflow_id)),
+                                          user.uses);
+      if (!problems.empty())
+        report(index, consequence_kind::broken_dependent, user,
+               is_visible(user) ? "would break: " + problems.front()
+                                : "would break: it relies on the present params or outputs");
+    }
+    return unit{};
+  }
+
+  status check_workflow(std::size_t index) {
+    const auto& object = draft_.objects[index];
+    const auto before = TUTTI_TRY(stored_definition(object.name));
+    const auto after = TUTTI_TRY(object.is_written() ? planned_definition(object.name)
+                                                     : model::workflow{});
+    const auto still_announced = announced_by(after);
+    for (const auto& signal : announced_by(before))
+      if (!still_announced.contains(signal))
+        TUTTI_TRY(check_lost_signal(index, signal));
+    const engine::views::dependents_query query{.kind = engine::use_kind::workflow,
+                                                .name = object.name};
+    if (!object.is_written())
+      return check_users(index, query, {});
+    if (before.params == after.params && before.param_schema == after.param_schema)
+      return unit{};
+    return check_users(index, query, [&](const auto& caller, const auto& calls) {
+      return engine::broken_calls(caller, calls, before, after, deps_.language.get());
+    });
+  }
+
+  status check_template(std::size_t index) {
+    const auto& name = draft_.objects[index].name;
+    const auto colon = name.find(':');
+    const engine::views::dependents_query query{.kind = engine::use_kind::job_template,
+                                                .name = name.substr(0, colon),
+                                                .version = name.substr(colon + 1)};
+    if (!draft_.objects[index].is_written())
+      return check_users(index, query, {});
+    return check_users(index, query, [&](const auto& user, const auto& /*uses*/) {
+      return engine::broken_by(user, draft_.stored_templates, draft_.template_reader(),
+                               deps_.language.get());
+    });
+  }
+
+  static std::set<std::string> announced_by(const model::workflow& definition) {
+    std::set<std::string> names;
+    for (auto& used : engine::uses_of(definition))
+      if (used.role == engine::use_role::announces)
+        names.insert(std::move(used.name));
+    return names;
+  }
+
+  /// Clients can send the signal too, so its consumers do not count as broken.
+  status check_lost_signal(std::size_t index, const std::string& signal) {
+    const auto* planned = find(kind::source, signal);
+    const auto stored
+      = TUTTI_TRY(engine::read_source_state(deps_.rows.of(engine::signal_entity(signal)), signal));
+    if (planned ? planned->action != action::retire : stored.has_value())
+      return unit{};
+    const auto users
+      = TUTTI_TRY(users_of(index, {.kind = engine::use_kind::signal, .name = signal}));
+    const auto announces = [](const dependent& user) {
+      return std::ranges::count(user.uses, engine::use_role::announces, &engine::use::role) > 0;
+    };
+    if (std::ranges::none_of(users, announces))
+      for (const auto& user : users)
+        report(index, consequence_kind::affected_dependent, user,
+               fmt::format("waits for the signal [{}], which loses its last producer",
+                           model::plain_name(signal)));
+    return unit{};
+  }
+
+  void check_connection_of(const model::source& source) {
+    const auto found = indexes_.find({kind::connection, source.connection});
+    if (found != indexes_.end() && draft_.objects[found->second].action == action::retire)
+      draft_.report(found->second,
+                    {.message = fmt::format("source [{}] still uses it", source.signal),
+                     .owner = source.owner});
+  }
+
+  bool is_visible(const dependent& user) const {
+    return may(req_, {access::role::view, access::resource::workflow, user.workflow_id});
+  }
+
+  /// The editors of an object always learn who depends on it.
+  void report(std::size_t index, consequence_kind of_kind, const dependent& user,
+              const std::string& text) {
+    if (!is_visible(user) && !draft_.is_editor)
+      return draft_.report(index,
+                           {.kind = of_kind, .message = "a workflow that you cannot view " + text});
+    const auto is_own = user.owner == model::project_owner(draft_.target.full_name());
+    draft_.report(index,
+                  {.kind = of_kind,
+                   .message = fmt::format("workflow [{}]{} {}", user.workflow_id,
+                                          is_own ? "" : fmt::format(" of [{}]", user.owner), text),
+                   .workflow_id = user.workflow_id,
+                   .owner = user.owner});
+  }
+
+  const api_deps& deps_;
+  const request& req_;
+  deployment_draft& draft_;
+  std::map<std::pair<kind, std::string>, std::size_t> indexes_;
+  std::map<std::pair<engine::use_kind, std::string>, std::set<std::size_t>> new_users_;
+};
+
+} // namespace
+
+status report_dependents(const api_deps& deps, const request& req, deployment_draft& draft,
+                         bool checks_unchanged) {
+  dependent_checks checks{deps, req, draft};
+  for (std::size_t index = 0; index < draft.objects.size(); ++index)
+    TUTTI_TRY(checks.read_uses(index, checks_unchanged));
+  for (std::size_t index = 0; index < draft.objects.size(); ++index)
+    TUTTI_TRY(checks.check(index));
+  return unit{};
+}
+
+} // namespace tutti::http
