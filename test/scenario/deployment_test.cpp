@@ -4,8 +4,11 @@
 #include "runtime/engine/messages/blob_reasons.hpp"
 #include "runtime/engine/messages/deployment_reasons.hpp"
 #include "runtime/engine/plan/deployment_plan.hpp"
+#include "runtime/engine/plan/unfinished_runs.hpp"
 #include "runtime/engine/record/state.hpp"
 #include "runtime/engine/signal/source/rules.hpp"
+#include "runtime/engine/signal/source/state.hpp"
+#include "runtime/engine/state/deployment_history.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/workflow/bundles.hpp"
 #include "test/scenario/support/world.hpp"
@@ -32,7 +35,7 @@ project_object file(const std::string& id, const std::string& keys = "n: 1",
   push.deployed.emplace().mark.project = "p";
   for (const auto& digest : bundles_of(push.request.workflow))
     push.deployed->bundle_sizes.set(digest, 4);
-  return {.name = id, .definition = std::move(push)};
+  return {.name = id, .definition = packed_push{push}};
 }
 
 project_object file_with_code(const std::string& id, const std::string& code) {
@@ -49,6 +52,8 @@ class deployment_world : public world {
 public:
   const deployment_target target{"p"};
   const entity_id project = deployments_entity("p");
+  bool pins_runs = false;
+  queue_action queued = queue_action::keep;
 
   std::string upload(const std::string& bytes) {
     REQUIRE(ask(project, put_blob_rows{project_blob_scope("p"), digest_of(bytes), std::ssize(bytes),
@@ -64,7 +69,19 @@ public:
     entry.manifest = upload(entry.uuid);
     if (!code.empty())
       entry.bundles = {upload(code)};
-    for (const auto& batch : deployment_batches(objects, "ci", now))
+    for (auto& object : objects)
+      if (auto* push = std::get_if<packed_push>(&object.definition))
+        push->deployed.mark.number = entry.number;
+    const auto oldest
+      = find_unfinished_runs(reader(), {{"p", entry.number - 1}, 0, queued != queue_action::keep},
+                             objects)
+          .value()
+          .oldest_deployment;
+    const auto batches = deployment_batches(objects,
+                                            {target, pins_runs ? entry.number : 0, reader().shards,
+                                             "ci", now, pins_runs, oldest, queued})
+                           .value();
+    for (const auto& batch : batches)
       entry.batches.push_back(upload(model::encode(batch)));
     return {entry};
   }
@@ -89,6 +106,29 @@ public:
 
   void deactivate(const std::string& id) {
     REQUIRE(ask(workflow_entity(id), change_activation{.version = {}, .caller = "on-call"}));
+  }
+};
+
+project_object waiting_parent(const std::string& keys = "n: 1") {
+  return file(
+    "p.parent", "dag: sequential, " + keys,
+    "job: {id: a, type: shell, command: x}, subworkflow: {id: call, workflow_id: p.child}");
+}
+
+class pinning_world : public deployment_world {
+public:
+  pinning_world() { pins_runs = true; }
+
+  /// Lets a parent continue, and returns the version that it calls.
+  std::int64_t called_version(std::int64_t instance) {
+    done("a", {instance, 0, "p.parent"});
+    return time("workflow_version_id", {stored("p.child").latest_instance_id, 0, "p.child"});
+  }
+
+  void start_version(const std::string& version) {
+    auto order = start_order();
+    order.version = version;
+    REQUIRE(start_with(order, "p.parent"));
   }
 };
 
@@ -179,7 +219,7 @@ TEST_CASE("a pin names the deployed version although a push came after the plan"
               ->literal->as<std::string>();
   };
   const auto request = w.prepare({file("p.child"), parent("n: 1")});
-  auto by_hand = std::get<push_definition>(file("p.child", "n: 9").definition);
+  auto by_hand = std::get<packed_push>(file("p.child", "n: 9").definition).unpack().value();
   by_hand.deployed.reset();
   REQUIRE(w.ask(workflow_entity("p.child"), by_hand));
   w.complete(request);
@@ -266,4 +306,144 @@ TEST_CASE("the limit of sources rejects a plan, but not an accepted deployment")
   w.complete(accepted);
   REQUIRE(compare_objects(w.reader(), w.target, last));
   CHECK(last[0].refusal.has_value());
+}
+
+TEST_CASE("a run calls the child of its deployment, although that was changed and retired") {
+  pinning_world w;
+  for (const auto* keys : {"n: 1", "n: 2"}) {
+    w.deploy({waiting_parent(), file("p.child", keys)});
+    w.start("p.parent");
+  }
+  w.deploy({waiting_parent(), removed("p.child")});
+  w.start("p.parent");
+  CHECK(w.called_version(1) == 1);
+  CHECK(w.called_version(2) == 2);
+  w.done("a", {3, 0, "p.parent"});
+  CHECK(w.run({3, 0, "p.parent"}) == "FAILED");
+}
+
+TEST_CASE("a start of a replaced version belongs to the last deployment that had it") {
+  pinning_world w;
+  w.deploy({waiting_parent(), file("p.child")});
+  w.deploy({waiting_parent(), file("p.child", "n: 2")});
+  w.deploy({waiting_parent("n: 3"), file("p.child", "n: 3")});
+  w.start_version("1");
+  CHECK(w.called_version(1) == 2);
+  REQUIRE(
+    w.ask(workflow_entity("p.child"), change_activation{.version = "1", .caller = "on-call"}));
+  w.start_version("active");
+  CHECK(w.called_version(2) == 1);
+}
+
+TEST_CASE("a restart keeps its deployment unless it names a version") {
+  pinning_world w;
+  w.deploy({waiting_parent(), file("p.child")});
+  w.start("p.parent");
+  w.stop({1, 0, "p.parent"});
+  w.deploy({waiting_parent(), file("p.child", "n: 2")});
+  REQUIRE(w.restart(run_policy::restart_from_beginning, {1, 0, "p.parent"}) == "CREATED");
+  CHECK(w.called_version(1) == 1);
+  restart_instance order;
+  order.policy = run_policy::restart_from_beginning;
+  order.uuid = w.make_uuid();
+  order.version = restart_version{.name = "active"};
+  REQUIRE(w.restart_with(order, {1, 0, "p.parent"}));
+  CHECK(w.called_version(1) == 2);
+}
+
+TEST_CASE("a call waits until its deployment is complete") {
+  pinning_world w;
+  const auto files = [](const std::string& keys) {
+    return std::vector{file("p.parent", "callee: p.child, " + keys,
+                            "subworkflow: {id: a, workflow_id: '${callee}'}"),
+                       file("p.child", keys)};
+  };
+  w.deploy(files("n: 1"));
+  std::optional<deploy_object> held;
+  auto calls = 0;
+  w.hold_back = [&](const entity_id& to, const message& what) {
+    if (to.workflow_id != "p.child")
+      return false;
+    if (what.is<deploy_object>() && !held)
+      return (held = what.get<deploy_object>()).has_value();
+    if (what.is<start_run>() && ++calls == 1)
+      w.post(to, make_message(*held));
+    return false;
+  };
+  REQUIRE(w.ask(w.project, w.prepare(files("n: 2"))));
+  w.start("p.parent");
+  w.hold_back = {};
+  CHECK(w.time("workflow_version_id", {1, 0, "p.child"}) == 2);
+}
+
+TEST_CASE("the bundle of a child outlives the history while a run may call it") {
+  pinning_world w;
+  for (auto i = 1000; i <= 1002 + production_deployments_kept; ++i) {
+    w.deploy({waiting_parent(), file_with_code("p.child", std::to_string(i))}, std::to_string(i));
+    if (i == 1001)
+      w.start("p.parent");
+  }
+  w.pass(3 * one_day_s);
+  CHECK_FALSE(w.has_blob("1000"));
+  CHECK(w.called_version(1) == 2);
+}
+
+TEST_CASE("a moved run equals a new run, in a queue of several slices") {
+  pinning_world w;
+  const std::string job = "job: {id: a, type: noop, seen: '${n}'}";
+  w.deploy({file("wf", "n: bad", job + ", job: {id: b, type: noop}")});
+  REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{true, "ana"}));
+  w.starts(102);
+  w.queued = queue_action::move;
+  w.deploy({file("wf", "n: good", job)});
+  w.start();
+  REQUIRE(w.ask(workflow_entity("wf"), pause_workflow{false, "ana"}));
+  for (const auto instance : {1, 102, 103}) {
+    CHECK(w.steps(instance) == "a#1 SUCCEEDED");
+    CHECK(w.step_param("a", "seen", instance) == "\"good\"");
+    CHECK(w.time("deployment_number", instance) == 2);
+  }
+}
+
+TEST_CASE("a rollback stops only the queued runs that would reach a replaced definition") {
+  pinning_world w;
+  for (const auto* keys : {"n: good", "n: bad"}) {
+    w.deploy({waiting_parent(), file("p.child", keys), file("wf")});
+    for (const auto* id : {"p.parent", "wf"}) {
+      REQUIRE(w.ask(workflow_entity(id), pause_workflow{true, "ana"}));
+      w.start(id);
+    }
+  }
+  w.queued = queue_action::stop;
+  w.deploy({waiting_parent(), file("p.child", "n: good"), file("wf")});
+  CHECK(w.run({1, 0, "p.parent"}) == "CREATED");
+  CHECK(w.run({2, 0, "p.parent"}) == "STOPPED");
+  CHECK(w.runs(2) == "CREATED CREATED");
+}
+
+TEST_CASE("a retired source keeps its cursor, but not for another owner or after a deletion") {
+  pinning_world w;
+  model::source source;
+  source.signal = "p.s";
+  source.type = "tickets";
+  source.every_ms = 1000;
+  const auto signal = signal_entity("p.s");
+  const auto& shard = w.reader().of(signal);
+  const auto cursor_after = [&](const std::string& owner, bool is_deleted) {
+    source.owner = "project:p";
+    REQUIRE(w.ask(signal, put_source{source}));
+    REQUIRE(
+      w.ask(signal, commit_source{.fence = read_source_state(shard, "p.s").value()->status.fence,
+                                  .cursor = "7"}));
+    w.deploy({{.kind = object_kind::source, .name = "p.s", .action = object_action::retire}});
+    CHECK(due_sources(shard, "tickets", w.now + 5000).value().empty());
+    if (is_deleted)
+      REQUIRE(w.ask(signal, delete_source{}));
+    source.owner = owner;
+    REQUIRE(w.ask(signal, put_source{source}));
+    return read_due_check(shard, "p.s", w.now).value()->cursor;
+  };
+  CHECK(cursor_after("project:p", false) == "7");
+  CHECK(cursor_after("project:p", true).empty());
+  CHECK(cursor_after("carl", false).empty());
 }

@@ -64,6 +64,8 @@ constexpr const char* required_cases[] = {
   "deployments: abandoned",
   "deployments: overtaken",
   "deployments: faults after the commit",
+  "pinned-runs: overtaken",
+  "pinned-runs: moved",
   "job-hooks: on_success",
   "job-hooks: on_failure",
   "job-hooks: on_stop",

@@ -19,6 +19,7 @@ const std::map<std::string_view, std::string_view> expected_violations{
   {"lost-checkpoints", "lacks an acknowledged checkpoint"},
   {"double-alerts", "on_late has started twice"},
   {"partial-deployments", "is applied in part"},
+  {"unpinned-runs", "equals no run of one version"},
   {"double-hooks", "has started twice"},
   {"hasty-joins", "one correction has run"},
   {"forgotten-keys", "overlaps with another run"},

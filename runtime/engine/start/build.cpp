@@ -1,6 +1,7 @@
 #include "runtime/engine/start/build.hpp"
 
 #include "runtime/engine/job/isolation.hpp"
+#include "runtime/engine/params/call_arguments.hpp"
 #include "runtime/engine/params/param_lists.hpp"
 #include "runtime/engine/params/param_rules.hpp"
 #include "runtime/engine/params/param_schema.hpp"
@@ -99,6 +100,7 @@ result<run_spec> outline_run(const start_inputs& in, const surroundings& around)
   if (const auto& order = in.request->child) {
     take_order(spec, *order);
     spec.properties.deployment = order->deployment;
+    spec.warnings = ignored_argument_warnings(*in.definition, order->arguments);
   }
   auto& props = in.snapshot->properties;
   spec.properties.create_time = in.snapshot->create_time.value_or(0);

@@ -4,6 +4,7 @@
 #include "runtime/engine/graph/restart_path.hpp"
 #include "runtime/engine/machine/processor.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/params/call_arguments.hpp"
 #include "runtime/engine/params/changed_params.hpp"
 #include "runtime/engine/params/child_dates.hpp"
 #include "runtime/engine/params/param_rules.hpp"
@@ -103,6 +104,7 @@ child_order order_of(const step_memory& mem, bool explicit_params, bool replacem
   out.bypass_cache = run.properties().bypass_cache;
   out.fails_on_warning = fails_on_warning(run);
   out.deployment = run.properties().deployment;
+  out.arguments = call_argument_names(mem.definition());
   if (explicit_params) {
     pass_down_dates(run, out);
     return out;

@@ -139,6 +139,8 @@ void put_content(json::object& out, const run_view& view) {
   out["run_config"] = run_config(view);
   out["run_params"] = run_params_json(view, budget);
   out["run_properties"] = run_properties_json(run.spec.shown_properties.value_or(run.properties()));
+  if (const auto& pin = run.properties().deployment)
+    out["deployment_number"] = pin->number;
   out["runtime_workflow"] = runtime_workflow(view);
   out["runtime_dag"] = runtime_dag(view);
   if (run.spec.explicit_timeout)

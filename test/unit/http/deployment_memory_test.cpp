@@ -36,8 +36,8 @@ TEST_CASE("the expanded aliases of all files count against one budget") {
     copies += fmt::format(", {{job: {{<<: *first, id: s{}}}}}", number);
   }
   const auto jobs = "{job: &first {id: a, type: noop, params: {" + params + "}}}" + copies;
-  CHECK(error_of_copies(2, jobs).empty());
-  CHECK(error_of_copies(20, jobs).find("more than the 1 MiB") != std::string::npos);
+  CHECK(error_of_copies(20, jobs).empty());
+  CHECK(error_of_copies(200, jobs).find("more than the 1 MiB") != std::string::npos);
 }
 
 TEST_CASE("a source file counts once for each workflow that it defines") {

@@ -304,6 +304,8 @@ std::string instance_page(const json_value& instance, std::int64_t now_ms, const
     status = text_of(instance, "status");
   sheet.title(instance_name(instance), status);
   sheet.say("version", text_of(instance, "workflow_version_id"));
+  if (const auto number = text_of(instance, "deployment_number"); !number.empty())
+    sheet.say("deployment", number);
   sheet.say("owner", named(member(instance, "run_properties"), "owner"));
   const auto& initiator = member(instance, "initiator");
   const auto user = named(initiator, "user");

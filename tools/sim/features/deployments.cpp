@@ -1,9 +1,8 @@
-#include "runtime/base/md5.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/plan/deployment_plan.hpp"
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/state/blob.hpp"
-#include "tools/sim/features/feature.hpp"
+#include "tools/sim/features/deploying_feature.hpp"
 
 #include <fmt/format.h>
 
@@ -24,9 +23,9 @@ constexpr std::size_t deployed_workflow_count = 4;
 /// those from before. Each change has created one version. In the end, no blob is left.
 ///
 /// `partial-deployments` makes the entity skip batches.
-class deployments_feature final : public feature {
+class deployments_feature final : public deploying_feature {
 public:
-  using feature::feature;
+  using deploying_feature::deploying_feature;
 
   void sabotage_read(std::string_view key, std::optional<std::string>& row) override {
     if (!row || key != engine::deployment_progress_key(target_))
@@ -126,7 +125,7 @@ private:
                      .value();
     push.request.properties->description = std::to_string(revision);
     push.deployed.emplace().mark.project = deployed_project;
-    return {.name = workflow_name(index), .definition = std::move(push)};
+    return {.name = workflow_name(index), .definition = engine::packed_push{push}};
   }
 
   /// Nothing if the client dies before it commits.
@@ -142,22 +141,11 @@ private:
     }
     if (!engine::compare_objects(reader(), target_, objects))
       return std::nullopt;
-    engine::deployment entry{.number = base_number_ + 1, .uuid = server().make_uuid()};
-    entry.manifest = enqueue_blob(entry.uuid);
-    for (const auto& batch : engine::deployment_batches(objects, entry.uuid, server().now()))
-      entry.batches.push_back(enqueue_blob(model::encode(batch)));
+    const auto entry = upload(std::move(objects), base_number_ + 1, {.target = target_});
     candidates_[entry.uuid] = files;
     const auto dies = dice(4) == 0;
     count("abandoned", dies ? 1 : 0);
     return dies ? std::nullopt : std::optional{entry};
-  }
-
-  std::string enqueue_blob(const std::string& bytes) {
-    auto digest = md5_hex(bytes) + md5_hex(bytes);
-    enqueue(entity_,
-            engine::make_message(engine::put_blob_rows{engine::project_blob_scope(deployed_project),
-                                                       digest, std::ssize(bytes), 0, bytes}));
-    return digest;
   }
 
   void enqueue_acceptance(const engine::deployment& entry) {

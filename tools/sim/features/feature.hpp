@@ -174,6 +174,7 @@ std::unique_ptr<feature> make_nested_rules(feature_context context);
 std::unique_ptr<feature> make_operations(feature_context context);
 std::unique_ptr<feature> make_overtaking(feature_context context);
 std::unique_ptr<feature> make_past(feature_context context);
+std::unique_ptr<feature> make_pinned_runs(feature_context context);
 std::unique_ptr<feature> make_plans(feature_context context);
 std::unique_ptr<feature> make_projects(feature_context context);
 std::unique_ptr<feature> make_push_plans(feature_context context);

@@ -42,6 +42,7 @@ constexpr std::array feature_entries{
   feature_entry{{"reschedules", "lost-call-state"}, make_reschedules},
   feature_entry{{"checkpoints", "lost-checkpoints"}, make_checkpoints},
   feature_entry{{"deployments", "partial-deployments"}, make_deployments},
+  feature_entry{{"pinned-runs", "unpinned-runs"}, make_pinned_runs},
   feature_entry{{"rules", "hidden-failures"}, make_rules},
   feature_entry{{"environments", "leaky-environments"}, make_environments},
   feature_entry{{"projects", "no-slot-limit"}, make_projects},

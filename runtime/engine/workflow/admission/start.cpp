@@ -139,7 +139,8 @@ status run_admission::create_instance(const start_run& x, std::int64_t version,
   const auto& scheduled = resumed ? *resumed : definition->workflow;
   start_inputs in{&scheduled, nullptr, &state_.snapshot, state_.internal_id, &x};
   auto spec = outline_run(in, ctx_);
-  if (spec && !spec->warnings.empty() && scheduled.fail_on_warning.value_or(false))
+  if (spec && !spec->warnings.empty()
+      && (scheduled.fail_on_warning.value_or(false) || spec->properties.inherits_fail_on_warning))
     spec = bad_request("fail_on_warning is set, and the start has a warning: "
                        + spec->warnings.front());
   if (!spec) {
