@@ -20,6 +20,10 @@ struct edition {
   bool copies_bundle = false;
   /// A trial of a project's workflow runs in the user's personal environment.
   bool has_personal_trials = false;
+  /// A run finds the subworkflows and job templates of its project in its own deployment.
+  bool pins_runs = false;
+  /// A deployment that breaks a dependent needs `allow_breaking`.
+  bool protects_dependents = false;
   /// The last scope whose warnings fail a strict validation.
   warning_scope strict_warnings = warning_scope::strict_format;
 };
@@ -28,6 +32,8 @@ struct edition {
 inline constexpr std::array editions{edition{},
                                      edition{.copies_bundle = true,
                                              .has_personal_trials = true,
+                                             .pins_runs = true,
+                                             .protects_dependents = true,
                                              .strict_warnings = warning_scope::edition_2}};
 
 /// Reports a value that is not the number of an edition.

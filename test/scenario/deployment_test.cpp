@@ -359,20 +359,20 @@ TEST_CASE("a call waits until its deployment is complete") {
                        file("p.child", keys)};
   };
   w.deploy(files("n: 1"));
-  std::optional<deploy_object> held;
-  auto calls = 0;
+  std::vector<message_ptr> held;
   w.hold_back = [&](const entity_id& to, const message& what) {
-    if (to.workflow_id != "p.child")
-      return false;
-    if (what.is<deploy_object>() && !held)
-      return (held = what.get<deploy_object>()).has_value();
-    if (what.is<start_run>() && ++calls == 1)
-      w.post(to, make_message(*held));
-    return false;
+    if (to.workflow_id == "p.child")
+      held.push_back(what.is<start_run>() ? make_message(what.get<start_run>())
+                                          : make_message(what.get<deploy_object>()));
+    return to.workflow_id == "p.child";
   };
   REQUIRE(w.ask(w.project, w.prepare(files("n: 2"))));
   w.start("p.parent");
   w.hold_back = {};
+  REQUIRE(held.size() == 2);
+  for (const auto& overtaking : {held[1], held[0]})
+    w.post(workflow_entity("p.child"), overtaking);
+  w.settle();
   CHECK(w.time("workflow_version_id", {1, 0, "p.child"}) == 2);
 }
 

@@ -22,6 +22,8 @@ const std::map<std::string, std::string> unsent_messages{
   {"resume_held", "needs more than 200 attempts at one breakpoint"},
   {"search_signal", "needs a signal with more events than one page of a search reads"},
   {"tell_signal", "needs more listeners or new events of a signal than one decision handles"},
+  {"publish_deployment", "is sent inside deploy_object"},
+  {"update_queued_runs", "is sent inside deploy_object"},
   {"count_bundle_uses", "a workflow with a bundle has a daily timer, so the world would not rest"},
   {"put_output_data", "leaves a timer for days if its pod is gone, so the world would not rest"},
 };

@@ -47,6 +47,17 @@ result<engine::object_kind> kind_of_document(const manifest_document& document) 
   return bad_request("the file defines no workflow, job template, connection, signal or source");
 }
 
+dsl::edition edition_of_document(const manifest_document& document) {
+  const std::string_view text = document.text;
+  if (document.is_json || text.find("tutti") == std::string_view::npos)
+    return {};
+  // The usual first line saves a second pass of the parser over the whole file.
+  const auto usual = text.starts_with("tutti:")
+                       ? dsl::declared_edition(text.substr(0, text.find('\n')))
+                       : std::nullopt;
+  return usual ? *usual : dsl::declared_edition(text).value_or(dsl::edition{});
+}
+
 /// The ID of the subworkflow step whose version a JSON pointer names. For an entry of a driver's
 /// `tutti_subworkflows`, it is `STEP/ENTRY`.
 result<std::string> step_of_pin(const boost::json::value& body, const std::string& pointer,
@@ -368,8 +379,7 @@ private:
     push.deployed.emplace().mark = {.project = draft_.target.project,
                                     .path = document.path,
                                     .source_url = source_link(draft_.project_file.source_url, git)};
-    push.deployed->mark.pins_runs = !document.is_json
-                                    && dsl::edition_of_workflow(document.text).pins_runs;
+    push.deployed->mark.pins_runs = edition_of_document(document).pins_runs;
     TUTTI_TRY(engine::adapt_to_environment(draft_.environment, push.request, own_templates()));
     std::erase_if(undeclared_params_, [&](const auto& name) {
       return declares_environment_param(push.request.workflow, name);

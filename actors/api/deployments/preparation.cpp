@@ -14,7 +14,6 @@
 #include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/messages/deployment_reasons.hpp"
 #include "runtime/engine/messages/protocol.hpp"
-#include "runtime/engine/state/deployment_history.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -45,7 +44,8 @@ public:
              .limits = deps.limits,
              .stored_templates = engine::views::templates_of(deps.rows),
              .rows = &deps.rows,
-             .is_published = !deps.protocol || deps.protocol() >= engine::protocol_6,
+             .is_published = base.is_published || !deps.protocol
+                             || deps.protocol() >= engine::protocol_6,
              .is_rollback = options.action == engine::deployment_action::rollback,
              .is_editor = !options.is_dry_run
                           || may(req, {access::role::edit, access::resource::project,
@@ -304,9 +304,9 @@ private:
   }
 
   status store(prepared_deployment& prepared) {
-    const auto published = TUTTI_TRY(engine::read_publication(rows_, options_.target.full_name()));
+    entry_.is_published = draft_.is_published;
     if (!engine::has_writes(draft_.objects, options_.queued) && repeats_base()
-        && published.pins_runs == draft_.pins_runs()) {
+        && (base_.is_published || !draft_.pins_runs())) {
       prepared.response = deployment_json(project_, base_);
       prepared.response["status"] = "UNCHANGED";
       return open_target(false);

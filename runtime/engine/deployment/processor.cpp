@@ -4,7 +4,6 @@
 #include "runtime/engine/deployment/project_blobs.hpp"
 #include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/deployment/workflow_rules.hpp"
-#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/state/deployment_history.hpp"
 
@@ -79,7 +78,7 @@ public:
       return refuse(deployment_in_progress(target_, history.front()));
     for (const auto& entry : history)
       erase_entry(entry);
-    if (!history.empty() && all_speak(protocol_6, ctx_))
+    if (std::ranges::any_of(history, &deployment::is_published))
       for (shard_no shard = 0; shard < ctx_.options->shards; ++shard)
         send(deployments_copy_entity(target_.project, shard),
              publish_deployment{{target_.full_name(), 0}});

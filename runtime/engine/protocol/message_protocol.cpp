@@ -33,6 +33,9 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
 std::uint64_t protocol_of_content(const message& request) {
   if (const auto* start = request.get_if<start_backfill>(); start && start->feed)
     return protocol_6;
+  if (const auto* accept = request.get_if<accept_deployment>();
+      accept && accept->planned.is_published)
+    return protocol_6;
   if (const auto* bulk = request.get_if<create_bulk_action>();
       bulk && (bulk->selector || bulk->spec.kind == bulk_kind::backfill))
     return protocol_6;

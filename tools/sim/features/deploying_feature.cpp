@@ -14,7 +14,9 @@ engine::deployment deploying_feature::upload(std::vector<engine::project_object>
                                                        std::ssize(bytes), 0, bytes}));
     return digest;
   };
-  engine::deployment entry{.number = number, .uuid = server().make_uuid()};
+  engine::deployment entry{.number = number,
+                           .uuid = server().make_uuid(),
+                           .is_published = settings.number != 0};
   entry.manifest = enqueue_blob(entry.uuid);
   settings.shards = shards();
   settings.author = entry.uuid;
