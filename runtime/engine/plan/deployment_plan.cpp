@@ -153,6 +153,8 @@ private:
     // JSON does not change when a release adds a field.
     auto content = fmt::format("{}\n{}\n{}", model::json_text(push.request),
                                push.deployed->mark.path, push.source ? push.source->text : "");
+    if (const auto& environment = push.request.workflow.environment)
+      content += model::encode(*environment);
     auto has_new_child = false;
     for (const auto& [step_id, child_id] : object.pins) {
       const auto child = workflows_.find(child_id);
