@@ -104,6 +104,18 @@ std::vector<use> uses_of(const model::workflow& definition) {
   return uses;
 }
 
+std::vector<use> uses_of(const model::job_template_definition& definition) {
+  std::vector<use> uses;
+  for (const auto& [name, version] : definition.inherit_from.value_or(model::string_map{}))
+    uses.push_back({.kind = use_kind::job_template, .name = name, .version = version});
+  if (definition.step_type && definition.params)
+    for (const auto& entry :
+         model::step_types::template_connections(*definition.step_type, *definition.params))
+      uses.push_back({.kind = use_kind::connection,
+                      .name = model::name_used_by(definition.job_type, entry.second)});
+  return uses;
+}
+
 std::vector<use> uses_of_step(const model::step& step, const model::workflow& definition) {
   std::vector<use> uses;
   if (step.signal_outputs)

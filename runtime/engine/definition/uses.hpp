@@ -2,6 +2,7 @@
 
 #include "runtime/engine/messages/uses.hpp"
 #include "runtime/model/definition.hpp"
+#include "runtime/model/job_template.hpp"
 
 #include <vector>
 
@@ -10,6 +11,9 @@ namespace tutti::engine {
 
 /// The literal names of triggers, steps, loop bodies and hooks, in the order of the definition.
 std::vector<use> uses_of(const model::workflow& definition);
+
+/// The templates that it inherits from, and its own connections.
+std::vector<use> uses_of(const model::job_template_definition& definition);
 
 /// The uses of one step, without those of its body. A name that only a run knows has the origin
 /// `expression`, and is empty.

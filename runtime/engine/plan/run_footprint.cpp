@@ -105,8 +105,10 @@ result<footprint_finder::version_facts> footprint_finder::read_facts(const workf
   facts.is_replaced = TUTTI_TRY(is_replaced(workflow, stored->workflow));
   facts.has_computed_calls
     = std::ranges::any_of(access::all_steps(stored->workflow.steps), [](const auto* step) {
-        return step->type == model::step_type::subworkflow
-               && workflow_called_by(*step).workflow_id.empty();
+        const auto is_calling_driver = step->params && step->params->contains("tutti_subworkflows");
+        return is_calling_driver
+               || (step->type == model::step_type::subworkflow
+                   && workflow_called_by(*step).workflow_id.empty());
       });
   return facts;
 }
