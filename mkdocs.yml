@@ -77,6 +77,7 @@ nav:
           - guide/dbt.md
           - guide/spark.md
           - guide/partitions.md
+          - guide/usages.md
           - guide/rollups.md
           - guide/catalog.md
       - Manage compute:

@@ -72,6 +72,10 @@ export const router = createRouter({
       '/catalog',
       lazyPage(() => import('./pages/signals/SignalsPage')),
     ),
+    page(
+      '/usages',
+      lazyPage(() => import('./pages/usages/UsagesPage')),
+    ),
     // These three bring the editor and a YAML library.
     page(
       '/edit/$',

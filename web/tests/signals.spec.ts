@@ -22,6 +22,20 @@ test('a signal shows which event is missing, and what announcing it starts', asy
   await expect(page.getByRole('region', { name: 'Last events' })).toContainText('sig_report/1');
   expect(await node.ended('sig_waits', 1)).toBe('SUCCEEDED');
   await expectAccessible(page);
+  await page.getByRole('link', { name: 'unblocked 1 step' }).click();
+  await expect(page.getByRole('row', { name: /sig_waits/ })).toContainText('instance 1');
+});
+
+test('the usages of a signal have pages', async ({ page, node }) => {
+  const steps = [{ step: { id: 'a', type: 'NoOp', signal_dependencies: [{ name: 'use/d' }] } }];
+  await Promise.all(Array.from({ length: 51 }, (_, i) =>
+    node.call('POST', '/workflows', { properties: { owner: 'use' }, workflow: { id: `use_${i + 10}`, steps } })));
+  await page.goto('/s/use/d');
+  await page.getByRole('link', { name: 'Usages' }).click();
+  await expect(page.getByRole('row', { name: /waits for use\/d/ })).toHaveCount(50);
+  await page.getByRole('link', { name: 'Next page' }).click();
+  await expect(page.locator('tbody tr')).toHaveText([/use_60/]);
+  await expectAccessible(page);
 });
 
 test('a signal whose name is no clean path has its page', async ({ page, node }) => {

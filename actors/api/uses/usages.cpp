@@ -3,6 +3,8 @@
 #include "actors/api/environments/store.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/uses/disclosure.hpp"
+#include "actors/security/projects/class_credentials.hpp"
+#include "actors/security/projects/project_store.hpp"
 #include "actors/shard/records/record_store.hpp"
 #include "runtime/engine/views/sinks.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
@@ -24,12 +26,17 @@ class other_credential_users {
 public:
   status load(const api_deps& deps, const engine::shard_reader& rows, engine::use_kind kind) {
     const auto are_secrets = kind == engine::use_kind::secret;
+    if (!are_secrets && kind != engine::use_kind::connection)
+      return unit{};
     if (are_secrets) {
       TUTTI_TRY(load_connections(deps));
       TUTTI_TRY(load_sinks(rows, deps.now()));
     }
-    return are_secrets || kind == engine::use_kind::connection ? load_sources(rows, are_secrets)
-                                                               : unit{};
+    const auto projects = TUTTI_TRY(deps.records->table(actors::projects_table));
+    for (const auto& entry : *projects)
+      if (!model::environment_part_of(entry.first).empty())
+        TUTTI_TRY(load_environment(*deps.records, entry.first, are_secrets));
+    return load_sources(rows, are_secrets);
   }
 
   void add_to(engine::views::usages_response& page, const request& req, const std::string& name,
@@ -49,6 +56,8 @@ private:
     using access::resource;
     if (other.kind == "sink")
       return {access::role::admin, resource::cluster};
+    if (other.kind == "environment")
+      return {access::role::view, resource::project, other.name};
     return {access::role::view, other.kind == "source" ? resource::signal : resource::connection,
             other.name};
   }
@@ -60,6 +69,27 @@ private:
       for (const auto& secret : std::set(connection.secrets.begin(), connection.secrets.end()))
         users_.emplace(secret, user{"connection", name});
     }
+    return unit{};
+  }
+
+  /// Its workflows use the credentials of its class under other names.
+  status load_environment(actors::record_store& records, const std::string& name,
+                          bool are_secrets) {
+    const auto project = model::base_project_of(name);
+    std::set<std::string> shared;
+    if (are_secrets) {
+      const auto sources
+        = TUTTI_TRY(actors::secret_sources(records, model::environment_prefix(name)));
+      for (const auto& entry : sources)
+        if (model::environment_of(entry.second).empty())
+          shared.insert(entry.second);
+    } else {
+      const auto declared = TUTTI_TRY(actors::read_declared_environments(records, project));
+      for (const auto& entry : declared.class_of(name).connections)
+        shared.insert(entry.second);
+    }
+    for (const auto& credential : shared)
+      users_.emplace(credential, user{"environment", name, model::project_owner(project)});
     return unit{};
   }
 

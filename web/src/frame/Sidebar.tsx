@@ -20,6 +20,7 @@ const PARENTS: Record<string, string> = {
   edit: 'w',
   secrets: 'connections',
   s: 'catalog',
+  usages: 'catalog',
 };
 
 export function Sidebar() {

@@ -18,6 +18,9 @@ export function queryString(query: Query = {}) {
   return pairs.length ? `?${pairs.join('&')}` : '';
 }
 
+export const usagesHref = (kind: string, name: string, event?: number) =>
+  `/usages${queryString({ kind, name, event })}`;
+
 /** A run, or something in it, as a URL names it. */
 export interface Place {
   workflow: string;

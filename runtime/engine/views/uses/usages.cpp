@@ -80,7 +80,7 @@ void usage_response::describe(response_fields<usage_response>& out) {
 }
 
 void other_user::describe(response_fields<other_user>& out) {
-  out.field("kind", &other_user::kind, "`source`, `sink` or `connection`.");
+  out.field("kind", &other_user::kind, "`source`, `sink`, `connection` or `environment`.");
   out.field("name", &other_user::name);
   out.field("owner", &other_user::owner).omit_empty();
 }

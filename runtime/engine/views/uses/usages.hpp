@@ -21,7 +21,7 @@ struct usage_response {
   static void describe(response_fields<usage_response>& out);
 };
 
-/// A source, sink or connection that uses a credential.
+/// A source, sink, connection or environment that uses a credential.
 struct other_user {
   std::string kind{};
   std::string name{};

@@ -4,6 +4,7 @@ import type { Connection } from '../../api/types';
 import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli, operand } from '../../lib/cli';
+import { usagesHref } from '../../lib/links';
 import { plural } from '../../lib/format';
 import { useUrlQuery } from '../../lib/url';
 import { Pager, useSearchPage } from '../../ui/Pager';
@@ -41,7 +42,7 @@ function Row({ connection, onEdit }: { connection: Connection; onEdit: () => voi
           </p>
         ))}
       </td>
-      <UsedBy {...connection.used_by} />
+      <UsedBy {...connection.used_by} allHref={usagesHref('connection', connection.name)} />
       <td className="soft" data-label="Last change">
         <Time at={modify_time} /> by {modified_by}
       </td>

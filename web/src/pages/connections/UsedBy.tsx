@@ -1,17 +1,18 @@
 import type { CredentialUsers } from '../../api/types';
-import { signalHref, workflowHref } from '../../lib/links';
+import { queryString, signalHref, workflowHref } from '../../lib/links';
 import { credentialHref } from './CredentialTabs';
 
 const SHOWN_MAX = 3;
 
 const HREFS = {
   connection: (name: string) => credentialHref('/connections', name),
+  environment: (env: string) => `/w${queryString({ env })}`,
   sink: () => '/admin/sinks',
   source: signalHref,
   workflow: workflowHref,
 };
 
-export function UsedBy({ users = [], incomplete }: Partial<CredentialUsers>) {
+export function UsedBy({ users = [], incomplete, allHref }: Partial<CredentialUsers> & { allHref: string }) {
   const lines = users.map(({ kind, name }) => (
     <p key={`${kind} ${name}`}>
       <a href={HREFS[kind](name)}>
@@ -28,7 +29,7 @@ export function UsedBy({ users = [], incomplete }: Partial<CredentialUsers>) {
           {lines.slice(SHOWN_MAX)}
         </details>
       )}
-      {incomplete ? <p>Not all users are listed</p> : !users.length && 'None found'}
+      {incomplete ? <p><a href={allHref}>Not all users are listed</a></p> : !users.length && 'None found'}
     </td>
   );
 }

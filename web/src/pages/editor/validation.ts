@@ -15,7 +15,8 @@ export type CheckedText = Awaited<ReturnType<typeof validate>>;
 export async function validate(text: string, signal?: AbortSignal) {
   const options = { query: { details: true }, body: text || '\n', signal };
   const result = await request('PUT', '/workflows/actions/validate/yaml', options);
-  const { errors = [], hints = [], changes = [], warnings = [] } = result;
+  const { errors = [], hints = [], changes = [], dangling = [] } = result;
+  const warnings = [...(result.warnings ?? []), ...dangling.map(({ message }) => message)];
   return { ...result, errors, hints, changes, warnings, text };
 }
 

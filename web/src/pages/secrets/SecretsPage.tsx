@@ -3,6 +3,7 @@ import type { Secret } from '../../api/types';
 import { useEnvironmentFilter } from '../../frame/EnvironmentSwitch';
 import { Page } from '../../frame/Page';
 import { cli, operand } from '../../lib/cli';
+import { usagesHref } from '../../lib/links';
 import { useUrlQuery } from '../../lib/url';
 import { Pager, useSearchPage } from '../../ui/Pager';
 import { RecordActions } from '../../ui/RecordActions';
@@ -33,7 +34,7 @@ function SecretTable({ secrets, onEdit }: { secrets: Secret[]; onEdit: (secret: 
                 <p className="mistake">This node does not have the encryption key.</p>
               )}
             </td>
-            <UsedBy {...secret.used_by} />
+            <UsedBy {...secret.used_by} allHref={usagesHref('secret', secret.name)} />
             <td className="soft" data-label="Last change">
               Version {secret.version}, <Time at={secret.modify_time} /> by {secret.modified_by}
             </td>

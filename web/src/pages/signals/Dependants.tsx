@@ -7,7 +7,8 @@ import { Status } from '../../ui/status';
 import { standing } from './lineage';
 
 /** The workflows downstream at any distance, by owner. The nearest come first. */
-export function Dependants({ lineage: { affected = [], edges } }: { lineage: Lineage }) {
+export function Dependants({ lineage }: { lineage: Lineage }) {
+  const { affected = [], edges, next_cursors, restricted_count } = lineage;
   const owners = [...new Set(affected.map(({ owner }) => owner))];
   const gaps = edges.filter(({ missing }) => missing);
   const row = (node: LineageNode) => {
@@ -26,7 +27,9 @@ export function Dependants({ lineage: { affected = [], edges } }: { lineage: Lin
       aside={`${plural(affected.length, 'workflow')}, ${plural(owners.length, 'owner')}`}
     >
       <div className="who">
-        {!affected.length && (
+        {next_cursors && <p className="soft">Only the nearest are listed. Usages lists all direct ones.</p>}
+{restricted_count && <p className="soft">You cannot view some linked workflows.</p>}
+{!affected.length && !restricted_count && (
           <Empty title="No consumers">
             Workflows that it starts, or that wait for it or read it, appear here.
           </Empty>

@@ -1,6 +1,6 @@
 import type { RunRef, SignalEvent, SignalName } from '../../api/types';
-import { count } from '../../lib/format';
-import { runHref } from '../../lib/links';
+import { count, plural } from '../../lib/format';
+import { runHref, usagesHref } from '../../lib/links';
 import { hrefWith } from '../../lib/url';
 import { Panel } from '../../ui/Panel';
 import { Empty } from '../../ui/states';
@@ -32,6 +32,16 @@ function Started({ runs = [] }: { runs: SignalEvent['started'] }) {
       </summary>
       {links}
     </details>
+  );
+}
+
+function Unblocked({ signal, event }: { signal: string; event: SignalEvent }) {
+  const { unblocked = [], more_unblocked, seq_id } = event;
+  if (!unblocked.length && !more_unblocked) return null;
+  return (
+    <a className="started cut" href={usagesHref('signal', signal, seq_id)}>
+      unblocked {more_unblocked ? 'steps' : plural(unblocked.length, 'step')}
+    </a>
   );
 }
 
@@ -87,6 +97,7 @@ export function EventsPanel({ signal, events }: { signal: SignalName; events: Si
                 </td>
                 <td>
                   <Started runs={row.started} />
+<Unblocked signal={signal.name} event={row} />
                 </td>
               </tr>
             ))}

@@ -1,6 +1,6 @@
 import type { Lineage, LineageNode } from '../../api/types';
 import { valueText } from '../../lib/json';
-import { queryString, signalHref, workflowHref } from '../../lib/links';
+import { queryString, signalHref, usagesHref, workflowHref } from '../../lib/links';
 import { statusOf } from '../../lib/status';
 import { setQuery, useUrlQuery } from '../../lib/url';
 import { Graph, type GraphNode } from '../../ui/Graph';
@@ -24,13 +24,13 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
     return {
       ...shared,
       className: `sig ${me}`,
-      href: signalHref(name),
+      href: node.restricted ? usagesHref('signal', name) : signalHref(name),
       icon: <TypeIcon type="Signal" />,
       detail: last_event
         ? Object.values(last_event.params ?? {})
             .map(valueText)
             .join(', ')
-        : 'no events yet',
+        : node.restricted ? 'restricted' : 'no events yet',
     };
   if (node.kind !== 'workflow')
     return {

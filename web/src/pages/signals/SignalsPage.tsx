@@ -4,6 +4,7 @@ import { useApi } from '../../api/queries';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { relative } from '../../lib/format';
+import { usagesHref } from '../../lib/links';
 import { useSegments, useUrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/Time';
@@ -61,7 +62,8 @@ function LineagePage({ focus }: { focus: string }) {
           </span>
         )}
         <div className="acts">
-          {isSignal && <Announce name={name} like={own?.last_event} className="" />}
+{own && ['signal', 'workflow'].includes(own.kind) && <a className="btn" href={usagesHref(own.kind, name)}>Usages</a>}
+{isSignal && <Announce name={name} like={own?.last_event} className="" />}
         </div>
       </div>
       {entry && <Overview entry={entry} />}
