@@ -114,9 +114,13 @@ TEST_CASE("environments share the slots of their class, and leave some to produc
                std::string{"env--sales--"} + name + ".wf");
     CHECK(std::ssize(w.jobs) == total);
   }
-  w.pass(3600);
-  w.start_as("project:sales", one_job());
-  CHECK(w.has_job("a"));
+  // Overdue steps reserve permits in some periods.
+  for (std::int64_t instance = 1; instance <= 8; ++instance) {
+    w.start_as("project:sales", one_job());
+    REQUIRE(w.has_job("a", {instance}));
+    w.pass(280);
+    w.done("a", {instance});
+  }
 }
 
 TEST_CASE("a driver leaves the slots of its project to other steps") {

@@ -2,6 +2,7 @@
 
 #include "actors/api/deployments/documents.hpp"
 #include "actors/api/deployments/responses.hpp"
+#include "actors/api/environments/deployment.hpp"
 #include "actors/api/projects/ownership.hpp"
 #include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/security/audit_notes.hpp"
@@ -156,6 +157,7 @@ private:
       return other.kind == skipped.kind && other.name == skipped.name && other.is_written();
     };
     if (!draft_.target.environment.empty() && std::ranges::none_of(draft_.objects, replaces)
+        && !draft_.environment.own_class().connections.contains(model::plain_name(skipped.name))
         && !actors::find_connection(*deps_.records, skipped.name))
       skipped.warnings.emplace_back("the environment has no connection of this name; push one with "
                                     "--env, or set environment_connections in the project file");
@@ -167,6 +169,7 @@ private:
       TUTTI_TRY(require_for_owner(req_, owner_,
                                   {access::role::run, access::resource::secret, secret},
                                   "deploy a connection that uses this secret"));
+    TUTTI_TRY(add_environment_warnings(deps_, draft_.environment, connection, warnings));
     const auto options = TUTTI_TRY(model::parse_text(connection.options));
     if (const auto plain = model::plain_credentials(options.as_object()); !plain.empty())
       warnings.push_back(

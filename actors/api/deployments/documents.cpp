@@ -166,14 +166,19 @@ private:
 
   /// With a misspelled or renamed param, environments would run with the default of production.
   void reject_undeclared_params() {
+    for (const auto& entry : draft_.templates)
+      if (const auto* own
+          = std::get_if<model::job_template>(&draft_.objects[entry.second].definition);
+          own && own->definition->params)
+        std::erase_if(undeclared_params_,
+                      [&](const auto& name) { return own->definition->params->contains(name); });
     // A file with errors may declare them.
     if (!draft_.failure && !undeclared_params_.empty())
-      draft_.reject(
-        dsl::project_file_name,
-        bad_request(fmt::format(
-          "environment_params lists [{}], which no workflow of the project declares as a param; "
-          "correct the list or the workflows",
-          fmt::join(undeclared_params_, ", "))));
+      draft_.reject(dsl::project_file_name,
+                    bad_request(fmt::format("environments need a value for [{}], which no workflow "
+                                            "or template of the project declares as a param; "
+                                            "correct the name, or declare it in a workflow",
+                                            fmt::join(undeclared_params_, ", "))));
   }
 
   bool mentions_undeclared_param(const manifest_document& document) const {
@@ -420,6 +425,8 @@ void read_documents(deployment_draft& draft, const deployment_manifest& previous
   draft.project_file = std::move(*file);
   draft.manifest.environment_settings = model::encode(
     model::project{.params = draft.environment.params, .triggers = draft.environment.triggers});
+  if (const auto values = engine::values_for_versions(draft.environment))
+    draft.manifest.environment_settings += model::encode(*values);
   manifest_reader{draft}.read(previous, prunes);
 }
 

@@ -116,6 +116,19 @@ status read_manifest_sources(const boost::json::object& sources, deployment_mani
   return unit{};
 }
 
+result<std::vector<std::string>> read_manifest_paths(const boost::json::value& body,
+                                                     std::string_view name) {
+  std::vector<std::string> sorted;
+  if (const auto* paths = body.get_object().if_contains(name))
+    for (const auto& path : paths->get_array()) {
+      if (!path.is_string())
+        return bad_request(fmt::format("manifest.{} must be a list of paths", name));
+      sorted.emplace_back(path.get_string());
+    }
+  std::ranges::sort(sorted);
+  return sorted;
+}
+
 bool is_removed_leftover(const manifest_document& document) {
   return document.is_leftover
          && (document.action == engine::object_action::retire
@@ -131,6 +144,7 @@ result<deployment_manifest> read_manifest(const boost::json::value& body) {
                                    {"documents", kind::array, true},
                                    {"git", kind::object},
                                    {"ignored", kind::array},
+                                   {"environment_specific", kind::array},
                                    {"sources", kind::object}}));
   deployment_manifest manifest{.project_file = manifest_string(body, "project_file")};
   const auto& documents = body.at("documents").get_array();
@@ -148,13 +162,8 @@ result<deployment_manifest> read_manifest(const boost::json::value& body) {
       value && !value->get_object().empty()) {
     manifest.git = TUTTI_TRY(read_manifest_git(*value));
   }
-  if (const auto* paths = body.get_object().if_contains("ignored"))
-    for (const auto& path : paths->get_array()) {
-      if (!path.is_string())
-        return bad_request("manifest.ignored must be a list of paths");
-      manifest.ignored.emplace_back(path.get_string());
-    }
-  std::ranges::sort(manifest.ignored);
+  manifest.ignored = TUTTI_TRY(read_manifest_paths(body, "ignored"));
+  manifest.environment_specific = TUTTI_TRY(read_manifest_paths(body, "environment_specific"));
   if (const auto* sources = body.get_object().if_contains("sources"))
     TUTTI_TRY(read_manifest_sources(sources->get_object(), manifest));
   return manifest;

@@ -52,6 +52,7 @@ struct deployment_manifest {
   /// Paths that exist but gave no definitions, sorted. That of a directory ends with a slash.
   std::vector<std::string> ignored{};
   std::string environment_settings{}; ///< those that the documents were read with, encoded
+  std::vector<std::string> environment_specific{}; ///< paths that define other workflows elsewhere
 
   template <class Self = deployment_manifest>
   static constexpr auto fields() {
@@ -59,7 +60,8 @@ struct deployment_manifest {
     return field_list(field(1, "project_file", &Self::project_file), field(2, "git", &Self::git),
                       field(3, "documents", &Self::documents), field(4, "sources", &Self::sources),
                       field(5, "ignored", &Self::ignored),
-                      field(6, "environment_settings", &Self::environment_settings));
+                      field(6, "environment_settings", &Self::environment_settings),
+                      field(20, "environment_specific", &Self::environment_specific));
   }
 };
 

@@ -6,6 +6,7 @@
 #include "actors/api/deployments/dependents.hpp"
 #include "actors/api/deployments/documents.hpp"
 #include "actors/api/deployments/responses.hpp"
+#include "actors/api/environments/deployment.hpp"
 #include "actors/api/environments/store.hpp"
 #include "actors/api/projects/routes.hpp"
 #include "actors/executors/blobs/blob_service.hpp"
@@ -14,6 +15,7 @@
 #include "runtime/engine/definition/environment_settings.hpp"
 #include "runtime/engine/messages/deployment_reasons.hpp"
 #include "runtime/engine/messages/protocol.hpp"
+#include "runtime/engine/plan/deployment_drift.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -81,6 +83,8 @@ public:
     response["changes"] = std::move(changes);
     response["missing_bundles"] = boost::json::value_from(missing);
     response["warnings"] = boost::json::value_from(draft_.warnings);
+    if (!classes_.batch.writes.empty())
+      response["changed_classes"] = boost::json::value_from(classes_.patterns);
     response["needs_allow_breaking"] = needs_allow_breaking();
     auto& consequences = response["consequences"].emplace_array();
     for (const auto& found : draft_.consequences)
@@ -98,6 +102,11 @@ private:
     if (!draft_.is_published && draft_.project_file.defaults.pins_runs)
       draft_.warnings.emplace_back("runs are not pinned to this deployment, because the cluster is "
                                    "being upgraded; deploy again after the upgrade");
+    classes_ = TUTTI_TRY(plan_class_update(deps_, options_.target, environments_));
+    TUTTI_TRY(
+      add_environment_warnings(deps_, req_, draft_.environment, environments_, draft_.warnings));
+    TUTTI_TRY(
+      engine::add_drift_warnings(deps_.rows, options_.target, draft_.objects, draft_.warnings));
     TUTTI_TRY(report_dependents(deps_, req_, draft_, options_.is_dry_run));
     const auto runs = TUTTI_TRY(
       engine::find_unfinished_runs(deps_.rows,
@@ -156,12 +165,16 @@ private:
   }
 
   status read_draft() {
-    TUTTI_TRY(open_target(true));
+    if (!may(req_, {access::role::admin, access::resource::cluster}))
+      TUTTI_TRY(actors::require_project(*deps_.records, project_));
     auto manifest = TUTTI_TRY(
       options_.action == engine::deployment_action::deploy ? sent_manifest() : earlier_manifest());
     const auto previous = TUTTI_TRY(read_stored_manifest(rows_, project_, base_));
     draft_.manifest = std::move(manifest);
-    ignores_the_same_ = draft_.manifest.ignored == previous.ignored;
+    environments_ = TUTTI_TRY(environments_in_file(deps_, draft_.manifest.project_file));
+    TUTTI_TRY(open_target(true));
+    ignores_the_same_ = draft_.manifest.ignored == previous.ignored
+                        && draft_.manifest.environment_specific == previous.environment_specific;
     TUTTI_TRY(check_commit_order(previous));
     read_documents(draft_, previous, options_.prunes);
     // The files of a rollback can be older than a param, and an invalid project file lists none.
@@ -180,15 +193,13 @@ private:
 
   /// Creates the project and the environment where necessary, and renews the environment.
   status open_target(bool is_dry_run) {
-    if (!is_dry_run) {
+    if (!is_dry_run)
       TUTTI_TRY(ensure_project(deps_, req_, project_));
-    } else if (!may(req_, {access::role::admin, access::resource::cluster})) {
-      TUTTI_TRY(actors::require_project(*deps_.records, project_));
-    }
     if (options_.target.environment.empty())
       return unit{};
-    draft_.environment = TUTTI_TRY(open_environment(deps_, req_, options_.target.full_name(),
-                                                    options_.environment_settings, is_dry_run));
+    draft_.environment
+      = TUTTI_TRY(open_environment(deps_, req_, options_.target.full_name(),
+                                   options_.environment_settings, is_dry_run, &environments_));
     return unit{};
   }
 
@@ -211,6 +222,14 @@ private:
                                                                                : promotion_origin();
     auto manifest = origin ? read_stored_manifest(rows_, project_, *origin) : origin.error();
     TUTTI_TRY(manifest);
+    if (!draft_.is_rollback && !manifest->environment_specific.empty())
+      return error{
+        ec::conflict,
+        fmt::format(
+          "cannot promote [{}]: TUTTI_ENV has changed the workflows of {:.300}; use a param "
+          "for what differs, or push the directory to the target",
+          options_.from_environment,
+          fmt::to_string(fmt::join(manifest->environment_specific, ", ")))};
     entry_.from_number = origin->number;
     reopen_manifest(*manifest, options_.action);
     if (options_.action == engine::deployment_action::promote && options_.from_number == 0)
@@ -305,8 +324,8 @@ private:
 
   status store(prepared_deployment& prepared) {
     entry_.is_published = draft_.is_published;
-    if (!engine::has_writes(draft_.objects, options_.queued) && repeats_base()
-        && (base_.is_published || !draft_.pins_runs())) {
+    if (!engine::has_writes(draft_.objects, options_.queued) && classes_.batch.writes.empty()
+        && repeats_base() && (base_.is_published || !draft_.pins_runs())) {
       prepared.response = deployment_json(project_, base_);
       prepared.response["status"] = "UNCHANGED";
       return open_target(false);
@@ -330,6 +349,8 @@ private:
                                   .pins_runs = draft_.pins_runs(),
                                   .oldest_in_use = oldest_in_use_,
                                   .queued = options_.queued}));
+    if (!classes_.batch.writes.empty())
+      batches.push_back(classes_.batch);
     for (auto& batch : batches) {
       const auto stored
         = TUTTI_TRY(deps_.blobs->store_bytes(scope, model::encode(std::exchange(batch, {}))));
@@ -348,6 +369,8 @@ private:
   const engine::row_reader& rows_;
   deployment_draft draft_;
   engine::deployment entry_;
+  model::declared_environments environments_; ///< in the project file
+  class_update classes_;
   bool ignores_the_same_ = true;
   std::int64_t oldest_in_use_ = 0;
 };

@@ -114,7 +114,7 @@ private:
     if (req_.notes)
       req_.notes->changes.emplace_back("deployment", std::to_string(entry.number));
     // Until the nodes' copies have expired, the client's next run could get the old connection.
-    if (changes_connections())
+    if (changes_connections() || prepared_.response.contains("changed_classes"))
       deps_->later(actors::record_store::lease, [self = shared_from_this()] {
         self->respond_(json_response(self->prepared_.response));
       });

@@ -35,7 +35,9 @@ std::vector<std::string> changed_classes(const model::declared_environments& bef
 result<model::declared_environments> environments_in_file(const api_deps& deps,
                                                           std::string_view project_file) {
   const auto file = dsl::read_project_file(project_file);
-  if (!file || (file->environments.empty() && !file->defaults.has_personal_trials))
+  if (!file
+      || (file->environments.empty()
+          && (!file->defaults.has_personal_trials || is_before_protocol_6(deps))))
     return model::declared_environments{};
   if (is_before_protocol_6(deps))
     return engine::not_all_know();
@@ -103,6 +105,27 @@ status add_environment_warnings(const api_deps& deps, const request& req,
                                    environment.own_class().pattern, entry.first,
                                    found.error().message));
   }
+  return unit{};
+}
+
+status add_environment_warnings(const api_deps& deps, const model::project& environment,
+                                const model::connection& connection,
+                                std::vector<std::string>& warnings) {
+  if (environment.base.empty())
+    return unit{};
+  const auto& settings = environment.own_class();
+  if (const auto* source = settings.connections.find(model::plain_name(connection.name))) {
+    warnings.push_back(
+      fmt::format("steps use [{}] instead, as the class [{}] declares", *source, settings.pattern));
+    return unit{};
+  }
+  const auto secrets
+    = TUTTI_TRY(actors::secret_sources(*deps.records, model::environment_prefix(environment.name)));
+  for (const auto& secret : connection.secrets)
+    if (const std::string name{model::plain_name(secret)}; !secrets.contains(name))
+      warnings.push_back(fmt::format(
+        "the environment has no secret [{0}]; run: tutti secret set {0} --env '{1}'", name,
+        settings.pattern.empty() ? environment.name : environment.base + "@" + settings.pattern));
   return unit{};
 }
 

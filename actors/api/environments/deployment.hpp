@@ -30,4 +30,9 @@ status add_environment_warnings(const api_deps& deps, const request& req,
                                 const model::declared_environments& of_file,
                                 std::vector<std::string>& warnings);
 
+/// A connection that the class replaces, or whose secrets the environment lacks.
+status add_environment_warnings(const api_deps& deps, const model::project& environment,
+                                const model::connection& connection,
+                                std::vector<std::string>& warnings);
+
 } // namespace tutti::http

@@ -8,6 +8,7 @@
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/projects/project.hpp"
 
 #include <fmt/format.h>
 
@@ -68,9 +69,14 @@ std::string dangling_name_message(const engine::use& used) {
     problem += fmt::format(" in version [{}]", used.version);
   else if (used.version == "active")
     problem += " or is not active";
-  const auto remedy = used.kind == engine::use_kind::secret
-                        ? fmt::format("create it with 'tutti secret set {}'", name)
-                        : "push it";
+  auto remedy = used.kind == engine::use_kind::secret
+                  ? fmt::format("create it with 'tutti secret set {}'", name)
+                  : "push it";
+  if (const auto environment = model::environment_of(used.name);
+      !environment.empty() && used.kind == engine::use_kind::secret)
+    remedy = fmt::format(
+      "create it with 'tutti secret set {} --env {}', or with a pattern such as '{}@pr-*'", name,
+      environment, model::base_project_of(environment));
   return fmt::format("step [{}] {} the {} [{}], which {}; correct the name, or {}",
                      used.step_path(), to_string(used.role), to_string(used.kind), name, problem,
                      remedy);

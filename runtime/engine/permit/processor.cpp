@@ -4,6 +4,7 @@
 #include "runtime/engine/machine/slice_budget.hpp"
 #include "runtime/engine/permit/entity.hpp"
 #include "runtime/engine/permit/rows.hpp"
+#include "runtime/engine/share/project_limits.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -375,8 +376,11 @@ private:
 
   /// Until when the request may reserve permits; 0 if it may not. It must not hold back the steps
   /// below the loops and subworkflows that it waits for, nor wait for a tag whose limit is 0.
+  /// An environment would reserve the slots that its pool leaves to production.
   time_ms reservable_until(const tag_request& wish) {
-    const auto is_blocked = [&](const std::string& name) { return is_out_of_reach(name, wish); };
+    const auto is_blocked = [&](const std::string& name) {
+      return is_pool_tag(name) || is_out_of_reach(name, wish);
+    };
     return wish.share && std::none_of(wish.tags.begin(), wish.tags.end(), is_blocked)
              ? reservation_end(wish.share->promote_time, ctx_.now)
              : 0;

@@ -61,6 +61,10 @@ std::vector<model::project> pools_of(const model::project& project,
   return pools;
 }
 
+bool is_pool_tag(std::string_view tag) {
+  return tag.starts_with(project_tag_prefix) && tag.find('@') != std::string_view::npos;
+}
+
 std::string pool_text(std::string_view name) {
   if (name.ends_with('@'))
     return fmt::format("the part of project [{}] that is not reserved for production",

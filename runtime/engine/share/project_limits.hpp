@@ -39,6 +39,8 @@ model::project pool_of_class(std::string_view project, const model::environment_
 std::vector<model::project> pools_of(const model::project& project,
                                      const model::project& environment);
 
+bool is_pool_tag(std::string_view tag);
+
 /// Names a project or a pool in a message.
 std::string pool_text(std::string_view name);
 

@@ -99,7 +99,7 @@ status add_permit_remedy(json::object& out, const shard_reader& from, const atte
   const auto limit = use->used + (takes_turns(*use, **request) ? use->waiting : position);
   if (tag.starts_with(project_tag_prefix)) {
     // No command sets the limit of a pool of environments.
-    if (tag.find('@') != std::string::npos)
+    if (is_pool_tag(tag))
       return ok;
     out["command"] = text("tutti project set " + tag.substr(project_tag_prefix.size())
                           + " --max-slots " + std::to_string(limit));

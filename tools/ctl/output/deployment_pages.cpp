@@ -81,6 +81,8 @@ std::string deployment_result_page(const json_value& response, const look& how) 
   if (outcome == "PLANNED")
     page += deployment_differences(response, how);
   page += switched_trigger_lines(response);
+  for (const auto& name : strings_of(response, "changed_classes"))
+    page += "The settings of the environments " + one_line(name) + " change.\n";
   if (number_of(member(response, "counts"), "kept") > 0)
     page += "Objects marked KEEP no longer have a file. To retire them, add --prune.\n";
   if (outcome == "PLANNED")
