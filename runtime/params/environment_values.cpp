@@ -207,16 +207,12 @@ status apply_environment(model::param_map& merged, const step_inputs& in) {
   if (environment == nullptr)
     return unit{};
   const auto replaces_constants = environment->is_strict && !environment->is_in_call;
-  for (const auto& [name, own_json] : environment->params) {
-    // A restricted value must not reach a place where the author has written a constant.
-    const auto* of_run = result_named(in.workflow_params, name);
-    const auto json = of_run && in.workflow_params->find(name)->origin == 0
-                        ? escape_dollars(to_json_text(*of_run))
-                        : own_json;
-    if (auto* param = merged.find(name);
-        param
-        && (param->source == model::param_source::template_schema
-            || (replaces_constants && is_constant_of_files(param))))
+  for (const auto& [name, json] : environment->params) {
+    auto* param = merged.find(name);
+    // Otherwise the template has taken the workflow's value, which a start may have set.
+    const auto is_default = param && param->source == model::param_source::template_schema
+                            && result_named(in.workflow_params, name) == nullptr;
+    if (is_default || (replaces_constants && is_constant_of_files(param)))
       TUTTI_TRY(set_environment_value(*param, name, json));
     if (replaces_constants)
       TUTTI_TRY(replace_constant_arguments(

@@ -48,11 +48,10 @@ class GeneratedProject:
         if self.dice.random() < 0.03:
             self.hides_value = True
             return {"other": self.value, "schema": "${other}"}
-        return self.dice.choice([{"schema": self.value}] + [{}] * 2 * (in_scope or has_default) + [{"schema": "${schema}"}] * in_scope)
+        return self.dice.choice([{"schema": self.value}] + [{}] * 2 * (in_scope or has_default) + [{"schema": "${schema}_x"}] * in_scope)
 
     def shell(self, in_scope):
-        params = {"schema": "${schema}_audit"} if in_scope and self.dice.random() < 0.2 else self.arguments(in_scope, False)
-        return {"type": "shell", "params": params, "script": self.script()}
+        return {"type": "shell", "params": self.arguments(in_scope, False), "script": self.script()}
 
     def job_template(self, files):
         params = {name: {"type": "STRING", "value": value} for name, value in (("schema", self.value), ("script", self.script()))}

@@ -76,8 +76,10 @@ std::string environment_values_json(const model::environment_values& values,
   boost::json::object out;
   for (const auto& [name, of_run] : params::values_in_run(values, &workflow_params)) {
     const auto* param = workflow_params.find(name);
-    std::array forms{&of_run, values.params.find(name)};
-    if (param && param->origin != 0)
+    std::array forms{values.params.find(name), &of_run};
+    // The workflow's default has the references resolved.
+    if (param && param->source == model::param_source::definition && param->origin == 0
+        && forms[0]->find('$') != std::string::npos)
       std::swap(forms[0], forms[1]);
     auto& accepted = out[name].emplace_array();
     for (const auto* json : forms)
