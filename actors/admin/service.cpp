@@ -32,6 +32,7 @@
 #include "actors/node/proxy_settings.hpp"
 #include "actors/node/security/credential_part.hpp"
 #include "actors/node/security/login_part.hpp"
+#include "actors/node/security/token_notifier.hpp"
 #include "actors/node/sinks/sink_sender.hpp"
 #include "actors/node/sources/source_scheduler.hpp"
 #include "actors/node/threads/call_pool.hpp"
@@ -155,6 +156,7 @@ public:
     if (bulk_actions_)
       bulk_actions_->stop();
     environment_sweeper_.reset();
+    token_notifier_.reset();
     deployment_calls_->stop();
     if (backups_)
       backups_->stop();
@@ -188,6 +190,7 @@ private:
     const auto shared = std::make_shared<const http::api_deps>(deps);
     bulk_actions_.emplace(*node_, shared);
     environment_sweeper_.emplace(*node_, shared);
+    token_notifier_.emplace(*node_, shared);
     deps.more_routes.emplace_back([this, shared](auto& table) {
       http::add_source_routes(table, shared, *sources_);
       http::add_sink_routes(table, shared, sinks_->client());
@@ -295,6 +298,9 @@ private:
       };
       deps.batched = [cluster](std::size_t page_size, const auto& view) {
         return run_batched(cluster->rows(), page_size, view);
+      };
+      deps.local_rows = [this](engine::shard_no shard) -> const engine::row_reader& {
+        return *rows_[shard];
       };
       deps.cluster = this;
       deps.protocol = [this] { return node_->cluster()->protocol(); };
@@ -471,6 +477,7 @@ private:
   std::optional<sink_sender> sinks_;
   std::optional<bulk_runner> bulk_actions_;
   std::optional<environment_sweeper> environment_sweeper_;
+  std::optional<token_notifier> token_notifier_;
   /// Shared, because the response of an entity may come after the service has ended.
   std::shared_ptr<call_pool> deployment_calls_ = std::make_shared<call_pool>(2);
   std::vector<std::unique_ptr<shard_rows>> rows_;

@@ -134,6 +134,8 @@ struct api_deps {
   engine::shard_reader rows;
   /// For views over many shards. Absent on a node alone.
   engine::batched_reads batched{};
+  /// This node's replicas, which may be outdated or empty. Never waits. Absent on a node alone.
+  engine::row_source local_rows{};
   /// Absent on a node alone.
   cluster_api* cluster = nullptr;
   std::function<engine::time_ms()> now;

@@ -3,6 +3,7 @@
 #include "actors/node/kubernetes_place.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/runner_setup.hpp"
+#include "actors/node/security/credential_part.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "actors/security/projects/project_store.hpp"
@@ -26,6 +27,7 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
     return found ? std::make_shared<const model::project>(std::move(*found)) : nullptr;
   };
   limits->identity_token_max_lifetime_ms = options_.identity_token_max_lifetime_ms;
+  limits->public_url = [part = credentials_] { return part->public_url(); };
   limits->restricted_step_types = split_list(options_.restricted_step_types);
   limits->require_of_user = [records = records_](const auto& user, const auto& right) {
     return http::require_of_user(*records, user, right);

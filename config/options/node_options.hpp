@@ -41,6 +41,7 @@ struct node_options : workflow_limits,
   std::int64_t priority_aging_ms = 300'000;
   std::int64_t step_token_lifetime_ms = 900'000;
   std::string step_server{};
+  std::string public_url{};
   std::string identity_issuer{};
   std::int64_t identity_token_max_lifetime_ms = 86'400'000;
   std::int64_t identity_key_rotation_ms = 604'800'000;

@@ -125,6 +125,9 @@ lines security_lines() {
     duration("step-token-lifetime", &self::step_token_lifetime_ms, {second, day},
              "Validity of a step token for other systems. Tutti itself accepts the token for as "
              "long as the step runs."),
+    text(
+      "public-url", &self::public_url, 1000,
+      "URL under which users reach the web UI, for links in alerts. Empty: this node's address."),
     text("step-server", &self::step_server, 1000,
          "API URL that steps receive as $TUTTI_SERVER. Empty: the member that starts the step."),
     text("identity-issuer", &self::identity_issuer, 1000,

@@ -73,7 +73,9 @@ std::vector<std::string> subjects_of(const identity& who) {
     out.push_back(model::project_owner(model::base_project_of(*project)) + "@*");
   for (const auto& group : who.groups)
     out.push_back("group:" + group);
-  out.emplace_back("everyone");
+  // Otherwise the administrator of a project could act everywhere under invented names.
+  if (!model::project_of_account(who.user))
+    out.emplace_back("everyone");
   return out;
 }
 

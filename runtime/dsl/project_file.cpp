@@ -3,6 +3,7 @@
 #include "runtime/base/relative_path.hpp"
 #include "runtime/dsl/document.hpp"
 #include "runtime/dsl/environment_classes.hpp"
+#include "runtime/dsl/project_alerts.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -14,10 +15,11 @@ namespace tutti::dsl {
 
 namespace {
 
-constexpr std::array<std::string_view, 8> project_file_keys{"name",
+constexpr std::array<std::string_view, 9> project_file_keys{"name",
                                                             "edition",
                                                             "exclude",
                                                             "airflow",
+                                                            "alerts",
                                                             "source_url",
                                                             "environments",
                                                             "environment_connections",
@@ -99,6 +101,8 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
     file.exclude = read_project_patterns(item, here, out);
   else if (key == "edition")
     file.defaults = read_edition(item, here, out).value_or(edition{});
+  else if (key == "alerts")
+    file.alerts = read_project_alerts(item, here, out);
   else if (key == "airflow")
     file.airflow = read_project_patterns(item, here, out);
   else if (key == "environments")

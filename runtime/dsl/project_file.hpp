@@ -2,6 +2,7 @@
 
 #include "runtime/base/error.hpp"
 #include "runtime/dsl/edition.hpp"
+#include "runtime/model/definition.hpp"
 #include "runtime/model/environments/classes.hpp"
 
 #include <string>
@@ -25,6 +26,7 @@ struct project_file {
   /// The params whose defaults no environment may use, including those that the classes set.
   std::vector<std::string> environment_params{};
   edition defaults{};
+  std::vector<model::step> alerts{}; ///< hooks for all its workflows
 };
 
 /// Fails like `read_workflow`, with all mistakes and their positions.

@@ -9,6 +9,7 @@
 #include "runtime/dsl/secrets.hpp"
 #include "runtime/dsl/signals/start_on_key.hpp"
 #include "runtime/dsl/yaml_json.hpp"
+#include "runtime/model/ids.hpp"
 
 #include <boost/json/value.hpp>
 
@@ -52,6 +53,20 @@ bool is_result_source(const node& x) {
 
 bool is_list_of_job_ids(const node& x) {
   return x.kind == node_kind::list && std::ranges::all_of(x.items, is_text_value);
+}
+
+bool is_one_or_many_ids(const node& x) {
+  return is_text_value(x) || is_list_of_job_ids(x);
+}
+
+boost::json::value read_earlier_ids(const node& x, const path& where, const form_context& ctx) {
+  boost::json::array ids;
+  for (const auto& id : one_or_many(x)) {
+    if (model::workflow_id_flaw(id.text))
+      ctx.in.out.add(id.at, where, "expected the ID of a workflow, but found " + quoted(id.text));
+    ids.emplace_back(id.text);
+  }
+  return ids;
 }
 
 bool is_failure_limit(const node& x) {
@@ -266,6 +281,13 @@ constexpr shaped_key all_shaped_keys[] = {
    .example = "true",
    .schema = "{type: boolean}",
    .is_strict_only = true},
+  {.name = "renamed_from",
+   .fits = is_one_or_many_ids,
+   .read = read_earlier_ids,
+   .help = "The earlier ID of the workflow, whose history and state it keeps",
+   .example = "sales.orders",
+   .schema = "{type: [string, array], items: {type: string}}",
+   .is_strict_only = true},
   {.name = "param_schema",
    .fits = is_map_of_schemas,
    .help = "A JSON Schema for each param, which every run must satisfy",
@@ -281,7 +303,7 @@ constexpr shaped_key all_shaped_keys[] = {
   {.name = "alerting_disabled",
    .fits = is_flag_value,
    .home = member_home::properties,
-   .help = "Stored for other systems",
+   .help = "Exempts the workflow from the alerts of its project",
    .example = "true",
    .schema = "{type: boolean}"},
   {.name = "time_trigger_disabled",

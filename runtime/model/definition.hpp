@@ -303,6 +303,10 @@ struct workflow {
   std::optional<ordered_map<raw_json>> param_schema{};
   /// A step with a warning fails, also in the runs below. Protocol 6.
   std::optional<bool> fail_on_warning{};
+  /// Earlier IDs. A push continues the workflow that has one of them, and stores its ID in `id`.
+  /// `renamed_to` then has the ID that was pushed. Protocol 6.
+  std::optional<std::vector<std::string>> renamed_from{};
+  std::optional<std::string> renamed_to{};
 
   bool operator==(const workflow&) const = default;
 
@@ -316,6 +320,7 @@ struct workflow {
       field(8, "criticality", &self::criticality), field(370, "trial", &self::trial),
       field(770, "relaxed_step_ids", &self::relaxed_step_ids),
       field(870, "fail_on_warning", &self::fail_on_warning),
+      field(920, "renamed_from", &self::renamed_from), field(921, "renamed_to", &self::renamed_to),
       field(760, "result_from", &self::result_from),
       field(950, "environment", &self::environment, emit::stored_only),
       field(9, "instance_step_concurrency", &self::instance_step_concurrency),

@@ -39,8 +39,7 @@ std::string reference_flaw(const std::string& name, const secret_reference& x, b
     return secret_name_flaw(std::string_view{x.secret}.substr(0, x.secret.size() - 2));
   if (!is_identity_token(x.secret))
     return secret_name_flaw(x.secret);
-  if (name == url_secret_key
-      || !is_name_with(x.secret.substr(identity_token_prefix.size()), "-_./:@"))
+  if (name == url_secret_key || !is_name_with(identity_audience(x.secret), "-_./:@"))
     return "an identity token is like oidc:sts.amazonaws.com, and cannot be a URL; its audience "
            "has at most "
            + std::to_string(secret_name_max) + " letters, digits and the characters - _ . / : @";
@@ -74,6 +73,12 @@ std::string_view to_string(secret_form x) {
 
 std::optional<secret_form> parse_secret_form(std::string_view any_case) {
   return find_any_case<secret_form>(secret_form_names, any_case);
+}
+
+std::string_view identity_audience(std::string_view name) {
+  if (name.ends_with(project_subject_suffix))
+    name.remove_suffix(project_subject_suffix.size());
+  return name.substr(identity_token_prefix.size());
 }
 
 std::string secret_name_flaw(std::string_view name) {

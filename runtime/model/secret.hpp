@@ -56,6 +56,12 @@ inline bool is_identity_token(std::string_view name) {
   return name.starts_with(identity_token_prefix);
 }
 
+/// After the audience, it requests a subject without the workflow. Protocol 6.
+inline constexpr std::string_view project_subject_suffix = "#project";
+
+/// @pre `is_identity_token(name)`
+std::string_view identity_audience(std::string_view name);
+
 /// By the name of the variable; in an HTTP step, of the header.
 using secret_references = ordered_map<secret_reference>;
 

@@ -289,6 +289,7 @@ TEST_CASE("a step that fails after its identity token has expired says so") {
 }
 
 TEST_CASE("no name of a user gives the subject of another") {
-  const auto claims = identity_claims({.order = {.workflow_id = "x", .owner = "ana:workflow:%"}});
+  const auto claims = identity_claims({.order = {.workflow_id = "x", .owner = "ana:workflow:%"}},
+                                      "oidc:a");
   CHECK(claims.at("sub") == "user:ana%3Aworkflow%3A%25:workflow:x");
 }

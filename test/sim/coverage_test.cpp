@@ -121,6 +121,7 @@ constexpr const char* required_cases[] = {
   "overtaking: light steps behind a loop",
   "environment-values: jobs with the value",
   "generated-steps: loads",
+  "renames: forwarded calls",
   "typed-params: retained files",
   "uses: computed names",
   "warnings: restarted runs",

@@ -30,7 +30,7 @@ bool belongs_to_feature(const std::string& workflow_id) {
   return std::ranges::find(features, workflow_id, &feature_info::name) != features.end()
          || workflow_id.starts_with("joins-") || workflow_id.starts_with("keys-")
          || model::plain_name(workflow_id).starts_with("environments.")
-         || workflow_id.starts_with("nested-rules-")
+         || workflow_id.starts_with("renames-") || workflow_id.starts_with("nested-rules-")
          || workflow_id.starts_with("rollups-") || model::trial_base_id(workflow_id);
 }
 

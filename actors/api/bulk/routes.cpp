@@ -4,6 +4,7 @@
 #include "actors/api/environments/selection.hpp"
 #include "actors/api/events/long_poll.hpp"
 #include "actors/api/insight/run_filter.hpp"
+#include "actors/api/projects/renames.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/security/workflow_checks.hpp"
@@ -50,11 +51,11 @@ status check_bulk_query(const request& asked) {
 }
 
 /// The fields of a filter are the query of the list that shows the same runs or workflows.
-result<engine::filter_selector> read_filter_selector(const engine::bulk_request& bulk,
-                                                     engine::time_ms now) {
+result<engine::filter_selector> read_filter_selector(const api_deps& deps,
+                                                     const engine::bulk_request& bulk) {
   request list;
   list.query.assign(bulk.filter_fields.begin(), bulk.filter_fields.end());
-  filter_reader filters{list, now};
+  filter_reader filters{list, deps.now()};
   const auto of_workflows = engine::acts_on_workflows(bulk.spec.kind);
   auto query = filters.workflows();
   filters.add_statuses(query, of_workflows);
@@ -67,8 +68,8 @@ result<engine::filter_selector> read_filter_selector(const engine::bulk_request&
     if (find_value(list.query, name))
       return bad_request("[filter] has the unknown field [" + name + "]; remove it");
   TUTTI_TRY(filters.check());
-  if (auto& id = query.filter.workflow; !id.empty() && !bulk.spec.environment.empty())
-    id = model::name_in_environment(bulk.spec.environment, id);
+  auto& id = query.filter.workflow;
+  id = TUTTI_TRY(stored_workflow_id(deps, model::name_in_environment(bulk.spec.environment, id)));
   return engine::make_filter_selector(bulk.spec.kind, query, search);
 }
 
@@ -79,15 +80,18 @@ result<engine::bulk_request> read_bulk_creation(const api_deps& deps, const requ
   TUTTI_TRY(parsed);
   auto& spec = parsed->spec;
   set_bulk_author(deps, asked, spec);
-  if (!asked.environment.empty()) {
-    if (!spec.focus.empty())
-      spec.focus = focus_in_environment(asked.environment, spec.focus);
-    for (auto& target : parsed->targets)
-      target.workflow_id = model::name_in_environment(asked.environment, target.workflow_id);
-    engine::normalize(*parsed);
+  spec.focus = TUTTI_TRY(stored_focus(deps, focus_in_environment(asked.environment, spec.focus)));
+  std::map<std::string, std::string> stored_ids;
+  for (auto& target : parsed->targets) {
+    auto& id = stored_ids[target.workflow_id];
+    if (id.empty())
+      id = TUTTI_TRY(stored_workflow_id(deps, model::name_in_environment(asked.environment,
+                                                                         target.workflow_id)));
+    target.workflow_id = id;
   }
+  engine::normalize(*parsed);
   if (!parsed->filter_fields.empty())
-    parsed->filter = TUTTI_TRY(read_filter_selector(*parsed, deps.now()));
+    parsed->filter = TUTTI_TRY(read_filter_selector(deps, *parsed));
   return parsed;
 }
 

@@ -2,6 +2,7 @@
 #include "actors/http/errors.hpp"
 #include "runtime/engine/share/project_limits.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/projects/project.hpp"
 
 /// Tag permits (spec 05 §7).
 namespace tutti::http {
@@ -12,6 +13,33 @@ namespace {
 
 const std::string permits_path = "/api/v3/tag-permits";
 constexpr std::size_t tag_bytes_max = 1024;
+
+/// `level` on the cluster covers all tags. Those under the prefix of a project can also be read by
+/// its viewers, and changed by its administrators.
+status require_on_tag(const request& asked, access::role level, const std::string& tag) {
+  if (const auto project = model::project_of_name(tag)) {
+    const access::right own{level == access::role::view ? level : access::role::admin,
+                            access::resource::project, *project};
+    if (may(asked, own))
+      return require(asked, own);
+  }
+  return require(asked, {level, access::resource::cluster});
+}
+
+views::json_result read_limit(const api_deps& deps, const request& asked, const std::string& tag) {
+  TUTTI_TRY(require_on_tag(asked, access::role::view, tag));
+  return views::tag_permit(deps.rows, tag);
+}
+
+views::json_result list_limits(const api_deps& deps, param_reader& read) {
+  const auto* named = read.text("project");
+  const auto project = named ? *named : std::string{};
+  TUTTI_TRY(named ? model::check_project_name(project) : unit{});
+  TUTTI_TRY(require_on_tag(read.asked(), access::role::view, project + "."));
+  const auto first = TUTTI_TRY(list_size(read, 50));
+  const auto* cursor = read.text("cursor");
+  return views::tags_in_use(deps.rows, first, cursor ? *cursor : std::string{}, project);
+}
 
 /// The answer has no body, whatever the engine says about the tag.
 void change(const api_deps& deps, engine::change_tag_permit order, const responder& to) {
@@ -36,10 +64,12 @@ std::string flaw_of(const std::string& tag) {
 
 void put_limit(const api_deps& deps, const request& asked, const responder& to) {
   auto body = read_body<model::tag_permit_request>(asked, "TagPermitRequest");
+  if (body && body->tag)
+    body->tag = model::tag_in_environment(asked.environment, *body->tag);
+  if (auto ok = require_on_tag(asked, access::role::edit, body ? body->tag.value_or("") : ""); !ok)
+    return reply(to, ok.error());
   if (!body)
     return to(to_response(body.error()));
-  if (body->tag)
-    body->tag = model::tag_in_environment(asked.environment, *body->tag);
   std::vector<std::string> found;
   if (!body->tag)
     found.emplace_back("tag may not be null");
@@ -58,6 +88,8 @@ void remove_limit(const api_deps& deps, const request& asked, const responder& t
   order.request.tag = read.required_text("tag");
   order.remove = true;
   order.author = {asked.user, {}, false};
+  if (auto ok = require_on_tag(asked, access::role::edit, *order.request.tag); !ok)
+    return reply(to, ok.error());
   if (read.refusal())
     return to(*read.refusal());
   change(deps, std::move(order), to);
@@ -67,27 +99,20 @@ void remove_limit(const api_deps& deps, const request& asked, const responder& t
 
 void add_permit_routes(route_table& to, const deps_ptr& deps) {
   const auto tag_path = permits_path + "/{tag}";
-  to.add(needs::edit_cluster,
-         {"POST", permits_path,
-          [deps](request asked, responder answer) { put_limit(*deps, asked, answer); },
-          body_kind::json, true});
+  constexpr auto edit = needs::in_handler(access::role::edit, access::resource::cluster);
+  constexpr auto view = needs::in_handler(access::role::view, access::resource::cluster);
+  to.add(edit, {"POST", permits_path,
+                [deps](request asked, responder answer) { put_limit(*deps, asked, answer); },
+                body_kind::json, true});
   // A tag may have slashes, which a path cannot carry.
-  for (const auto& path : {tag_path, permits_path})
-    to.add(needs::edit_cluster, {"DELETE", path, [deps](request asked, responder answer) {
-                                   remove_limit(*deps, asked, answer);
-                                 }});
-  add_read(to, needs::view_cluster, tag_path, [deps](param_reader& read) {
-    return views::tag_permit(deps->rows, read.required_text("tag"));
-  });
-  add_read(to, needs::view_cluster, permits_path, [deps](param_reader& read) -> views::json_result {
-    if (auto* tag = read.text("tag"))
-      return views::tag_permit(deps->rows, *tag);
-    auto first = list_size(read, 50);
-    if (!first)
-      return first.error();
-    auto* cursor = read.text("cursor");
-    return views::tags_in_use(deps->rows, *first, cursor ? *cursor : std::string{});
-  });
+  for (const auto& path : {tag_path, permits_path}) {
+    to.add(edit, {"DELETE", path,
+                  [deps](request asked, responder answer) { remove_limit(*deps, asked, answer); }});
+    add_read(to, view, path, [deps](param_reader& read) {
+      const auto* tag = read.text("tag");
+      return tag ? read_limit(*deps, read.asked(), *tag) : list_limits(*deps, read);
+    });
+  }
 }
 
 } // namespace tutti::http

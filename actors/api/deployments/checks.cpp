@@ -3,6 +3,7 @@
 #include "actors/api/deployments/documents.hpp"
 #include "actors/api/deployments/responses.hpp"
 #include "actors/api/environments/deployment.hpp"
+#include "actors/api/projects/deployed_names.hpp"
 #include "actors/api/projects/ownership.hpp"
 #include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/security/audit_notes.hpp"
@@ -41,21 +42,10 @@ public:
 
   /// Before the comparison, whose errors would tell of other teams' objects.
   void check_names() {
-    for (std::size_t index = 0; index < draft_.objects.size(); ++index) {
-      auto& object = draft_.objects[index];
-      const auto& document = draft_.manifest.documents[index];
-      if (!object.is_written())
-        continue;
-      if (const auto ok = check_name(document); !ok) {
-        draft_.reject(index, ok.error());
-      } else if (object.kind == engine::object_kind::workflow
-                 && !draft_.takes_workflow(document.name)) {
-        object.action = engine::object_action::skip;
-        object.warnings.emplace_back(
-          "its ID is outside the prefix of the project, so the environment runs production's "
-          "version as a trial, and does not test this file");
-      }
-    }
+    for (std::size_t index = 0; index < draft_.objects.size(); ++index)
+      if (draft_.objects[index].is_written())
+        if (const auto ok = check_deployed_name(deps_, draft_, index); !ok)
+          draft_.reject(index, ok.error());
   }
 
   boost::json::array check_objects() {
@@ -107,24 +97,6 @@ private:
       if (std::ranges::binary_search(ignored, path.substr(0, end + 1)))
         return true;
     return std::ranges::binary_search(ignored, path);
-  }
-
-  /// A workflow or source that was moved into the project has kept its name.
-  status check_name(const manifest_document& document) const {
-    const auto& name = document.name;
-    auto inside = check_project_prefix(draft_.target.project, name);
-    if (inside
-        || (document.kind != engine::object_kind::workflow
-            && document.kind != engine::object_kind::source))
-      return unit{};
-    const auto project = model::project_owner(draft_.target.project);
-    if (document.kind == engine::object_kind::workflow) {
-      const auto facts = TUTTI_TRY(read_access_facts(deps_, name));
-      return facts.owner == project ? unit{} : inside;
-    }
-    const auto source
-      = TUTTI_TRY(engine::read_source_state(deps_.rows.of(engine::signal_entity(name)), name));
-    return source && source->definition.owner == project ? unit{} : inside;
   }
 
   status check_object(engine::project_object& object, object_difference& difference) {
@@ -262,6 +234,7 @@ private:
       std::ranges::move(deps_.hook_warnings(req_, body.workflow, owner_), out);
     std::ranges::move(approver_warnings(req_, body), out);
     std::ranges::move(identity_warnings(deps_, body.workflow), out);
+    std::ranges::move(provider_warnings(deps_, body), out);
     std::ranges::move(risky_setting_hints(body), out);
   }
 

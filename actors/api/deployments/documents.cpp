@@ -3,6 +3,8 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/deployments/source_link.hpp"
 #include "actors/api/deployments/unchanged_documents.hpp"
+#include "actors/api/projects/alerts.hpp"
+#include "actors/api/projects/deployed_names.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/editor.hpp"
 #include "actors/api/workflows/template_body.hpp"
@@ -15,6 +17,7 @@
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/workflow/bundles.hpp"
+#include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
 #include "runtime/model/trial_ids.hpp"
 
@@ -124,6 +127,7 @@ public:
         if (is_due(document))
           add_leftover(document, previous, prunes);
     }
+    read_callers_of_later_names();
     reject_undeclared_params();
     for (const auto& entry : draft_.templates)
       if (auto* own = std::get_if<model::job_template>(&draft_.objects[entry.second].definition))
@@ -164,6 +168,15 @@ private:
     };
   }
 
+  void read_callers_of_later_names() {
+    for (std::size_t index = 0; index < draft_.objects.size(); ++index)
+      if (auto& object = draft_.objects[index]; object.kind == engine::object_kind::workflow
+                                                && object.is_written()
+                                                && names_.has_outdated_calls(object.name))
+        if (const auto ok = read_workflow(documents_[index], object); !ok)
+          draft_.reject(index, ok.error());
+  }
+
   /// With a misspelled or renamed param, environments would run with the default of production.
   void reject_undeclared_params() {
     for (const auto& entry : draft_.templates)
@@ -201,27 +214,47 @@ private:
     }
     if (auto ok = object.is_written() ? read_object(document, object) : unit{}; !ok)
       return draft_.reject(index, ok.error());
-    object.name = draft_.stored_name(document.name);
-    const auto [first, is_new] = paths_.emplace(
-      std::tuple{object.kind, document.name, object.action == engine::object_action::skip},
-      document.path);
-    if (!is_new)
-      draft_.reject(index, bad_request(fmt::format("{} also defines the {} [{}]", first->second,
-                                                   to_string(object.kind), document.name)));
+    if (object.name.empty())
+      object.name = draft_.stored_name(document.name);
+    if (const auto ok = claim_names(document, object); !ok)
+      draft_.reject(index, ok.error());
     else if (object.kind == engine::object_kind::job_template)
       draft_.templates[object.name] = index;
+  }
+
+  status claim_names(const manifest_document& document, const engine::project_object& object) {
+    auto names = object.aliases;
+    names.push_back(object.name);
+    for (const auto& name : names)
+      if (const auto [first, is_new] = paths_.emplace(
+            std::tuple{object.kind, name, object.action == engine::object_action::skip},
+            document.path);
+          !is_new)
+        return bad_request(fmt::format("{} also defines the {} [{}]{}", first->second,
+                                       to_string(object.kind), model::plain_name(name),
+                                       name != draft_.stored_name(document.name)
+                                         ? "; a renamed workflow keeps all its IDs"
+                                         : ""));
+    return unit{};
   }
 
   void add_leftover(const manifest_document& document, const deployment_manifest& previous,
                     bool prunes) {
     using enum engine::object_action;
+    auto name = draft_.stored_name(document.name);
+    if (document.kind == engine::object_kind::workflow
+        && !paths_.contains({document.kind, name, false})) {
+      const auto stored = names_.stored_id(draft_.environment.name, name);
+      if (!stored)
+        return draft_.reject(document.path, stored.error());
+      name = *stored;
+    }
     if (document.action == retire || document.action == skip
-        || paths_.contains({document.kind, document.name, false}))
+        || paths_.contains({document.kind, name, false}))
       return;
     // A file with errors is not a removed one.
     const auto retires = (prunes && !draft_.failure)
                          || (document.kind == engine::object_kind::source && !runs_sources());
-    const auto name = draft_.stored_name(document.name);
     if (document.kind == engine::object_kind::job_template)
       draft_.templates[name] = documents_.size();
     if (const auto* source = previous.sources.find(document.source_digest))
@@ -332,8 +365,10 @@ private:
     auto body = TUTTI_TRY(model::parse_text(document.text));
     for (const auto& [pointer, child_id] : document.pins) {
       const auto step_id = TUTTI_TRY(step_of_pin(body, pointer, child_id));
-      if (!draft_.pins_runs() && draft_.takes_workflow(child_id))
-        object.pins.set(step_id, draft_.stored_name(child_id));
+      const auto child
+        = TUTTI_TRY(names_.stored_id(draft_.environment.name, draft_.stored_name(child_id)));
+      if (!draft_.pins_runs())
+        object.pins.set(step_id, child);
     }
     TUTTI_TRY(dsl::expand_short_forms(body, &hints));
     return model::from_json<model::workflow_create_request>(body);
@@ -375,6 +410,7 @@ private:
       properties.access_control->edit.clear();
       properties.access_control->admin.clear();
     }
+    apply_alert_policy(draft_.project_file.alerts, body);
     const auto git = git_of(document);
     if (draft_.manifest.git)
       body.git_info = git;
@@ -386,6 +422,7 @@ private:
                                     .source_url = source_link(draft_.project_file.source_url, git)};
     push.deployed->mark.pins_runs = edition_of_document(document).pins_runs;
     TUTTI_TRY(engine::adapt_to_environment(draft_.environment, push.request, own_templates()));
+    TUTTI_TRY(name_deployed_workflow(draft_, names_, push.request.workflow, object));
     std::erase_if(undeclared_params_, [&](const auto& name) {
       return declares_environment_param(push.request.workflow, name);
     });
@@ -396,8 +433,9 @@ private:
   deployment_draft& draft_;
   std::vector<manifest_document>& documents_;
   std::string owner_;
+  engine::workflow_names names_{draft_.rows};
   std::vector<std::string> undeclared_params_; ///< those of `environment_params` not yet found
-  /// By kind, name, and whether it is for other targets.
+  /// By kind, stored name, and whether it is for other targets.
   std::map<std::tuple<engine::object_kind, std::string, bool>, std::string> paths_;
 };
 

@@ -13,10 +13,6 @@ std::string deployment_draft::stored_name(std::string_view plain_name) const {
   return model::name_in_environment(environment.name, plain_name);
 }
 
-bool deployment_draft::takes_workflow(std::string_view plain_id) const {
-  return environment.name.empty() || model::deploys_workflow(environment.name, plain_id);
-}
-
 engine::template_reader deployment_draft::template_reader() const {
   using found_template = result<std::optional<model::job_template>>;
   return [this](std::string_view job_type, std::string_view version) -> found_template {

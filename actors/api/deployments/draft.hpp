@@ -46,9 +46,6 @@ struct deployment_draft {
 
   std::string stored_name(std::string_view plain_name) const;
 
-  /// An environment has no copies of workflows outside the prefix of its project.
-  bool takes_workflow(std::string_view plain_id) const;
-
   /// The templates as they will be after the deployment.
   engine::template_reader template_reader() const;
 

@@ -16,6 +16,7 @@
 #include "runtime/engine/messages/deployment_reasons.hpp"
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/plan/deployment_drift.hpp"
+#include "runtime/engine/plan/workflow_names.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -66,6 +67,7 @@ public:
     auto changes = TUTTI_TRY(check_deployment(deps_, req_, draft_));
     auto missing = TUTTI_TRY(find_bundles());
     entry_.git = draft_.manifest.git;
+    entry_.alerts = draft_.project_file.alerts;
     entry_.files_digest = files_digest(draft_.manifest);
     entry_.counts = count_actions(draft_.manifest);
     prepared_deployment prepared{target_json(options_.target), {}};
@@ -244,7 +246,7 @@ private:
       if (document.kind != engine::object_kind::workflow)
         continue;
       const auto row = TUTTI_TRY(
-        engine::views::read_workflow(deps_.rows, model::name_in_environment(from, document.name)));
+        engine::find_named_workflow(deps_.rows, model::name_in_environment(from, document.name)));
       if (!row || !row->deployed)
         continue;
       const auto& state = *row;

@@ -22,6 +22,7 @@ unchanged_documents::unchanged_documents(const deployment_draft& draft,
                                          const deployment_manifest& previous)
   : draft_(draft) {
   if (!draft.rows || draft.manifest.environment_settings != previous.environment_settings
+      || draft.manifest.project_file != previous.project_file
       || template_texts_of(draft.manifest) != template_texts_of(previous))
     return;
   std::set<std::string_view> pinned;

@@ -5,6 +5,7 @@
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/definition/environment_settings.hpp"
+#include "runtime/engine/plan/workflow_names.hpp"
 #include "runtime/model/environments/names.hpp"
 
 namespace tutti::http {
@@ -38,7 +39,10 @@ status place_pushed(const api_deps& deps, const request& req,
   const std::string id = definition.workflow.id;
   return with_target_environment(
     deps, req, id, [&](const auto& target, const auto& has_template) -> status {
-      if (!is_trial && !model::deploys_workflow(target.name, model::plain_name(id)))
+      // A deployment also copies the workflows that were moved into the project.
+      const auto copy = TUTTI_TRY(engine::workflow_names{&deps.rows}.stored_id(
+        target.name, std::string{model::plain_name(id)}));
+      if (!is_trial && !model::deploys_workflow(target.name, copy))
         return bad_request("cannot push the workflow [" + id + "] to the environment ["
                            + target.name + "]: its ID must start with [" + target.base + ".]");
       TUTTI_TRY(engine::check_environment_values(target));

@@ -3,6 +3,7 @@
 #include "actors/api/environments/selection.hpp"
 #include "actors/api/insight/run_filter.hpp"
 #include "actors/api/security/permissions.hpp"
+#include "actors/api/security/token_expiry.hpp"
 #include "actors/api/uses/disclosure.hpp"
 #include "actors/api/uses/usages.hpp"
 #include "actors/http/errors.hpp"
@@ -383,8 +384,12 @@ json_result run_list(const api_deps& deps, param_reader& params, survey_view vie
   if (!partial.empty() && partial != "true" && partial != "false")
     return bad_request("partial is [" + partial + "]; expected true or false");
   // Once, although a batched view is evaluated several times.
-  const auto platform = view == survey_attention && deps.node ? deps.node->platform_problems()
-                                                              : boost::json::array{};
+  boost::json::array platform;
+  if (view == survey_attention && deps.node) {
+    platform = deps.node->platform_problems();
+    for (auto& item : auth::expiring_tokens(deps, params.asked()))
+      platform.push_back(std::move(item));
+  }
   if (!deps.batched)
     return run_survey(deps, params, view, deps.rows.rows, platform);
   json_result out = boost::json::value{};

@@ -3,6 +3,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/named_values.hpp"
 #include "actors/api/projects/move_warnings.hpp"
+#include "actors/api/projects/renames.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
@@ -99,13 +100,16 @@ result<owner_change> plan_source_move(const api_deps& deps, const request& asked
 status check_owner_change(const api_deps& deps, const request& asked, const std::string& project,
                           const owner_change& change) {
   const auto by_prefix = TUTTI_TRY(actors::find_owning_project(*deps.records, change.name));
-  if (by_prefix && by_prefix->name != project)
+  const std::string previous{model::project_of_owner(change.previous_owner).value_or("")};
+  // A source stays with its signal, and the copy in an environment with that environment.
+  const auto may_leave_prefix = change.message->is<engine::change_properties>() && !previous.empty()
+                                && model::environment_part_of(previous).empty();
+  if (by_prefix && by_prefix->name != project && !may_leave_prefix)
     return error{ec::conflict, fmt::format("[{}] is under the prefix of the project [{}]",
                                            change.name, by_prefix->name)};
-  if (const auto previous = model::project_of_owner(change.previous_owner);
-      previous && *previous != project)
-    TUTTI_TRY(require(asked, {access::role::admin, access::resource::cluster},
-                      "move it out of another project"));
+  if (!previous.empty() && previous != project)
+    TUTTI_TRY(require(asked, {access::role::admin, access::resource::project, previous},
+                      "move it out of that project"));
   if (!deps.rights.needs_login())
     return unit{};
   const auto grants = TUTTI_TRY(deps.records->table(grants_table));
@@ -122,6 +126,23 @@ status check_owner_change(const api_deps& deps, const request& asked, const std:
   return unit{};
 }
 
+/// The workflows of the former project keep calling it. It is written before the move, when it
+/// gives that project nothing new.
+status grant_former_project(const api_deps& deps, const request& asked, const owner_change& change,
+                            const std::string& owner) {
+  if (!model::project_of_owner(change.previous_owner) || change.previous_owner == owner)
+    return unit{};
+  access::grant grant{change.previous_owner, access::role::run, access::resource::workflow,
+                      change.name};
+  const auto facts = TUTTI_TRY(read_access_facts(deps, change.name));
+  grant.internal_id = facts.internal_id;
+  grant.author = asked.user;
+  grant.time = deps.now();
+  TUTTI_TRY(deps.records->write_and_wait(
+    {{grants_table, grant_key(grant.subject, grant.what()), grant_value(grant)}}));
+  return unit{};
+}
+
 } // namespace
 
 void move_into_project(const api_deps& deps, const request& asked, const std::string& project,
@@ -129,7 +150,10 @@ void move_into_project(const api_deps& deps, const request& asked, const std::st
   const auto given = named_values::read(asked, {"workflow_id", "source"});
   if (!given)
     return reply(to, given.error());
-  const auto id = given->text("workflow_id");
+  const auto stored_id = stored_workflow_id(deps, given->text("workflow_id"));
+  if (!stored_id)
+    return reply(to, stored_id.error());
+  const auto& id = *stored_id;
   const auto signal = given->text("source");
   if (id.empty() == signal.empty())
     return reply(to, bad_request("set either [workflow_id] or [source]"));
@@ -141,6 +165,8 @@ void move_into_project(const api_deps& deps, const request& asked, const std::st
   boost::json::object body{{"name", change->name},
                            {"owner", owner},
                            {"previous_owner", change->previous_owner}};
+  if (auto ok = signal.empty() ? grant_former_project(deps, asked, *change, owner) : unit{}; !ok)
+    return reply(to, ok.error());
   const auto warnings = signal.empty() ? move_warnings(deps, change->name, owner)
                                        : std::vector<std::string>{};
   if (!warnings)

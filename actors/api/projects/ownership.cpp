@@ -1,5 +1,6 @@
 #include "actors/api/projects/ownership.hpp"
 
+#include "actors/api/projects/alerts.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/projects/project_store.hpp"
@@ -47,6 +48,11 @@ result<std::string> assign_project_owner(const api_deps& deps,
   auto& properties = body.properties ? *body.properties : body.properties.emplace();
   const auto named = access::facts_from(0, properties).owner;
   properties.owner = model::user{*owner, {}, false};
+  if (const std::string project{*model::project_of_owner(*owner)};
+      model::environment_part_of(project).empty()) {
+    const auto policy = TUTTI_TRY(read_alert_policy(deps, project));
+    apply_alert_policy(policy, body);
+  }
   if (named.empty() || named == *owner)
     return std::string{};
   return fmt::format(

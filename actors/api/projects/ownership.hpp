@@ -19,7 +19,7 @@ status require_for_owner(const request& asked, const std::string& owner,
 result<std::string> project_owner_after_push(const api_deps& deps, const std::string& name,
                                              const std::string& stored_owner);
 
-/// Sets that owner in a definition. Returns a warning if the definition has named another one.
+/// Sets that owner and its alerts in a definition. Returns a warning if it has named another owner.
 result<std::string> assign_project_owner(const api_deps& deps,
                                          model::workflow_create_request& body);
 

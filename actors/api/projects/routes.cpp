@@ -5,6 +5,7 @@
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/security/audit/request_notes.hpp"
+#include "actors/security/authentication/token_store.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "actors/security/secrets/secret_store.hpp"
@@ -143,14 +144,26 @@ status check_project_is_empty(const api_deps& deps, const std::string& name) {
   return unit{};
 }
 
+/// The grants and tokens that a later project of the same name must not inherit.
+result<std::vector<engine::record_change>> access_of_project(const api_deps& deps,
+                                                             const std::string& name) {
+  const auto grants = TUTTI_TRY(deps.records->table(grants_table));
+  const auto tokens = TUTTI_TRY(auth::token_store{deps.records}.list(deps.now()));
+  auto erasures = grants_of_project(*grants, name);
+  for (const auto& token : tokens)
+    if (model::project_of_account(token.holder.user) == name)
+      erasures.push_back({auth::token_table, token.holder.credential});
+  return erasures;
+}
+
 void delete_project(const deps_ptr& deps, const request& asked, const responder& to) {
   const auto row = project_row_in_path(*deps, asked);
   const auto empty = row ? check_project_is_empty(*deps, row->project.name) : row.error();
-  const auto grants = empty ? deps->records->table(grants_table) : empty.error();
-  if (!grants)
-    return reply(to, grants.error());
+  auto revoked = empty ? access_of_project(*deps, row->project.name) : empty.error();
+  if (!revoked)
+    return reply(to, revoked.error());
   const auto& name = row->project.name;
-  auto erasures = grants_of_project(**grants, name);
+  auto erasures = std::move(*revoked);
   erasures.push_back({actors::projects_table, name, std::nullopt, row->record_version});
   if (const auto classes = deps->records->get(model::environment_classes_table, name);
       !classes || *classes)

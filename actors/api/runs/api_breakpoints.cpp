@@ -1,4 +1,5 @@
 #include "actors/api/api_parts.hpp"
+#include "actors/api/projects/renames.hpp"
 #include "actors/api/security/workflow_checks.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/engine/messages/action_note.hpp"
@@ -25,7 +26,11 @@ void add(const api_deps& deps, const request& asked, const responder& to) {
                                                                "StepBreakpointCreateRequest");
   if (!body)
     return to(to_response(body.error()));
-  body->workflow_id = model::name_in_environment(asked.environment, body->workflow_id);
+  const auto id
+    = stored_workflow_id(deps, model::name_in_environment(asked.environment, body->workflow_id));
+  if (!id)
+    return to(to_response(id.error()));
+  body->workflow_id = *id;
   std::vector<std::string> missing;
   if (body->workflow_id.empty())
     missing.emplace_back("workflowId may not be null");

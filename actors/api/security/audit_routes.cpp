@@ -1,5 +1,6 @@
 #include "actors/api/security/audit_routes.hpp"
 
+#include "actors/api/projects/audit_entries.hpp"
 #include "actors/http/filters.hpp"
 #include "actors/security/audit/audit_log.hpp"
 #include "runtime/base/api_limits.hpp"
@@ -27,7 +28,7 @@ result<engine::audit_query> audit_query_of(const request& asked, engine::time_ms
   if (!read.text("cursor").empty())
     out.cursor = read.number("cursor", 0, 0, endless);
   out.size = static_cast<std::size_t>(read.number("first", 50, 1, policy::audit_page_max));
-  TUTTI_TRY(read.check());
+  TUTTI_TRY(read.check({"project"}));
   return out;
 }
 
@@ -52,12 +53,18 @@ boost::json::object audit_json(const engine::audit_hit& hit) {
 
 engine::views::json_result read_audit(const api_deps& deps, const request& asked) {
   const auto now = deps.now();
+  const auto project = filter_reader{asked, now}.text("project");
+  TUTTI_TRY(require(asked, {access::role::admin,
+                            project.empty() ? access::resource::cluster : access::resource::project,
+                            project}));
   auto query = TUTTI_TRY(audit_query_of(asked, now));
   // Expired rows stay until the next entry is written.
   if (const auto kept_ms = deps.audit->retention_ms(); kept_ms != 0)
     query.since = std::max(query.since, now - kept_ms);
   deps.audit->flush();
-  const auto page = TUTTI_TRY(engine::search_audit(deps.rows.of(engine::audit_entity()), query));
+  const auto page = TUTTI_TRY(project.empty()
+                                ? engine::search_audit(deps.rows.of(engine::audit_entity()), query)
+                                : search_project_audit(deps, project, query));
   boost::json::array elements;
   for (const auto& hit : page.hits)
     elements.emplace_back(audit_json(hit));
@@ -72,7 +79,7 @@ engine::views::json_result read_audit(const api_deps& deps, const request& asked
 
 void add_audit_routes(route_table& to, const deps_ptr& deps) {
   if (deps->audit)
-    add_read(to, needs::admin_cluster, "/api/v3/audit",
+    add_read(to, needs::in_handler(access::role::admin, access::resource::cluster), "/api/v3/audit",
              [deps](param_reader& read) { return read_audit(*deps, read.asked()); });
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/api/blobs/routes.hpp"
 #include "actors/api/environments/selection.hpp"
+#include "actors/api/projects/renames.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/system/metrics.hpp"
@@ -145,6 +146,8 @@ void serve_checked(const route_table& routes, const deps_ptr& deps, request aske
   // A caller without a login learns nothing about environments.
   if (ok && way && (asked.rights || !checked || way->needs.how == need::check::nothing))
     ok = select_environment(*deps, asked, *way);
+  if (ok && way && (asked.rights || !checked))
+    ok = resolve_workflow_ids(*deps, asked, *way);
   if (ok && checked)
     ok = check_access(*deps, asked, way);
   if (deps->rights.audit) {

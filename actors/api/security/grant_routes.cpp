@@ -1,5 +1,6 @@
 #include "actors/api/named_values.hpp"
 #include "actors/api/preconditions.hpp"
+#include "actors/api/projects/renames.hpp"
 #include "actors/api/security/door.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/trials/callers.hpp"
@@ -35,6 +36,15 @@ result<std::string> subject_named(const std::string& text) {
   return bad_request("subject: " + model::subject_flaw(text));
 }
 
+/// A grant on a workflow is stored under its first ID.
+result<access::right> read_right(const api_deps& deps, std::string_view role,
+                                 std::string_view scope) {
+  auto right = TUTTI_TRY(access::parse_right(role, scope));
+  if (right.on == access::resource::workflow)
+    right.name = TUTTI_TRY(stored_workflow_id(deps, right.name));
+  return right;
+}
+
 /// The changes that erase all grants on a scope.
 std::vector<engine::record_change> grants_on(const actors::record_table& grants,
                                              const access::right& scope) {
@@ -47,7 +57,7 @@ std::vector<engine::record_change> grants_on(const actors::record_table& grants,
 }
 
 /// The grant that a request names, if the caller may change it. A revocation may omit the role.
-result<access::grant> grant_named(const request& asked) {
+result<access::grant> grant_named(const api_deps& deps, const request& asked) {
   // Only the query has the precondition. In the body, it would be ignored.
   auto plain = asked;
   std::erase_if(plain.query, [](const auto& entry) { return entry.first == "expected_version"; });
@@ -55,7 +65,7 @@ result<access::grant> grant_named(const request& asked) {
   const auto subject = TUTTI_TRY(subject_named(given.text("subject")));
   const auto any_role = asked.method == "DELETE" && given.text("role").empty();
   const auto what
-    = TUTTI_TRY(access::parse_right(any_role ? "view" : given.text("role"), given.text("scope")));
+    = TUTTI_TRY(read_right(deps, any_role ? "view" : given.text("role"), given.text("scope")));
   TUTTI_TRY(require(asked, {access::role::admin, what.on, what.name}));
   return access::grant{subject, any_role ? access::role::none : what.level, what.on, what.name};
 }
@@ -84,6 +94,9 @@ void write_grant(const api_deps& deps, const request& asked, const actors::recor
 
 /// A misspelt name must not become a permission of a later project.
 status check_granted_projects(const api_deps& deps, const access::grant& grant) {
+  if (const auto project = model::project_of_account(
+        std::string_view{grant.subject}.substr(grant.subject.find(':') + 1)))
+    TUTTI_TRY(actors::require_project(*deps.records, *project));
   for (const auto& part : {grant.subject, scope_text(grant.what())}) {
     const auto project = model::project_of_owner(model::base_project_of(part));
     if (!project)
@@ -94,7 +107,7 @@ status check_granted_projects(const api_deps& deps, const access::grant& grant) 
 }
 
 void give_grant(const api_deps& deps, const request& asked, const responder& to) {
-  auto x = grant_named(asked);
+  auto x = grant_named(deps, asked);
   const auto grants = x ? all_grants(deps) : x.error();
   if (!grants)
     return reply(to, grants.error());
@@ -119,7 +132,7 @@ void give_grant(const api_deps& deps, const request& asked, const responder& to)
 }
 
 void revoke_grant(const api_deps& deps, const request& asked, const responder& to) {
-  const auto x = grant_named(asked);
+  const auto x = grant_named(deps, asked);
   const auto grants = x ? all_grants(deps) : x.error();
   if (!grants)
     return reply(to, grants.error());
@@ -136,14 +149,15 @@ void revoke_grant(const api_deps& deps, const request& asked, const responder& t
 }
 
 /// The beginning and the end of the keys that a list asks for.
-result<std::pair<std::string, std::string>> grant_filter(filter_reader& filters) {
+result<std::pair<std::string, std::string>> grant_filter(const api_deps& deps,
+                                                         filter_reader& filters) {
   std::pair<std::string, std::string> out;
   if (const auto text = filters.text("subject"); !text.empty()) {
     const auto subject = TUTTI_TRY(subject_named(text));
     out.first = subject + '\t';
   }
   if (const auto text = filters.text("scope"); !text.empty()) {
-    const auto scope = TUTTI_TRY(access::parse_right("view", text));
+    const auto scope = TUTTI_TRY(read_right(deps, "view", text));
     out.second = grant_key({}, scope);
   }
   TUTTI_TRY(filters.check());
@@ -157,7 +171,7 @@ engine::views::json_result list_grants(const api_deps& deps, const request& aske
   const auto size
     = static_cast<std::size_t>(filters.number("first", 200, 1, engine::table_records_max));
   auto cursor = filters.text("cursor");
-  const auto wanted = TUTTI_TRY(grant_filter(filters));
+  const auto wanted = TUTTI_TRY(grant_filter(deps, filters));
   const auto grants = TUTTI_TRY(all_grants(deps));
   const auto own = access::subjects_of(asked.caller);
   boost::json::array elements;
@@ -202,7 +216,7 @@ status require_of_subject(const deps_ptr& deps, const std::string& name,
 
 engine::views::json_result check_right(const deps_ptr& deps, const request& asked) {
   const auto given = TUTTI_TRY(named_values::read(asked, {"role", "scope", "user"}));
-  const auto wanted = TUTTI_TRY(access::parse_right(given.text("role"), given.text("scope")));
+  const auto wanted = TUTTI_TRY(read_right(*deps, given.text("role"), given.text("scope")));
   TUTTI_TRY(all_grants(*deps));
   const auto user = given.text("user");
   const auto of_other = !user.empty() && (!asked.rights || user != asked.user);
@@ -223,14 +237,14 @@ engine::views::json_result check_right(const deps_ptr& deps, const request& aske
 }
 
 /// The caller's highest role on each scope.
-engine::views::json_result list_own_roles(const request& req) {
+engine::views::json_result list_own_roles(const api_deps& deps, const request& req) {
   constexpr std::size_t scopes_max = 100;
   TUTTI_TRY(filter_reader{req, 0}.check({"scope"}));
   boost::json::object roles;
   for (const auto& [name, scope] : req.query) {
     if (name != "scope")
       continue;
-    const auto right = TUTTI_TRY(access::parse_right("admin", scope));
+    const auto right = TUTTI_TRY(read_right(deps, "admin", scope));
     roles[scope] = "none";
     if (roles.size() > scopes_max)
       return bad_request("too many scopes; request at most " + std::to_string(scopes_max));
@@ -261,7 +275,7 @@ void add_grant_routes(route_table& to, const deps_ptr& deps) {
   add_read(to, needs::login, path,
            [deps](param_reader& read) { return list_grants(*deps, read.asked()); });
   add_read(to, needs::login, path + "/roles",
-           [](param_reader& read) { return list_own_roles(read.asked()); });
+           [deps](param_reader& read) { return list_own_roles(*deps, read.asked()); });
   add_read(to, needs::login, path + "/check",
            [deps](param_reader& read) { return check_right(deps, read.asked()); });
 }

@@ -49,6 +49,27 @@ std::int64_t literal_timeout_ms(const model::step& step) {
   return timeout ? *timeout : 0;
 }
 
+/// What the provider of a well-known audience is documented not to accept; empty if nothing.
+std::string provider_warning(const std::string& issuer, const model::workflow_create_request& body,
+                             const std::string& reference) {
+  constexpr std::size_t google_subject_max_bytes = 127;
+  if (!model::is_identity_token(reference))
+    return {};
+  const auto audience = model::identity_audience(reference);
+  engine::credential_order order;
+  order.workflow_id = body.workflow.id;
+  if (body.properties && body.properties->owner)
+    order.owner = body.properties->owner->name;
+  if (audience.find("//iam.googleapis.com/") != std::string_view::npos
+      && engine::identity_subject(order, reference).size() > google_subject_max_bytes)
+    return "Google Cloud rejects a subject of more than 127 bytes; append #project to the audience";
+  const auto host = issuer.find("//") + 2;
+  if (audience == "sts.amazonaws.com" && issuer.starts_with("https://")
+      && issuer.find(':', host) < issuer.find('/', host))
+    return "AWS expects an issuer without a port; change the server option identity-issuer";
+  return {};
+}
+
 } // namespace
 
 void add_identity_routes(route_table& to, const deps_ptr& deps) {
@@ -82,6 +103,21 @@ std::vector<std::string> identity_warnings(const api_deps& deps,
       warnings.push_back(fmt::format("the identity token of step {} expires before its timeout; "
                                      "raise the server option identity-token-max-lifetime",
                                      std::string{step->id}));
+  }
+  return warnings;
+}
+
+std::vector<std::string> provider_warnings(const api_deps& deps,
+                                           const model::workflow_create_request& body) {
+  std::vector<std::string> warnings;
+  for (const auto* step : access::all_steps(body.workflow.steps)) {
+    if (!deps.identity || !step->secrets)
+      continue;
+    for (const auto& entry : *step->secrets)
+      if (const auto warning = provider_warning(deps.identity->url(), body, entry.second.secret);
+          !warning.empty())
+        warnings.push_back(fmt::format("the identity token of step {} may be rejected: {}",
+                                       std::string{step->id}, warning));
   }
   return warnings;
 }

@@ -1,5 +1,6 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/security/routes.hpp"
+#include "actors/api/security/token_expiry.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/authentication/cookies.hpp"
 
@@ -33,6 +34,10 @@ boost::json::value who_asks(const gate& door, const http::request& asked) {
   out["session"] = in_session(door, asked.caller);
   if (!asked.caller.via.empty())
     out["via"] = asked.caller.via;
+  if (has_stored_token(asked.caller))
+    if (const auto token = door.tokens().find(asked.caller.credential, door.now()))
+      if (const auto warning = expiry_warning(*token, door.now()); !warning.empty())
+        out["warning"] = warning;
   return out;
 }
 

@@ -1,9 +1,11 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/security/routes.hpp"
+#include "actors/api/security/token_expiry.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/authentication/names.hpp"
 #include "actors/security/authorization/checks.hpp"
 #include "actors/security/authorization/grants.hpp"
+#include "actors/security/projects/project_store.hpp"
 #include "runtime/base/api_limits.hpp"
 #include "runtime/model/projects/project.hpp"
 
@@ -17,6 +19,7 @@ namespace {
 constexpr std::int64_t token_day_s = 86'400;
 constexpr std::int64_t token_default_s = 30 * token_day_s;
 constexpr std::int64_t own_token_max_s = 90 * token_day_s;
+constexpr std::int64_t account_token_max_s = 365 * token_day_s;
 constexpr std::size_t token_groups_max = 200;
 
 access::right right_to_all_tokens() {
@@ -45,8 +48,9 @@ status check_token_groups(const boost::json::value& groups) {
 status check_token_member(const boost::json::object& body, const std::string& name) {
   const auto& value = body.at(name);
   if (name == "user" && model::project_of_owner(text_claim(body, name)))
-    return bad_request("a project cannot have a token; create one for a user, and grant that user "
-                       "a role on the project");
+    return bad_request(
+      "a project cannot have a token; create one for a user or for an account such "
+      "as ci@PROJECT.project, and grant it a role on the project");
   if (name == "user" || name == "purpose")
     return check_name("[" + name + "]", text_claim(body, name));
   if (name == "groups")
@@ -105,11 +109,33 @@ std::string beyond_caller(const token_record& token, const access::identity& cal
   return {};
 }
 
+/// The token does not derive from the caller's, so it stays valid when that person leaves.
+status permit_account_token(const gate& door, const http::request& asked,
+                            const token_record& token) {
+  const auto& holder = token.holder;
+  const auto right = right_to_tokens_of(holder.user);
+  TUTTI_TRY(http::require(asked, right, "create a token for an account of the project"));
+  TUTTI_TRY(actors::require_project(door.records(), right.name));
+  if (holder.admin || holder.speaks_for_others || !holder.groups.empty())
+    return bad_request("the account of a project has no groups, [admin] or [speaks_for_others]; "
+                       "grant it roles instead");
+  if (holder.expires_at - token.created_at > account_token_max_s * 1000)
+    return http::require(asked, right_to_all_tokens(),
+                         "create a token that is valid for more than 365 days");
+  // Otherwise a program could keep its access after its own credential has been revoked.
+  if (model::project_of_account(asked.caller.user)
+      || asked.caller.method == access::login_method::service)
+    return http::require(asked, right_to_all_tokens(), "create tokens as an account or a service");
+  return unit{};
+}
+
 status permit_token(const gate& door, const http::request& asked, token_record& token) {
   const auto& caller = asked.caller;
   if (!caller.via.empty())
     return error{ec::forbidden, caller.via + " is impersonating " + caller.user
                                   + ", and cannot create tokens that way"};
+  if (model::project_of_account(token.holder.user) && token.holder.user != caller.user)
+    return permit_account_token(door, asked, token);
   if (auto more = beyond_caller(token, caller);
       !more.empty() || http::may(asked, right_to_all_tokens()))
     return http::require(asked, right_to_all_tokens(), std::move(more));
@@ -201,13 +227,13 @@ engine::views::json_result list_tokens(const gate& door, http::param_reader& rea
   const auto all = TUTTI_TRY(door.tokens().list(door.now()));
   const auto* cursor = read.text("cursor");
   const auto* user = read.text("for");
-  const auto sees_all = http::may(read.asked(), right_to_all_tokens());
   boost::json::object page;
   boost::json::array shown;
   for (const auto& token : all) {
     const auto& holder = token.holder;
     if ((cursor && holder.credential <= *cursor) || (user && holder.user != *user)
-        || (!sees_all && holder.user != read.asked().caller.user))
+        || (holder.user != read.asked().caller.user
+            && !http::may(read.asked(), right_to_tokens_of(holder.user))))
       continue;
     if (std::ssize(shown) == size) {
       page["next_cursor"] = shown.back().at("id");
@@ -225,7 +251,8 @@ void revoke_token(const gate& door, const http::request& asked, const http::resp
   if (!token)
     return to(http::to_response(token.error()));
   if (token->holder.user != asked.caller.user)
-    if (auto ok = http::require(asked, right_to_all_tokens(), "revoke a token of another user");
+    if (auto ok = http::require(asked, right_to_tokens_of(token->holder.user),
+                                "revoke a token of another user");
         !ok)
       return to(http::to_response(ok.error()));
   // Before, so that a request that fails can be repeated; after, for what has happened meanwhile.

@@ -1,6 +1,7 @@
 #include "actors/api/uses/usages.hpp"
 
 #include "actors/api/environments/store.hpp"
+#include "actors/api/projects/renames.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/api/uses/disclosure.hpp"
 #include "actors/security/projects/class_credentials.hpp"
@@ -146,6 +147,8 @@ engine::views::dependents_query read_dependents_query(filter_reader& filters) {
 /// An environment uses the shared template if it has none of its own.
 result<std::string> stored_name_of_used(const api_deps& deps, const request& req,
                                         const engine::views::dependents_query& query) {
+  if (query.kind == engine::use_kind::workflow)
+    return stored_workflow_id(deps, model::name_in_environment(req.environment, query.name));
   const auto is_own = TUTTI_TRY(query.kind == engine::use_kind::job_template
                                     && !req.environment.empty()
                                   ? has_own_template(deps, req.environment, query.name)

@@ -2,6 +2,7 @@
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
 #include "actors/api/projects/ownership.hpp"
+#include "actors/api/projects/renames.hpp"
 #include "actors/api/runs/retention_guard.hpp"
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/identity_routes.hpp"
@@ -112,6 +113,7 @@ struct submission {
   bool trial = false; ///< it is stored as the caller's trial of the workflow
   push_options options{};
   std::string owner_warning{};
+  engine::resolved_workflow ids{};
 };
 
 using verdict_use = void (*)(submission&, push_verdict);
@@ -142,6 +144,20 @@ status add_default_owner(submission& x) {
   return unit{};
 }
 
+/// Gives the definition its stored ID, and what its environment, trial or project adds.
+status place_submission(submission& x) {
+  if (x.trial)
+    TUTTI_TRY(select_personal_environment(*x.deps, x.asked, x.body.workflow.id));
+  TUTTI_TRY(place_pushed(*x.deps, x.asked, x.body, x.trial));
+  x.ids = TUTTI_TRY(resolve_pushed_ids(*x.deps, x.asked, x.body.workflow));
+  if (x.trial) {
+    engine::assign_trial(x.body, x.asked.user);
+    return avoid_taken_trial_id(x.asked, x.body.workflow);
+  }
+  x.owner_warning = TUTTI_TRY(assign_project_owner(*x.deps, x.body));
+  return unit{};
+}
+
 /// Its expressions are tried out: where that takes long, on a thread that serves nobody else.
 void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, verdict_use then) {
   auto x = std::make_shared<submission>(submission{
@@ -162,21 +178,10 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   if (!source)
     return x->to(to_response(source.error()));
   x->trial = is_trial_push(x->asked);
-  if (x->trial)
-    if (auto ok = select_personal_environment(*deps, x->asked, x->body.workflow.id); !ok)
-      return x->to(to_response(ok.error()));
-  if (auto ok = place_pushed(*deps, x->asked, x->body, x->trial); !ok)
-    return x->to(to_response(ok.error()));
-  if (x->trial)
-    engine::assign_trial(x->body, x->asked.user);
-  else
+  if (!x->trial)
     x->source = std::move(*source);
-  if (auto ok = x->trial ? avoid_taken_trial_id(x->asked, x->body.workflow) : unit{}; !ok)
+  if (auto ok = place_submission(*x); !ok)
     return x->to(to_response(ok.error()));
-  auto owner_warning = x->trial ? std::string{} : assign_project_owner(*deps, x->body);
-  if (!owner_warning)
-    return x->to(to_response(owner_warning.error()));
-  x->owner_warning = std::move(*owner_warning);
   if (auto ok = check_push_rights(x->asked, x->body, x->asked.method != "POST"); !ok)
     return x->to(to_response(ok.error()));
   if (auto ok = add_default_owner(*x); !ok)
@@ -222,6 +227,9 @@ dsl::scoped_warnings warnings_of_steps(const submission& x) {
   if (!x.owner_warning.empty())
     out.push_back(x.owner_warning);
   warnings.mark(dsl::warning_scope::strict_format);
+  std::ranges::move(provider_warnings(*x.deps, x.body), std::back_inserter(out));
+  if (!x.ids.warning.empty())
+    out.push_back(x.ids.warning);
   return warnings;
 }
 
@@ -306,21 +314,21 @@ void push(submission& sent, push_verdict verdict) {
     if (auto ok = note_property_changes(deps, sent.asked, order.request.workflow.id, *properties);
         !ok)
       return to(to_response(ok.error()));
-  auto entity = engine::workflow_entity(order.request.workflow.id);
   auto then = behind_triggers(deps, order.request.workflow.id, to);
-  deps.ask(std::move(entity), engine::make_message(std::move(order)),
-           [then, to, warnings = std::move(ready->warnings), hints = std::move(ready->hints),
-            now = deps.now](result<engine::answer> got) {
-             if (!got)
-               return to(to_response(got.error()));
-             auto* x = std::get_if<engine::pushed>(&*got);
-             if (!x)
-               return to(to_response({ec::internal, "the push was answered by something else"}));
-             if (x->is_active && x->version.workflow.signal_triggers)
-               then(json_response(pushed_json(*x, warnings, hints, now())));
-             else
-               to(json_response(pushed_json(*x, warnings, hints, now())));
-           });
+  push_with_aliases(
+    sent.deps, sent.ids.aliases, engine::make_message(std::move(order)),
+    [then, to, warnings = std::move(ready->warnings), hints = std::move(ready->hints),
+     now = deps.now](result<engine::answer> got) {
+      if (!got)
+        return to(to_response(got.error()));
+      auto* x = std::get_if<engine::pushed>(&*got);
+      if (!x)
+        return to(to_response({ec::internal, "the push was answered by something else"}));
+      if (x->is_active && x->version.workflow.signal_triggers)
+        then(json_response(pushed_json(*x, warnings, hints, now())));
+      else
+        to(json_response(pushed_json(*x, warnings, hints, now())));
+    });
 }
 
 json::array hints_json(const submission& x) {

@@ -1,6 +1,7 @@
 #include "actors/api/workflows/unknown_names.hpp"
 
 #include "config/options/nearest.hpp"
+#include "runtime/model/hooks/conditions.hpp"
 #include "runtime/model/step_types/settings.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
@@ -109,7 +110,7 @@ private:
       const auto before = sight_.size();
       sight_.add_all(params::type_defaults(x.type));
       if (x.runs_on)
-        for (const auto* name : {"run_status", "run_message", "failed_step", "failure_message", "failure_log"})
+        for (const auto* name : model::hook_param_names)
           sight_.add(name);
       look_at_signals(x);
       if (x.params) {

@@ -25,6 +25,8 @@
 
 #include <boost/json.hpp>
 
+#include <sys/utsname.h>
+
 #include <cstdlib>
 #include <deque>
 #include <filesystem>
@@ -80,6 +82,14 @@ status check_identity_issuer(const config::node_options& options) {
   return auth::check_issuer_url("identity-issuer", url);
 }
 
+status check_public_url(const std::string& url) {
+  if (url.empty()
+      || ((url.starts_with("https://") || url.starts_with("http://")) && !url.ends_with("//")
+          && url.find_first_of("?#@ ") == std::string::npos))
+    return unit{};
+  return bad_request("public-url must be a URL such as https://tutti.example.com");
+}
+
 std::shared_ptr<identity_issuer> identity_issuer_of(const node& of,
                                                     const config::node_options& options) {
   if (options.identity_issuer.empty())
@@ -130,6 +140,7 @@ result<std::shared_ptr<credential_part>>
 credential_part::make(node& of, const config::node_options& options) {
   TUTTI_TRY(step_server::check(options));
   TUTTI_TRY(check_identity_issuer(options));
+  TUTTI_TRY(check_public_url(options.public_url));
   const auto key = locate_secret_key(of, options);
   auto secrets = std::make_shared<secret_store>(of.records(), key);
   if (key.is_named) {
@@ -171,6 +182,19 @@ void credential_part::set_port(std::uint16_t port) {
     server_.find(port, true);
   if (identity_)
     call_aside([this] { publish_identity_keys(); });
+}
+
+std::string credential_part::public_url() const {
+  auto url = options_.public_url;
+  if (url.empty()) {
+    auto host = options_.http.host;
+    if (::utsname system{}; (host == "0.0.0.0" || host == "::") && ::uname(&system) == 0)
+      host = system.nodename;
+    url = (options_.tls_cert.empty() ? "http://" : "https://")
+          + config::print_endpoint({host, port_ != 0 ? port_.load() : options_.http.port})
+          + options_.http_path_prefix;
+  }
+  return url.substr(0, url.find_last_not_of('/') + 1);
 }
 
 /// Lets other systems learn the keys before the first token. If it fails, that token tries again.
@@ -398,7 +422,7 @@ result<std::string> credential_part::secret_for(const engine::credential_request
                                                 const model::secret_reference& wanted) const {
   if (model::is_identity_token(wanted.secret))
     return identity_
-             ? identity_->issue(request, wanted.secret.substr(model::identity_token_prefix.size()))
+             ? identity_->issue(request, wanted.secret)
              : bad_request("this server issues no identity tokens; set the option identity-issuer");
   const auto allowed
     = require_of_owner(request, {access::role::run, access::resource::secret, wanted.secret});

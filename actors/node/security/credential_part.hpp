@@ -59,6 +59,9 @@ public:
   /// Tells where the API listens. Jobs with a token wait for it.
   void set_port(std::uint16_t port);
 
+  /// The option `public-url`, or else the address of this node. It has no final slash.
+  std::string public_url() const;
+
   /// Stores the last audit entries. Jobs that still wait are ordered again by their steps.
   void stop();
 

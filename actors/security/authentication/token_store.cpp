@@ -2,6 +2,7 @@
 
 #include "actors/security/authentication/crypto.hpp"
 #include "actors/security/authentication/names.hpp"
+#include "runtime/model/projects/project.hpp"
 #include "runtime/model/stored.hpp"
 
 #include <algorithm>
@@ -10,7 +11,6 @@ namespace tutti::auth {
 
 namespace {
 
-constexpr const char* token_table = "tokens";
 constexpr std::size_t token_id_bytes = 8;
 constexpr std::size_t token_secret_bytes = 24;
 constexpr std::size_t tokens_per_user_max = 200;
@@ -32,6 +32,12 @@ result<token_record> token_in(const actors::record_table& all, std::string_view 
   return error{ec::not_found, "there is no token " + std::string{id}};
 }
 
+/// The accounts of a project share the limits of one user.
+std::string token_quota_of(const token_record& token) {
+  const auto project = model::project_of_account(token.holder.user);
+  return project ? "project " + std::string{*project} : "user " + token.holder.user;
+}
+
 result<std::vector<engine::record_change>> room_for_token(const actors::record_table& all,
                                                           const token_record& wanted) {
   std::vector<engine::record_change> erasures;
@@ -39,16 +45,17 @@ result<std::vector<engine::record_change>> room_for_token(const actors::record_t
     if (erasures.size() + 1 < engine::record_changes_max)
       erasures.push_back({token_table, id});
   };
+  const auto quota = token_quota_of(wanted);
   std::vector<std::pair<std::int64_t, std::string>> alike;
   for (const auto& entry : all) {
     const auto token = token_in(all, entry.first);
     if (!token || token->holder.expires_at <= wanted.created_at)
       erase(entry.first);
-    else if (token->holder.user == wanted.holder.user && token->session == wanted.session)
+    else if (token_quota_of(*token) == quota && token->session == wanted.session)
       alike.emplace_back(token->created_at, entry.first);
   }
   if (!wanted.session && alike.size() >= tokens_per_user_max)
-    return error{ec::conflict, "user " + wanted.holder.user + " has " + std::to_string(alike.size())
+    return error{ec::conflict, quota + " has " + std::to_string(alike.size())
                                  + " tokens, which is the limit; revoke one"};
   std::sort(alike.begin(), alike.end());
   for (std::size_t i = 0; wanted.session && i + sessions_per_user_max <= alike.size(); ++i)

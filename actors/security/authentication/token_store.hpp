@@ -12,6 +12,8 @@
 
 namespace tutti::auth {
 
+inline constexpr const char* token_table = "tokens";
+
 /// A token or a session, without its secret. Stored in the table `tokens` under its id.
 struct token_record {
   /// Whom it logs in. `credential` is the id of the token, and `expires_at` its end.

@@ -94,7 +94,10 @@ std::vector<engine::record_change> grants_of_project(const actors::record_table&
   const auto own = model::project_owner(full_name);
   const auto environments = own + "@";
   const auto names_project = [&](std::string_view part) {
-    return part == own || part.starts_with(environments);
+    constexpr std::string_view user = "user:";
+    return part == own || part.starts_with(environments)
+           || (part.starts_with(user)
+               && model::project_of_account(part.substr(user.size())) == full_name);
   };
   std::vector<engine::record_change> erasures;
   for (const auto& entry : grants) {

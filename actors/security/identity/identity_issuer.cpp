@@ -32,13 +32,12 @@ result<identity_keys> load_identity_keys(const std::string& file) {
 } // namespace
 
 result<std::string> identity_issuer::issue(const engine::credential_request& request,
-                                           std::string_view audience) {
+                                           std::string_view reference) {
   // Read before the key, so that the token expires before a retired key does.
   const auto now = deps_.now();
   const auto key = TUTTI_TRY(signing_key());
-  auto claims = engine::identity_claims(request);
+  auto claims = engine::identity_claims(request, reference);
   claims["iss"] = url_;
-  claims["aud"] = audience;
   claims["iat"] = now / ms_per_s;
   claims["exp"] = (now + engine::identity_token_lifetime_ms(request.order, deps_.lifetime_ms))
                   / ms_per_s;

@@ -19,7 +19,8 @@ public:
 
   std::int64_t max_lifetime_ms() const { return deps_.lifetime_ms; }
 
-  result<std::string> issue(const engine::credential_request& request, std::string_view audience);
+  /// `reference` is `oidc:AUDIENCE`, as the step names the token.
+  result<std::string> issue(const engine::credential_request& request, std::string_view reference);
 
   /// The key to sign with now. It is stored and published, also if it was rotated for this call.
   result<auth::jwt_key> signing_key();

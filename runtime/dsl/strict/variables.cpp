@@ -3,6 +3,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/dsl/strict/shell_quoting.hpp"
 #include "runtime/dsl/strict/shell_variables.hpp"
+#include "runtime/model/hooks/conditions.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interpolate.hpp"
@@ -103,13 +104,11 @@ bool is_derived_date(std::string_view name) {
 }
 
 bool is_built_in_param(std::string_view name, const param_owner& owner) {
-  constexpr std::array<std::string_view, 5> of_hooks{"run_status", "run_message", "failed_step",
-                                                     "failure_message", "failure_log"};
   const auto in_loop = owner.parent != nullptr && owner.parent->kind.has_value();
   return is_derived_date(name) || params::find_default(params::system_defaults(), name) != nullptr
          || params::find_default(params::step_defaults(), name) != nullptr
          || (in_loop && name == "loop_index")
-         || (owner.is_hook && std::ranges::count(of_hooks, name) > 0);
+         || (owner.is_hook && std::ranges::count(model::hook_param_names, name) > 0);
 }
 
 bool is_set_by_system(std::string_view name) {

@@ -15,7 +15,7 @@ bool is_selected(const audit_entry& x, const audit_query& query) {
   return x.time >= query.since && (!query.until || x.time < *query.until)
          && (query.user.empty() || x.user == query.user || x.via == query.user)
          && (query.outcome.empty() || audit_outcome(x) == query.outcome)
-         && (has(x.path) || has(x.right) || has(x.detail));
+         && (has(x.path) || has(x.right) || has(x.detail)) && (!query.selects || query.selects(x));
 }
 
 /// The first id in [from, to) that was stored at `since` or later, by bisection.

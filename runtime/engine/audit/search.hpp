@@ -2,6 +2,7 @@
 
 #include "runtime/engine/audit/state.hpp"
 
+#include <functional>
 #include <optional>
 
 namespace tutti::engine {
@@ -16,6 +17,7 @@ struct audit_query {
   bool oldest_first = false;
   std::optional<std::int64_t> cursor{}; ///< the page begins behind this id
   std::size_t size = 50;
+  std::function<bool(const audit_entry&)> selects{};
 };
 
 struct audit_hit {

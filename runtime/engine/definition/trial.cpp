@@ -25,6 +25,8 @@ void isolate_trial_steps(std::vector<model::step>& steps) {
 
 void assign_trial(model::workflow_create_request& request, const std::string& user) {
   request.workflow.id = model::trial_id(request.workflow.id, user);
+  request.workflow.renamed_from.reset();
+  request.workflow.renamed_to.reset();
   auto& properties = request.properties ? *request.properties : request.properties.emplace();
   properties.owner = model::user{user, {}, false};
   // Always present, because a push keeps the lists of the version before unless it has its own.

@@ -11,6 +11,7 @@ catalog_entry catalog_entry_of(const workflow_state& state, const model::workflo
   const auto& properties = state.snapshot.properties;
   catalog_entry entry;
   entry.name = definition.name.value_or("");
+  entry.renamed_to = definition.renamed_to.value_or("");
   if (properties.owner)
     entry.owner = properties.owner->name;
   for (const auto* tags : {&properties.tags, &definition.tags})

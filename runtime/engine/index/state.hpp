@@ -58,6 +58,7 @@ struct signal_link {
 /// What lists need of a workflow and its default version, without the size of a definition.
 struct catalog_entry {
   std::string name;
+  std::string renamed_to{};
   std::string owner;
   std::vector<std::string> tags;
   bool paused = false;
@@ -74,9 +75,9 @@ struct catalog_entry {
   static constexpr auto fields() {
     using model::field;
     return field_list(field(1, "name", &self::name), field(2, "owner", &self::owner),
-                      field(3, "tags", &self::tags), field(4, "links", &self::links),
-                      field(5, "paused", &self::paused), field(6, "expected", &self::expected),
-                      field(530, "trial", &self::trial),
+                      field(920, "renamed_to", &self::renamed_to), field(3, "tags", &self::tags),
+                      field(4, "links", &self::links), field(5, "paused", &self::paused),
+                      field(6, "expected", &self::expected), field(530, "trial", &self::trial),
                       field(670, "subworkflows", &self::subworkflows),
                       field(850, "credentials", &self::credentials));
   }

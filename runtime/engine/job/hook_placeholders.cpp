@@ -64,15 +64,9 @@ std::string text_with_placeholders(const std::string& text, const step_scope& in
 
 void replace_in_entry(hook_with_placeholders& hook, const step_scope& in, std::string_view map,
                       const std::string& key) {
-  const auto* text = model::literal_entry(hook.definition, map, key);
-  if (!text)
-    return;
-  auto replaced = text_with_placeholders(*text, in, hook.missing);
-  auto& entries = hook.definition.params->find(map)->literal->v;
-  if (auto* strings = std::get_if<model::string_map>(&entries))
-    strings->set(key, std::move(replaced));
-  else
-    std::get<model::param_map>(entries).find(key)->literal = model::value{std::move(replaced)};
+  if (const auto* text = model::literal_entry(hook.definition, map, key))
+    model::replace_literal_entry(hook.definition, map, key,
+                                 text_with_placeholders(*text, in, hook.missing));
 }
 
 } // namespace

@@ -34,22 +34,29 @@ bool has_identity_token(const model::step& step) {
             });
 }
 
-boost::json::object identity_claims(const credential_request& request) {
-  const auto& order = request.order;
-  boost::json::object claims;
+std::string identity_subject(const credential_order& order, std::string_view reference) {
+  auto owner = "user:" + escaped_for_subject(order.owner);
+  auto workflow = order.workflow_id;
   if (order.is_trial) {
-    claims["sub"] = "trial:" + escaped_for_subject(order.owner) + ":workflow:"
-                    + model::trial_base_id(order.workflow_id).value_or(order.workflow_id);
+    owner = "trial:" + escaped_for_subject(order.owner);
+    workflow = model::trial_base_id(workflow).value_or(workflow);
   } else if (const auto project = model::project_of_owner(order.owner)) {
-    const auto environment = model::environment_part_of(*project);
-    claims["sub"] = order.owner + ":workflow:"
-                    + (environment.empty() ? order.workflow_id
-                                           : std::string{model::plain_name(order.workflow_id)});
+    owner = order.owner;
+    if (!model::environment_part_of(*project).empty())
+      workflow = model::plain_name(order.workflow_id);
+  }
+  return reference.ends_with(model::project_subject_suffix) ? owner
+                                                            : owner + ":workflow:" + workflow;
+}
+
+boost::json::object identity_claims(const credential_request& request, std::string_view reference) {
+  const auto& order = request.order;
+  boost::json::object claims{{"sub", identity_subject(order, reference)},
+                             {"aud", model::identity_audience(reference)}};
+  if (const auto project = model::project_of_owner(order.owner); project && !order.is_trial) {
     claims["project"] = *project;
-    if (!environment.empty())
+    if (const auto environment = model::environment_part_of(*project); !environment.empty())
       claims["environment"] = environment;
-  } else {
-    claims["sub"] = "user:" + escaped_for_subject(order.owner) + ":workflow:" + order.workflow_id;
   }
   const auto is_in_loop = order.instance_id != 0;
   claims["trial"] = order.is_trial;

@@ -11,9 +11,12 @@ namespace tutti::engine {
 /// Does not look inside a loop.
 bool has_identity_token(const model::step& step);
 
-/// `sub`, and the claims that name the step. `project` is absent in a trial, and includes the
-/// environment, so that a policy for production admits neither.
-boost::json::object identity_claims(const credential_request& request);
+/// `reference` is `oidc:AUDIENCE`, as the step names the token.
+std::string identity_subject(const credential_order& order, std::string_view reference);
+
+/// `sub`, `aud`, and the claims that name the step. `project` is absent in a trial, and includes
+/// the environment, so that a policy for production admits neither.
+boost::json::object identity_claims(const credential_request& request, std::string_view reference);
 
 /// A token is never renewed, because a job may outlive its node. So it lasts for the step's
 /// timeout.

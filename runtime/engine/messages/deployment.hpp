@@ -38,7 +38,8 @@ struct deployment {
   std::int64_t create_time = 0;
   std::int64_t end_time = 0; ///< 0: it is being applied
   std::vector<std::string> failures{};
-  bool is_published = false; ///< its batches have `publish_deployment`; protocol 6
+  bool is_published = false;         ///< its batches have `publish_deployment`; protocol 6
+  std::vector<model::step> alerts{}; ///< those of the project file. Protocol 6
 
   template <class Self = deployment>
   static constexpr auto fields() {
@@ -52,7 +53,8 @@ struct deployment {
       field(10, "counts", &Self::counts), field(11, "manifest", &Self::manifest),
       field(12, "bundles", &Self::bundles), field(13, "batches", &Self::batches),
       field(14, "create_time", &Self::create_time), field(17, "is_published", &Self::is_published),
-      field(15, "end_time", &Self::end_time), field(16, "failures", &Self::failures));
+      field(15, "end_time", &Self::end_time), field(16, "failures", &Self::failures),
+      field(920, "alerts", &Self::alerts));
   }
 };
 

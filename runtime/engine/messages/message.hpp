@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/engine/messages/action.hpp"
+#include "runtime/engine/messages/alias.hpp"
 #include "runtime/engine/messages/approval.hpp"
 #include "runtime/engine/messages/approval_lookup.hpp"
 #include "runtime/engine/messages/audit.hpp"
@@ -100,9 +101,8 @@ using all_messages = message_list<
   deploy_object, object_deployed, count_bundle_uses, forget_deployments, change_state_entry,
   save_checkpoint, release_blob, cache_inputs_read, look_up_cache, cache_looked_up,
   release_cache_key, clear_cache, submit_calls, call_finished, look_up_approvals,
-  approvals_looked_up, check_call_turn,
-  extend_bulk_action, feed_backfill,
-  record_uses, publish_deployment, update_queued_runs, move_run>;
+  approvals_looked_up, check_call_turn, extend_bulk_action, feed_backfill, record_uses,
+  publish_deployment, update_queued_runs, move_run, set_alias>;
 
 template <class T>
 inline constexpr std::size_t message_index = all_messages::index_of<T>();

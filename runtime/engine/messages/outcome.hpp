@@ -506,6 +506,7 @@ struct engine_options : workflow_limits {
   /// while the records cannot be read. A null function finds none.
   std::function<result<std::shared_ptr<const model::project>>(std::string_view)> find_project{};
   std::int64_t identity_token_max_lifetime_ms = 0; ///< 0: unknown
+  std::function<std::string()> public_url{}; ///< of the web UI, without a final slash; may be null
 
   bool checks_rights() const { return login_required && login_required(); }
 };

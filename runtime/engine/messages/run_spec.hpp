@@ -55,6 +55,7 @@ struct run_properties {
   /// From a run above. See `fails_on_warning`.
   bool inherits_fail_on_warning = false;
   std::optional<deployment_pin> deployment{};
+  std::string alerting_owner{}; ///< from a run above. See `alerting_owner_of`
 
   bool operator==(const run_properties&) const = default;
 
@@ -71,6 +72,7 @@ struct run_properties {
                       field(800, "bypass_cache", &Self::bypass_cache),
                       field(870, "inherits_fail_on_warning", &Self::inherits_fail_on_warning),
                       field(880, "deployment", &Self::deployment),
+                      field(920, "alerting_owner", &Self::alerting_owner),
                       field(110, "param_access", &Self::param_access));
   }
 

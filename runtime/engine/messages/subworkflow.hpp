@@ -42,6 +42,8 @@ struct child_order {
   bool fails_on_warning = false;
   std::optional<deployment_pin> deployment{}; ///< of the parent
   std::vector<std::string> arguments{};       ///< the params that the step sets only for the child
+  std::string alerting_owner{};               ///< as in `run_properties`
+  std::vector<std::string> forwarded_by{};    ///< the IDs that have passed the start on. Protocol 6
 
   template <class self = child_order>
   static constexpr auto fields() {
@@ -60,6 +62,8 @@ struct child_order {
       field(520, "upstream_digest", &self::upstream_digest),
       field(860, "may_await_turn", &self::may_await_turn),
       field(880, "deployment", &self::deployment), field(881, "arguments", &self::arguments),
+      field(920, "alerting_owner", &self::alerting_owner),
+      field(921, "forwarded_by", &self::forwarded_by),
       field(70, "parent_owner", &self::parent_owner));
   }
 };

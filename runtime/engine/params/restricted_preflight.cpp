@@ -4,6 +4,7 @@
 #include "runtime/engine/params/param_rules.hpp"
 #include "runtime/engine/params/supplied_params.hpp"
 #include "runtime/model/access/param_origin.hpp"
+#include "runtime/model/hooks/conditions.hpp"
 #include "runtime/params/evaluate.hpp"
 
 #include <algorithm>
@@ -18,8 +19,7 @@ constexpr std::int64_t preflight_time = 1'600'000'000'000;
 /// Stands in for what a hook is told about its run. A hook that fails only then is a lost alert.
 model::param_map sample_hook_params() {
   model::param_map out;
-  for (const auto* name :
-       {"run_status", "failed_step", "failure_message", "run_message", "failure_log"})
+  for (const auto* name : model::hook_param_names)
     out.append(name, model::make_param(model::value{std::string{"sample"}}));
   return out;
 }

@@ -76,6 +76,7 @@ void take_order(run_spec& spec, const child_order& order) {
   spec.properties.trial = spec.properties.trial || order.trial;
   spec.properties.bypass_cache = order.bypass_cache;
   spec.properties.inherits_fail_on_warning = order.fails_on_warning;
+  spec.properties.alerting_owner = order.alerting_owner;
   if (order.signals)
     spec.signals = order.signals;
 }

@@ -1,3 +1,4 @@
+#include "runtime/base/invariant.hpp"
 #include "runtime/engine/definition/uses.hpp"
 #include "runtime/engine/deployment/workflow_rules.hpp"
 #include "runtime/engine/plan/deployment_plan.hpp"
@@ -24,6 +25,7 @@ enum class deployment_stage : std::uint8_t {
   opening,
   /// Before the workflows, so that a renamed one never runs under both names.
   retired_starters,
+  aliases,
   workflows,
   completion,
   queued_runs,
@@ -63,6 +65,8 @@ public:
 
   /// Releases the definition.
   status add_definition(project_object& object) {
+    for (const auto& alias : object.aliases)
+      add(deployment_stage::aliases, workflow_entity(alias), set_alias{object.name});
     if (const auto* packed = std::get_if<packed_push>(&object.definition))
       write(object, TUTTI_TRY(packed->unpack()));
     else

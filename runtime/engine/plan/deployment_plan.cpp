@@ -175,8 +175,9 @@ private:
   void check_owner(project_object& object, std::string_view kind, const std::string& owner) const {
     if (owner != owner_)
       object.refusal = bad_request(fmt::format(
-        "{} [{}] belongs to [{}]; move it into the project first, with: tutti project move {}",
-        kind, object.name, owner, target_.project));
+        "{} [{}] belongs to [{}]; move it into the project first, with: tutti project move {} {}",
+        kind, object.name, owner, target_.project,
+        object.name + (object.kind == object_kind::source ? " --source" : "")));
   }
 
   const shard_reader& from_;

@@ -64,6 +64,7 @@ struct project_object {
   object_definition definition{};
   /// By step: an earlier workflow, whose deployed version the step must call.
   ordered_map<std::string> pins{};
+  std::vector<std::string> aliases{}; ///< the new ones of a workflow
   // The comparison sets the rest.
   object_definition present{};       ///< not for workflows
   std::int64_t deployed_version = 0; ///< of an unchanged workflow

@@ -18,12 +18,19 @@ std::uint64_t protocol_of_type(model::step_type id, const std::optional<model::p
                   params ? model::step_types::protocol_of_params(*type, *params) : 1);
 }
 
+bool has_project_subject(const model::step& step) {
+  return step.secrets && std::ranges::any_of(*step.secrets, [](const auto& entry) {
+           return entry.second.secret.ends_with(model::project_subject_suffix);
+         });
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
   std::uint64_t protocol = 1;
   for (const auto& step : steps)
     protocol = std::max({protocol, protocol_of_type(step.type, step.params),
                          step.cache && step.cache->ignore ? protocol_6 : 1,
+                         has_project_subject(step) ? protocol_6 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }
@@ -38,6 +45,9 @@ std::uint64_t protocol_of_content(const message& request) {
     return protocol_6;
   if (const auto* bulk = request.get_if<create_bulk_action>();
       bulk && (bulk->selector || bulk->spec.kind == bulk_kind::backfill))
+    return protocol_6;
+  if (const auto* push = request.get_if<push_definition>();
+      push && (push->request.workflow.renamed_from || push->request.workflow.renamed_to))
     return protocol_6;
   if (const auto* push = request.get_if<push_definition>())
     return std::max(protocol_of_steps(push->request.workflow.steps),

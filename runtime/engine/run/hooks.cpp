@@ -90,6 +90,25 @@ bool is_cause_of_failure(model::step_status x) {
   return model::is_terminal(x) && !model::is_complete(x) && x != model::step_status::stopped;
 }
 
+/// Whether a hook gets a param that it may not need. Definitions may have their own of that name.
+bool takes_optional_param(const model::step& hook, const run_context& run, const char* name) {
+  return (model::step_types::find_strict_code(hook) != nullptr
+          || params::step_references(hook).contains(name))
+         && !run.spec.params.contains(name) && !(hook.params && hook.params->contains(name));
+}
+
+void add_run_url(start_step& request, const model::step& hook, const run_context& run,
+                 const engine_options& options) {
+  if (!takes_optional_param(hook, run, model::run_url_param))
+    return;
+  auto url = (options.public_url ? options.public_url() : "") + "/w/" + run.defining_workflow();
+  // A late alert without a run has the instance 0.
+  if (const auto instance = run.loop ? defining_step(run.loop->spec).instance_id
+                                     : run.spec.instance_id)
+    url += "/" + std::to_string(instance);
+  request.hook_params.append(model::run_url_param, quotable_param(url));
+}
+
 } // namespace
 
 /// Safe to repeat: a hook that has started is left alone.
@@ -102,6 +121,9 @@ void run_processor::start_hooks() {
   std::int64_t timeout_ms = 0;
   for (std::size_t at = 0; at < mem_.steps.size(); ++at) {
     const auto& hook = definition_at(at);
+    if (model::is_project_alert(hook) && spec.properties.alerting_owner == spec.properties.owner
+        && !mem_.steps[at].started)
+      continue;
     const auto starts_earlier = hook.hook_for || hook.runs_on == model::run_result::late;
     // With nothing new, no hook starts, but one that an event has started still gets its deadline.
     if (starts_earlier || nothing_new ? !mem_.steps[at].started
@@ -186,18 +208,15 @@ void run_processor::start_hook(std::size_t at, run_status result, const result_c
   invariant(hook.hook_for ? mem_.steps[mem_.run->workflow->position(*hook.hook_for)].ended
                           : !has_running_steps(),
             "a hook starts after its job, or after all steps of its run");
-  const auto name = mem_.id.workflow_id + "/" + std::to_string(mem_.id.instance_id);
+  const auto name = mem_.run->workflow->workflow.renamed_to.value_or(mem_.id.workflow_id) + "/"
+                    + std::to_string(mem_.id.instance_id);
   start_step request;
   request.hook_params = {{"run_status", quotable_param(to_string(result))},
                          {"failed_step", quotable_param(cause.step_id)},
                          {"failure_message", quotable_param(cause.message)},
                          {"run_message", quotable_param(name + " " + cause.sentence)}};
-  const auto& own = definition_at(at).params;
-  // Definitions may have a param of that name.
-  if ((model::step_types::find_strict_code(hook) != nullptr
-       || params::step_references(hook).contains(model::failure_log_param))
-      && !mem_.run->spec.params.contains(model::failure_log_param)
-      && !(own && own->contains(model::failure_log_param)))
+  add_run_url(request, hook, *mem_.run, *ctx_.options);
+  if (takes_optional_param(hook, *mem_.run, model::failure_log_param))
     request.hook_params.append(model::failure_log_param, quotable_param(cause.log, true));
   send_start(at, std::move(request));
 }
@@ -226,6 +245,7 @@ bool run_processor::start_hooks_of_event(const start_event_hooks& request) {
                          {"failed_step", quotable_param(request.step_id)},
                          {"failure_message", quotable_param(request.detail)},
                          {"run_message", quotable_param(request.message)}};
+    add_run_url(start, hook, *mem_.run, *ctx_.options);
     send_start(at, std::move(start));
     started = true;
   }

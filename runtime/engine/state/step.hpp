@@ -127,20 +127,20 @@ struct child_state {
   leaf_counts leaves; ///< over all runs of the instance, once it has ended
   bool lacks_approval = false;
   bool has_all_approvals = false; ///< as in `outcome_details`
+  std::string alias{}; ///< the ID that the step named, if that passed the start on. Protocol 6
 
   bool operator==(const child_state&) const = default;
 
   template <class self = child_state>
   static constexpr auto fields() {
     using model::field;
-    return field_list(field(1, "request", &self::request),
-                      field(2, "workflow_id", &self::workflow_id), field(3, "sync", &self::sync),
-                      field(4, "version_id", &self::version_id),
-                      field(5, "instance_id", &self::instance_id),
-                      field(6, "run_id", &self::run_id), field(7, "uuid", &self::uuid),
-                      field(8, "ended", &self::ended), field(9, "leaves", &self::leaves),
-                      field(760, "lacks_approval", &self::lacks_approval),
-                      field(761, "has_all_approvals", &self::has_all_approvals));
+    return field_list(
+      field(1, "request", &self::request), field(2, "workflow_id", &self::workflow_id),
+      field(3, "sync", &self::sync), field(4, "version_id", &self::version_id),
+      field(5, "instance_id", &self::instance_id), field(6, "run_id", &self::run_id),
+      field(7, "uuid", &self::uuid), field(8, "ended", &self::ended),
+      field(9, "leaves", &self::leaves), field(760, "lacks_approval", &self::lacks_approval),
+      field(761, "has_all_approvals", &self::has_all_approvals), field(920, "alias", &self::alias));
   }
 };
 

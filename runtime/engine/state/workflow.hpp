@@ -295,6 +295,10 @@ struct version_state {
   /// Of all versions; none: not known (step_tags.hpp).
   std::optional<std::vector<std::string>> step_tags;
   std::optional<deployment_mark> deployed{};
+  /// The other IDs that its versions have had. Protocol 6.
+  std::vector<std::string> aliases{};
+  /// Only without versions: this ID stands for that workflow, while that lists it in `aliases`.
+  std::string alias_of{};
 
   bool operator==(const version_state&) const = default;
 };
@@ -380,6 +384,7 @@ struct workflow_state : version_state, run_table_state {
       field(370, "last_regular_instance", &self::last_regular_instance),
       field(800, "has_cache", &self::has_cache), field(530, "trial", &self::trial),
       field(650, "keys", &self::keys), field(740, "deployed", &self::deployed),
+      field(920, "aliases", &self::aliases), field(921, "alias_of", &self::alias_of),
       field(840, "last_unsearchable_instance", &self::last_unsearchable_instance),
       field(45, "has_schedule_entity", &self::has_schedule_entity),
       field(46, "retention", &self::retention), field(135, "drops", &self::drops),

@@ -16,6 +16,7 @@
 #include "runtime/engine/step/subworkflow.hpp"
 #include "runtime/engine/step/use_reports.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/trial_ids.hpp"
 
 namespace tutti::engine {
 
@@ -294,6 +295,8 @@ void step_processor::on(const child_news& x) {
     return;
   }
   if (child->instance_id == 0) {
+    if (x.workflow_id != child->workflow_id && !model::trial_base_id(x.workflow_id))
+      child->alias = child->workflow_id;
     // The child of a trial runs in another workflow than the step names.
     child->workflow_id = x.workflow_id;
     child->version_id = x.version_id;

@@ -11,6 +11,7 @@
 #include "runtime/engine/restart/start_over.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/state/alerting_owner.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/warnings.hpp"
 #include "runtime/engine/step/priority.hpp"
@@ -105,6 +106,8 @@ child_order order_of(const step_memory& mem, bool explicit_params, bool replacem
   out.fails_on_warning = fails_on_warning(run);
   out.deployment = run.properties().deployment;
   out.arguments = call_argument_names(mem.definition());
+  if (mem.definition().sync.value_or(true) && !mem.definition().runs_on)
+    out.alerting_owner = alerting_owner_of(run);
   if (explicit_params) {
     pass_down_dates(run, out);
     return out;
@@ -238,6 +241,16 @@ bool is_same_workflow(const child_state& child, const target& to, const std::str
          || (child.workflow_id == to.workflow_id && model::trial_base_id(to.workflow_id));
 }
 
+/// A restart continues the instance that the same name led to before.
+void follow_earlier_alias(const std::optional<child_state>& earlier, target& to,
+                          child_state& next) {
+  if (earlier && earlier->alias == to.workflow_id) {
+    next.alias = std::exchange(to.workflow_id, earlier->workflow_id);
+    to.environment.clear();
+  }
+  next.workflow_id = to.workflow_id;
+}
+
 start_run fresh_start(const target& to, child_order order, model::initiator initiator,
                       model::param_map params, time_ms now) {
   start_run out;
@@ -284,7 +297,7 @@ result<child_state> order_subworkflow(const step_memory& mem, const surroundings
     order.parent_owner = mem.run->properties().owner;
   child_state child;
   child.request = order.request;
-  child.workflow_id = to->workflow_id;
+  follow_earlier_alias(before->child, *to, child);
   child.sync = sync;
   const auto trial_user = trial_user_of(*mem.run, *to);
   const auto start_new = [&] {

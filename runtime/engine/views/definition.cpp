@@ -387,6 +387,8 @@ result<json::object> list_entry(const shard_reader& from, const workflow_state& 
     return version.error();
   if (*version && (*version)->workflow.name)
     out["name"] = text(*(*version)->workflow.name);
+  if (*version && (*version)->workflow.renamed_to)
+    out["renamed_to"] = text(*(*version)->workflow.renamed_to);
   if (auto& owner = x.snapshot.properties.owner)
     out["owner"] = model::to_json(*owner);
   put_time(out, "active_version_id", x.active_version);

@@ -96,22 +96,29 @@ json_result tag_permit(const shard_reader& from, const std::string& tag) {
   return model::to_json(**row);
 }
 
-json_result tags_in_use(const shard_reader& from, std::int64_t first, const std::string& cursor) {
+json_result tags_in_use(const shard_reader& from, std::int64_t first, const std::string& cursor,
+                        const std::string& project) {
   json::array elements;
   auto more = false;
   std::optional<error> broken;
   auto [begin, end] = rows::table('u');
+  if (!project.empty()) {
+    // Its prefixes end with '.' and '/', which directly precede '0'.
+    begin = rows::tag_use(project + '.');
+    end = rows::tag_use(project + '0');
+  }
   // Keys end with a zero byte: the next one is behind it.
-  auto ok = reader_of(from).scan(cursor.empty() ? begin : rows::tag_use(cursor) + '\0', end,
-                                 [&](std::string_view key, std::string_view value) {
-                                   more = static_cast<std::int64_t>(elements.size()) == first;
-                                   auto use = model::decode<tag_use>(value);
-                                   if (!use)
-                                     broken = use.error();
-                                   else if (!more)
-                                     elements.push_back(tag_json(rows::first_text(key), *use));
-                                   return !more && !broken;
-                                 });
+  if (!cursor.empty())
+    begin = std::clamp(rows::tag_use(cursor) + '\0', begin, end);
+  auto ok = reader_of(from).scan(begin, end, [&](std::string_view key, std::string_view value) {
+    more = static_cast<std::int64_t>(elements.size()) == first;
+    auto use = model::decode<tag_use>(value);
+    if (!use)
+      broken = use.error();
+    else if (!more)
+      elements.push_back(tag_json(rows::first_text(key), *use));
+    return !more && !broken;
+  });
   if (!ok)
     return ok.error();
   if (broken)

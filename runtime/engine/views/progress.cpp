@@ -1,5 +1,6 @@
 #include "runtime/base/wait_reasons.hpp"
 #include "runtime/engine/graph/step_outcomes.hpp"
+#include "runtime/engine/index/state.hpp"
 #include "runtime/engine/views/dynamic/calls.hpp"
 #include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/reason_codes.hpp"
@@ -126,6 +127,8 @@ json_result progress(const shard_reader& from, const run_name& name, time_ms now
                    {"workflow_run_id", view->name.run_id},
                    {"status", text(to_string(view->state.status))},
                    {"create_time", view->run->spec.create_time}};
+  if (const auto& id = view->run->workflow->workflow.renamed_to)
+    out["renamed_to"] = text(*id);
   put_time(out, "start_time", view->state.start_time);
   put_time(out, "end_time", view->state.end_time);
   out["now"] = now;
@@ -243,6 +246,10 @@ result<json::object> active_json(const shard_reader& from, const listed_run& run
                    {"workflow_instance_id", name.instance_id},
                    {"workflow_run_id", name.run_id},
                    {"status", text(to_string(now.status))}};
+  const auto entry = TUTTI_TRY(read_row<catalog_entry>(from.of(workflow_entity(name.workflow_id)),
+                                                       rows::catalog(name.workflow_id)));
+  if (entry && !entry->renamed_to.empty())
+    out["renamed_to"] = text(entry->renamed_to);
   put_time(out, "create_time", *summary ? (*summary)->create_time : 0);
   if (*summary)
     survey::add_run_date(out, {.run_ts = (*summary)->run_ts, .day = (*summary)->day});

@@ -253,7 +253,8 @@ json_result tag_permit(const shard_reader& from, const std::string& tag);
 
 /// Tags that have a limit, or that steps have or wait for: at most `first` of those behind the tag
 /// `cursor`, by name.
-json_result tags_in_use(const shard_reader& from, std::int64_t first, const std::string& cursor);
+json_result tags_in_use(const shard_reader& from, std::int64_t first, const std::string& cursor,
+                        const std::string& project);
 
 // -- insight --------------------------------------------------------------------------------------
 

@@ -80,6 +80,7 @@ status workflow_processor::finish() {
     return unit{};
   invariant(state_.active_version <= state_.latest_version, "the active version exists");
   invariant(!state_.deletion || state_.latest_version == 0, "a deleted workflow has no version");
+  invariant(state_.alias_of.empty() || state_.latest_version == 0, "an alias has no version");
   invariant(!mem_.schedule || !state_.has_schedule_entity, "a schedule has one owner");
   invariant(state_.retention.cursor <= state_.latest_instance_id,
             "retention passes known instances");

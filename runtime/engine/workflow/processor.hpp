@@ -34,6 +34,7 @@ public:
   status on(const restart_instance& x) { return versions_.on(x); }
   status on(const look_up_approvals& x) { return versions_.on(x); }
   status on(const record_uses& x) { return versions_.on(x); }
+  status on(const set_alias& x) { return versions_.on(x); }
   status on(const annotate_run& x) { return runs_.on(x); }
   status on(const put_blob_rows& x) { return bundles_.on(x); }
   status on(const look_up_cache& x) { return cache_.on(x); }

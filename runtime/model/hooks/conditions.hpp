@@ -24,5 +24,18 @@ inline bool has_late_hook(const workflow& definition) {
 
 /// The param with the last log lines of the failed step. Only hooks that refer to it get it.
 inline constexpr char failure_log_param[] = "failure_log";
+/// The address of the run in the web UI. Only hooks that refer to it get it.
+inline constexpr char run_url_param[] = "run_url";
+
+inline constexpr const char* hook_param_names[] = {"run_status",      "run_message",
+                                                   "failed_step",     "failure_message",
+                                                   failure_log_param, run_url_param};
+
+/// What the IDs of the hooks from a project's alert policy start with. Stored.
+inline constexpr std::string_view project_alert_prefix = "project_on_";
+
+inline bool is_project_alert(const step& hook) {
+  return hook.runs_on && hook.generated && hook.id.starts_with(project_alert_prefix);
+}
 
 } // namespace tutti::model

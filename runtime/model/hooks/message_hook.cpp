@@ -57,4 +57,15 @@ const std::string* literal_entry(const step& x, std::string_view map, std::strin
   return entry && entry->literal ? entry->literal->as<std::string>() : nullptr;
 }
 
+void replace_literal_entry(step& x, std::string_view map, const std::string& key,
+                           std::string text) {
+  if (!literal_entry(x, map, key))
+    return;
+  auto& entries = x.params->find(map)->literal->v;
+  if (auto* strings = std::get_if<string_map>(&entries))
+    strings->set(key, std::move(text));
+  else
+    std::get<param_map>(entries).find(key)->literal = value{std::move(text)};
+}
+
 } // namespace tutti::model

@@ -39,4 +39,7 @@ std::vector<std::string> declared_attachments(const step& x);
 /// The string that the definition has under `key` in the step's param `map`; null if there is none.
 const std::string* literal_entry(const step& x, std::string_view map, std::string_view key);
 
+/// Replaces that string, if there is one.
+void replace_literal_entry(step& x, std::string_view map, const std::string& key, std::string text);
+
 } // namespace tutti::model

@@ -47,6 +47,17 @@ std::optional<std::string_view> project_of_owner(std::string_view owner) {
   return is_full_project_name(owner) ? std::optional{owner} : std::nullopt;
 }
 
+std::optional<std::string_view> project_of_account(std::string_view user) {
+  constexpr std::string_view suffix = ".project";
+  const auto at = user.find('@');
+  if (at == std::string_view::npos || !user.ends_with(suffix)
+      || !is_project_name_part(user.substr(0, at)))
+    return std::nullopt;
+  user.remove_prefix(at + 1);
+  user.remove_suffix(suffix.size());
+  return is_project_name_part(user) ? std::optional{user} : std::nullopt;
+}
+
 std::optional<std::string> project_of_name(std::string_view object_name) {
   if (auto environment = environment_of(object_name); !environment.empty())
     return environment;

@@ -40,7 +40,7 @@ class Team:
         return self.shell("git add -A && git -c user.name=Ana -c user.email=ana@example.com commit -qm change && git rev-parse HEAD").strip()
 
     def run_ci(self, job, **variables):
-        values = self.secrets | {"vars.TUTTI_SERVER": self.node.url, "github.event.number": "42"}
+        values = self.secrets | {"vars.TUTTI_SERVER": self.node.url, "github.event.number": "42", "github.event.pull_request.head.sha": "HEAD"}
         text = re.sub(r"\$\{\{ (\S+) }}", lambda found: values[found[1]], self.ci_file.split(f"\n  {job}:\n")[1].split("\n\n")[0])
         commands = re.findall(r"- run: (?!pip )(.*)", text)
         assert commands

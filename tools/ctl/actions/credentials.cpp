@@ -19,6 +19,8 @@ std::string whoami_page(const invocation& call, const json_value& who) {
     page += ", until " + time_text(end) + " UTC";
   if (const auto groups = login_groups_text(who); !groups.empty())
     page += "\n  groups: " + groups;
+  if (const auto warning = text_of(who, "warning"); !warning.empty())
+    page += "\n  warning: " + warning;
   return printable(page) + "\n";
 }
 

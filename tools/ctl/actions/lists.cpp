@@ -101,7 +101,7 @@ std::string list_footer(const json_value& answer) {
 std::string run_label(const json_value& x) {
   const auto instance = text_of(x, "workflow_instance_id");
   const auto run = number_of(x, "workflow_run_id");
-  return text_of(x, "workflow_id") + (instance.empty() ? "" : "/" + instance)
+  return shown_workflow_id(x) + (instance.empty() ? "" : "/" + instance)
          + (run > 1 ? " run " + std::to_string(run) : "");
 }
 

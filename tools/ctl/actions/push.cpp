@@ -7,7 +7,6 @@
 #include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/dsl.hpp"
 #include "runtime/engine/messages/blob_reasons.hpp"
-#include "runtime/model/environments/names.hpp"
 #include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/api/blobs.hpp"
@@ -34,16 +33,32 @@ status upload_bundles(const invocation& call, const server_link& link, const def
 }
 
 /// Makes a workflow call exactly those versions of its subworkflows that were pushed with it.
-void apply_pins(json_value& definition, const definition_file& file,
+void apply_pins(json_value& definition, const definition_set& all,
                 const std::vector<json_value>& earlier) {
-  for (const auto& response : earlier)
-    for (const auto& pin : file.pins) {
-      const auto pushed = pushed_version(response);
+  for (std::size_t at = 0; at < earlier.size(); ++at) {
+    const auto id = text_of(workflow_of(all.files[at]), "id");
+    for (const auto& pin : all.files[earlier.size()].pins) {
       boost::json::error_code missing;
       if (auto* place = definition.find_pointer(pin.pointer, missing);
-          place && model::plain_name(pushed.workflow_id) == pin.workflow_id)
-        *place = pushed.version;
+          place && pin.workflow_id == id)
+        *place = pushed_version(earlier[at]).version;
     }
+  }
+}
+
+/// Only the server knows the stored ID of a trial or of a workflow that is being renamed. It names
+/// that ID when it lacks a bundle.
+result<json_value> send_with_bundles(const invocation& call, const server_link& link,
+                                     const definition_file& file,
+                                     const std::function<result<json_value>()>& send) {
+  auto response = send();
+  const auto missing = !response && response.error().reason == error_reason::bundle_not_found
+                         ? read_json(response.error().fields)
+                         : error{};
+  if (!missing)
+    return response;
+  TUTTI_TRY(upload_bundles(call, link, file, text_of(*missing, "workflow_id")));
+  return send();
 }
 
 void warn_about_source(const invocation& call, const std::string& name, std::string message) {
@@ -62,10 +77,11 @@ void add_python_source(const invocation& call, json_value& definition,
 
 /// A Python file need not name an owner: a new workflow belongs to the user who pushes it.
 result<json_value> push_traced(const invocation& call, const server_link& link,
-                               const std::string& target, const definition_file& file,
+                               const std::string& target, const definition_set& all,
                                const std::vector<json_value>& earlier) {
+  const auto& file = all.files[earlier.size()];
   auto definition = TUTTI_TRY(read_json(file.text));
-  apply_pins(definition, file, earlier);
+  apply_pins(definition, all, earlier);
   add_python_source(call, definition, file.name);
   auto response = send_definition(link, "POST", target, file, compact(definition));
   if (response || response.error().reason != error_reason::owner_required
@@ -91,9 +107,10 @@ std::string text_with_source(const invocation& call, const definition_file& file
 }
 
 result<json_value> push_definition(const invocation& call, const server_link& link,
-                                   const definition_file& file, bool if_changed,
+                                   const definition_set& all, bool if_changed,
                                    const plan_options& options,
                                    const std::vector<json_value>& earlier) {
+  const auto& file = all.files[earlier.size()];
   if (file.incomplete)
     return *file.incomplete;
   const auto target
@@ -106,8 +123,11 @@ result<json_value> push_definition(const invocation& call, const server_link& li
   const auto workflow_id = file.bundles.empty() || is_dry_run ? ""
                                                               : text_of(workflow_of(file), "id");
   TUTTI_TRY(upload_bundles(call, link, file, workflow_id));
-  return file.traced ? push_traced(call, link, target, file, earlier)
-                     : send_definition(link, "POST", target, file, text_with_source(call, file));
+  const auto send = [&] {
+    return file.traced ? push_traced(call, link, target, all, earlier)
+                       : send_definition(link, "POST", target, file, text_with_source(call, file));
+  };
+  return workflow_id.empty() ? send() : send_with_bundles(call, link, file, send);
 }
 
 /// Makes a trial call the trials of the subworkflows that come from the same file.
@@ -129,7 +149,6 @@ void pin_trials(json_value& definition, const definition_set& all,
   }
 }
 
-/// Only the server knows the ID of the trial, and names it when it lacks a bundle.
 result<json_value> push_trial(const invocation& call, const server_link& link,
                               const definition_set& all, const std::vector<json_value>& earlier) {
   const auto& file = all.files[earlier.size()];
@@ -142,21 +161,15 @@ result<json_value> push_trial(const invocation& call, const server_link& link,
   }
   const auto target = std::string{"/api/v3/trials"} + (file.json ? "" : "/yaml")
                       + "?if_changed=true";
-  auto response = link.send("POST", target, text, file.content_type());
-  const auto missing = !response && response.error().reason == error_reason::bundle_not_found
-                         ? read_json(response.error().fields)
-                         : error{};
-  if (!missing)
-    return response;
-  TUTTI_TRY(upload_bundles(call, link, file, text_of(*missing, "workflow_id")));
-  return link.send("POST", target, text, file.content_type());
+  return send_with_bundles(call, link, file,
+                           [&] { return link.send("POST", target, text, file.content_type()); });
 }
 
 template <class Push>
 push_outcome push_each(const invocation& call, const definition_set& definitions, Push push) {
   push_outcome outcome;
   for (const auto& file : definitions.files) {
-    auto response = push(file, outcome.responses);
+    auto response = push(outcome.responses);
     if (!response) {
       outcome.failure = response.error();
       break;
@@ -212,15 +225,15 @@ exit_code report_load_error(const invocation& call, const error& why) {
 push_outcome push_definitions(const invocation& call, const server_link& link,
                               const definition_set& definitions, bool if_changed,
                               const std::vector<plan_options>& options) {
-  return push_each(call, definitions, [&](const auto& file, const auto& earlier) {
-    return push_definition(call, link, file, if_changed,
+  return push_each(call, definitions, [&](const auto& earlier) {
+    return push_definition(call, link, definitions, if_changed,
                            options.empty() ? plan_options{} : options.at(earlier.size()), earlier);
   });
 }
 
 push_outcome push_trials(const invocation& call, const server_link& link,
                          const definition_set& definitions) {
-  return push_each(call, definitions, [&](const auto& /*file*/, const auto& earlier) {
+  return push_each(call, definitions, [&](const auto& earlier) {
     return push_trial(call, link, definitions, earlier);
   });
 }

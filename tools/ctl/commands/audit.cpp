@@ -23,6 +23,8 @@ result<json_value> each_audit_entry(const invocation& call, std::int64_t count,
       .append(name == "match" ? "q" : name)
       .append("=")
       .append(client::percent_encode(call.given.text(name)));
+  if (call.given.has("project"))
+    target += "&project=" + client::percent_encode(call.given.text("project"));
   const auto link = call.link();
   for (auto cursor = call.given.text("after");;) {
     const auto page
@@ -89,6 +91,7 @@ command audit_command() {
     .group = command_group::security,
     .summary = "show the audit log, newest first",
     .flags = {{"by", 0, "USER", "only entries of this user"},
+              {"project", 0, "NAME", "only entries of this project, which its admins may read"},
               {"match", 0, "TEXT", "only entries with TEXT in path, permission or detail"},
               {"outcome", 0, "WORD", "done, refused or failed"},
               {"since", 0, "TIME", "12h, 2026-12-03, 2026-12-03T18:00 (UTC)"},

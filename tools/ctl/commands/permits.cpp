@@ -17,6 +17,8 @@ exit_code list_tags(const invocation& call) {
   auto target = permits_path + "?first=" + client::percent_encode(number);
   if (call.given.has("after"))
     target += "&cursor=" + client::percent_encode(call.given.text("after"));
+  if (call.given.has("project"))
+    target += "&project=" + client::percent_encode(call.given.text("project"));
   const auto answer = call.link().get(target);
   if (!answer)
     return report(call, answer.error());
@@ -59,6 +61,8 @@ exit_code handle_permits(const invocation& call) {
     return report_usage(call, "--remove takes exactly one argument, TAG");
   if (words.empty())
     return list_tags(call);
+  if (call.given.has("project"))
+    return report_usage(call, "--project filters the list; write a project's tag as PROJECT.TAG");
   const auto path = permits_path + "?tag=" + client::percent_encode(words.front());
   if (removes)
     return remove_limit(call, words.front(), path);
@@ -74,6 +78,7 @@ command permits_command() {
     .summary = "show or set the concurrency limit of a tag",
     .arguments = {"[TAG [N]]", 0, 2},
     .flags = {{"remove", 0, "", "remove the limit of TAG"},
+              {"project", 0, "NAME", "list the tags that start with NAME. or NAME/"},
               {"number", 'n', "N", "list at most N, 1 to 200; 50 by default"},
               {"after", 0, "TAG", "list the tags after TAG"}},
     .help

@@ -16,10 +16,17 @@ namespace tutti::ctl {
 
 namespace {
 
+std::string pushed_id(const json_value& response) {
+  const auto id = text_of(member(member(response, "workflow_definition"), "workflow"),
+                          "renamed_to");
+  return id.empty() ? pushed_version(response).workflow_id : id;
+}
+
 std::string pushed_line(const json_value& response) {
   const auto made = pushed_version(response);
   const bool active = member(member(response, "workflow_definition"), "is_active") == true;
-  return "pushed " + made.workflow_id + " version " + made.version + (active ? ", active\n" : "\n");
+  return "pushed " + pushed_id(response) + " version " + made.version
+         + (active ? ", active\n" : "\n");
 }
 
 exit_code push_document(const invocation& call, const definition_file& file) {
@@ -116,7 +123,7 @@ exit_code handle_push(const invocation& call) {
   auto last = responses.back();
   if (definitions->files.back().traced && last.is_object())
     last.as_object()["pushed"] = std::move(versions);
-  print(call, last, page + "Next: tutti run " + pushed_version(last).workflow_id + "\n");
+  print(call, last, page + "Next: tutti run " + pushed_id(last) + "\n");
   return exit_code::ok;
 }
 

@@ -14,7 +14,7 @@ namespace {
 list_row starts_row(const json_value& x) {
   const auto& by = member(x, "trigger");
   const auto every = text_of(by, "interval");
-  return {time_cell(x, "time"), text_of(x, "workflow_id"), text_of(x, "owner"),
+  return {time_cell(x, "time"), shown_workflow_id(x), text_of(x, "owner"),
           (every.empty() ? text_of(by, "cron") + text_of(by, "expression") : "every " + every) + " "
             + text_of(by, "timezone") + (text_of(x, "paused") == "true" ? " (paused)" : "")};
 }

@@ -114,20 +114,19 @@ void hint_at_same_id(check_result& x, std::map<std::string, std::string>& first_
                        .scope = dsl::warning_scope::all_files});
 }
 
-std::vector<diagnostic> project_file_hints(const local_project& project,
+std::vector<diagnostic> project_file_hints(const invocation& call, const local_project& project,
                                            const definition_file& file, bool remote) {
   const auto id = text_of(workflow_of(file), "id");
   if (id.empty())
     return {};
-  auto hints = hints_of(file);
-  // Only the server knows which workflows were moved into the project.
+  // Only the server knows which workflows were moved into the project, so this is no warning.
   if (!remote && model::project_of_name(id) != project.name)
-    hints.push_back(diagnostics_of({"the workflow id \"" + id + "\" does not start with \""
-                                    + project.name
-                                    + ".\"; a push fails unless the workflow was moved into the "
-                                      "project, which --remote checks"})
-                      .front());
-  return hints;
+    print_diagnostics(call, file.name, "note",
+                      diagnostics_of({"the workflow id \"" + id + "\" does not start with \""
+                                      + project.name
+                                      + ".\"; a push fails unless the workflow was moved into the "
+                                        "project, which --remote checks"}));
+  return hints_of(file);
 }
 
 result<std::vector<check_result>> check_project_files(const invocation& call, bool remote,
@@ -145,7 +144,7 @@ result<std::vector<check_result>> check_project_files(const invocation& call, bo
   // After an error, the other files may not have been checked.
   if (errors->empty())
     for (const auto& file : project->files)
-      std::ranges::move(project_file_hints(*project, file, remote),
+      std::ranges::move(project_file_hints(call, *project, file, remote),
                         std::back_inserter(by_file[file.name].hints));
   std::map<std::string, strict_rule> rules;
   rules[project->project_file.name].add(project->project_file);

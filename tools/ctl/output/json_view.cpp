@@ -103,6 +103,10 @@ std::string text_of(const json_value& object, std::string_view name) {
   return value.is_null() ? std::string{} : compact(value);
 }
 
+std::string shown_workflow_id(const json_value& object, std::string_view field) {
+  return text_of(object, member(object, "renamed_to").is_string() ? "renamed_to" : field);
+}
+
 std::string message_of(const json_value& object) {
   return one_line(text_of(object, "message"));
 }

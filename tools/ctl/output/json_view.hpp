@@ -23,6 +23,9 @@ const json_value& member(const json_value& object, std::string_view name);
 /// The member as text: null and what is missing as empty text, the rest as `compact` writes it.
 std::string text_of(const json_value& object, std::string_view name);
 
+/// The ID that users know: `renamed_to`, or else the stored one in this field.
+std::string shown_workflow_id(const json_value& object, std::string_view field = "workflow_id");
+
 /// The field `message`, on one line.
 std::string message_of(const json_value& object);
 

@@ -57,7 +57,7 @@ std::string span_text(std::int64_t begin_ms, std::int64_t end_ms, std::int64_t n
 }
 
 std::string instance_name(const json_value& x) {
-  auto name = text_of(x, "workflow_id") + "/" + text_of(x, "workflow_instance_id");
+  auto name = shown_workflow_id(x) + "/" + text_of(x, "workflow_instance_id");
   if (const auto run = number_of(x, "workflow_run_id"); run > 0)
     name += " run " + std::to_string(run);
   return name;
@@ -257,11 +257,10 @@ std::string param_text(const json_value& param) {
 std::string active_runs_page(const json_value& answer, std::int64_t now_ms, const look& how) {
   table runs{{"STATUS", "WORKFLOW", "INSTANCE", "RUN", "CREATED", "TIME", "MESSAGE"}, {}, 0};
   for (const auto& x : elements_of(answer, "elements"))
-    runs.rows.push_back({text_of(x, "status"), one_line(text_of(x, "workflow_id")),
-                         text_of(x, "workflow_instance_id"), text_of(x, "workflow_run_id"),
-                         time_text(number_of(x, "create_time")),
-                         span_text(number_of(x, "start_time"), number_of(x, "end_time"), now_ms),
-                         activity_text(x)});
+    runs.rows.push_back(
+      {text_of(x, "status"), one_line(shown_workflow_id(x)), text_of(x, "workflow_instance_id"),
+       text_of(x, "workflow_run_id"), time_text(number_of(x, "create_time")),
+       span_text(number_of(x, "start_time"), number_of(x, "end_time"), now_ms), activity_text(x)});
   if (runs.rows.empty())
     return "No run is active. All workflows: tutti ps --all\n";
   return render(runs, how) + more_text(answer);
@@ -277,7 +276,7 @@ std::string workflows_page(const json_value& answer, const look& how) {
     workflows.head.emplace_back("NEXT RUN");
   workflows.head.emplace_back("NAME");
   for (const auto& x : all) {
-    workflows.rows.push_back({one_line(text_of(x, "workflow_id")), one_line(named(x, "owner")),
+    workflows.rows.push_back({one_line(shown_workflow_id(x)), one_line(named(x, "owner")),
                               text_of(x, "active_version_id"), text_of(x, "latest_version_id"),
                               text_of(x, "latest_instance_id"),
                               text_of(x, "nonterminal_instances")});
@@ -350,7 +349,9 @@ std::string definition_page(const json_value& definition, const look& how) {
   fact_sheet sheet{how};
   const auto& metadata = member(definition, "metadata");
   const auto& workflow = member(definition, "workflow");
-  sheet.title(text_of(workflow, "id") + " version " + text_of(metadata, "workflow_version_id"), "");
+  sheet.title(
+    shown_workflow_id(workflow, "id") + " version " + text_of(metadata, "workflow_version_id"), "");
+  sheet.say("first ID", text_of(workflow, "renamed_to").empty() ? "" : text_of(workflow, "id"));
   sheet.say("name", text_of(workflow, "name"));
   sheet.say("owner", named(member(definition, "properties_snapshot"), "owner"));
   sheet.say("author", named(metadata, "version_author"));

@@ -46,6 +46,7 @@ void add_count(status_counts& counts, const std::string& status, std::int64_t n)
 run_progress read_progress(const json_value& answer) {
   run_progress run;
   run.workflow_id = text_of(answer, "workflow_id");
+  run.renamed_to = text_of(answer, "renamed_to");
   run.instance_id = number_of(answer, "workflow_instance_id");
   run.run_id = number_of(answer, "workflow_run_id");
   run.status = text_of(answer, "status");

@@ -41,6 +41,7 @@ struct step_progress {
 /// One answer of `…/runs/{run}/progress`. Times are the server's.
 struct run_progress {
   std::string workflow_id;
+  std::string renamed_to{};
   std::int64_t instance_id = 0;
   std::int64_t run_id = 0;
   std::string status;

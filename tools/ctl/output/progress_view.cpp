@@ -137,8 +137,8 @@ std::size_t lines_needed(const run_progress& run) {
 }
 
 std::string name_of(const run_progress& run) {
-  return run.workflow_id + "/" + std::to_string(run.instance_id) + " run "
-         + std::to_string(run.run_id);
+  return (run.renamed_to.empty() ? run.workflow_id : run.renamed_to) + "/"
+         + std::to_string(run.instance_id) + " run " + std::to_string(run.run_id);
 }
 
 std::string head_line(const run_progress& run, const look& how) {

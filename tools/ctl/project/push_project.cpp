@@ -65,6 +65,13 @@ result<json_value> send_project(const invocation& call, const deployment_target&
   return link.send_again("POST", target.route() + options, body, "application/json");
 }
 
+/// The log of a CI job is where the users of its token look.
+void print_token_warning(const invocation& call) {
+  const auto caller = call.link().get("/api/v3/whoami");
+  if (const auto warning = caller ? text_of(*caller, "warning") : ""; !warning.empty())
+    call.err() << "tutti: warning: " << one_line(warning) << "\n";
+}
+
 exit_code report_project_errors(const invocation& call, const file_errors& errors) {
   auto summary = with_reason({ec::unprocessable, "nothing was deployed"},
                              error_reason::invalid_deployment);
@@ -101,6 +108,7 @@ exit_code push_project(const invocation& call, const std::string& directory) {
     return report_project_errors(call, errors_by_file(*project, response.error()));
   if (!response)
     return report(call, response.error());
+  print_token_warning(call);
   if (auto* fields = response->if_object())
     (*fields)["ignored"] = boost::json::array(project->ignored.begin(), project->ignored.end());
   return finish_deployment(call, *target, *std::move(response));

@@ -53,6 +53,7 @@ constexpr std::array feature_entries{
   feature_entry{{"overtaking", "wrong-overtaking"}, make_overtaking, true},
   feature_entry{{"while-skips", "forgotten-skips"}, make_while_skips, true},
   feature_entry{{"warnings", "forgotten-warnings"}, make_warnings, true},
+  feature_entry{{"renames", ""}, make_renames, true},
   feature_entry{{"typed-params", ""}, make_typed_params, true},
   feature_entry{{"generated-steps", "kept-expressions"}, make_generated_steps, true},
   feature_entry{{"environment-values", "production-values"}, make_environment_values, true},

@@ -8,6 +8,7 @@
 #include "runtime/engine/params/supplied_params.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/state/alerting_owner.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/warnings.hpp"
 
@@ -75,6 +76,7 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.group_info = run.group_info();
   spec.properties = run.properties();
   spec.properties.inherits_fail_on_warning = fails_on_warning(run);
+  spec.properties.alerting_owner = alerting_owner_of(run);
   spec.properties.run_as = run_as_of(mem);
   auto below = restart_below_step(run, mem.state.again, mem.id.step_id);
   // An iteration that the path names has a policy of its own.

@@ -55,8 +55,7 @@ json::object approval_json(reader& read, const open_approval& approval, approval
   out["step_attempt_id"] = approval.attempt;
   out["root_workflow_id"] = text(approval.root_workflow_id);
   out["root_instance_id"] = approval.root_instance_id;
-  if (const auto* entry = read.entry(approval.root_workflow_id))
-    out["owner"] = text(entry->owner);
+  add_catalog_fields(out, read.entry(approval.root_workflow_id));
   out["prompt"] = text(request.prompt);
   auto& approvers = out["approvers"].emplace_array();
   for (const auto& name : request.approvers)

@@ -85,8 +85,7 @@ private:
     if (!listed_.emplace(kind, id).second || elements_.size() == asked_.first)
       return nullptr;
     json::object out{{"kind", text(kind)}, {"workflow_id", text(id)}};
-    if (const auto* entry = read_.entry(id))
-      out["owner"] = text(entry->owner);
+    add_catalog_fields(out, read_.entry(id));
     put_time(out, "since", since);
     return &elements_.emplace_back(std::move(out)).as_object();
   }
@@ -138,11 +137,13 @@ private:
     }
   }
 
-  /// Only for callers who may view the whole cluster.
+  /// Only for callers who may view the whole cluster, except the tokens, which are the caller's.
   void add_platform_problems(const json::array& problems) {
-    if (read_.from.visible || asked_.filter != workflow_filter{})
+    if (asked_.filter != workflow_filter{})
       return;
     for (const auto& problem : problems) {
+      if (read_.from.visible && problem.at("kind") != "token")
+        continue;
       listed_.emplace("platform", std::to_string(listed_.size()));
       if (elements_.size() < asked_.first)
         elements_.push_back(problem);

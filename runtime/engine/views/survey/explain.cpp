@@ -111,10 +111,17 @@ json::object brief_json(const known_run& run) {
   return out;
 }
 
+void add_catalog_fields(json::object& out, const catalog_entry* entry) {
+  if (!entry)
+    return;
+  out["owner"] = text(entry->owner);
+  if (!entry->renamed_to.empty())
+    out["renamed_to"] = text(entry->renamed_to);
+}
+
 json::object explained_json(reader& read, const known_run& run) {
   auto out = brief_json(run);
-  if (const auto* entry = read.entry(run.name.workflow_id))
-    out["owner"] = text(entry->owner);
+  add_catalog_fields(out, read.entry(run.name.workflow_id));
   const auto succeeded = run.summary.status == model::run_status::succeeded;
   if (succeeded && !run.summary.hooks_failed)
     return out;

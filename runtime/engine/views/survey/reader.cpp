@@ -78,7 +78,7 @@ bool reader::matches(const std::string& id, const workflow_filter& filter) {
     return lower(whole).find(part) != std::string::npos;
   };
   const auto is_tag = [&](const std::string& tag) { return lower(tag) == lower(filter.tag); };
-  return (has_part(id) || has_part(x->name))
+  return (has_part(id) || has_part(x->name) || has_part(x->renamed_to))
          && (filter.owner.empty() || lower(filter.owner) == lower(x->owner))
          && (filter.tag.empty() || std::any_of(x->tags.begin(), x->tags.end(), is_tag));
 }

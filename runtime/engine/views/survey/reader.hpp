@@ -160,6 +160,9 @@ error no_workflow(const std::string& id);
 json::object brief_json(const known_run& run);
 /// The same with the owner, and with what the run's own rows say: cause, progress and remedy.
 json::object explained_json(reader& read, const known_run& run);
+
+/// Adds `owner` and `renamed_to` to an element of a list.
+void add_catalog_fields(json::object& out, const catalog_entry* entry);
 json::object page_of(json::array elements, const std::string& cursor, bool more);
 
 /// 0 or empty where the member is absent.

@@ -48,7 +48,9 @@ void follow_triggers(start_list& list, reader& read, const std::string& id, cons
   const auto definition = state && schedule ? read.definition(*state) : std::nullopt;
   if (!definition || !definition->time_triggers)
     return;
-  upcoming_start element{.workflow_id = id, .paused = state->paused};
+  upcoming_start element{.workflow_id = id,
+                         .renamed_to = definition->renamed_to,
+                         .paused = state->paused};
   if (const auto& owner = state->snapshot.properties.owner)
     element.owner = std::string{owner->name};
   std::set<std::string> seen;
@@ -142,6 +144,7 @@ void upcoming_start::describe(response_fields<upcoming_start>& out) {
   out.schema("PlannedStart");
   out.field("time", &upcoming_start::time);
   out.field("workflow_id", &upcoming_start::workflow_id);
+  out.field("renamed_to", &upcoming_start::renamed_to, "The present ID of a renamed workflow.");
   out.field("owner", &upcoming_start::owner);
   out.field("paused", &upcoming_start::paused).omit_empty();
   out.field("trigger", &upcoming_start::trigger).ref("TimeTrigger");

@@ -12,6 +12,7 @@ namespace tutti::engine::views::survey {
 struct upcoming_start {
   time_ms time = 0;
   std::string workflow_id{};
+  std::optional<std::string> renamed_to{};
   std::optional<std::string> owner{};
   bool paused = false;
   boost::json::value trigger{};

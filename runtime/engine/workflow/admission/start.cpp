@@ -9,6 +9,7 @@
 #include "runtime/engine/state/backfill.hpp"
 #include "runtime/engine/state/call_turn.hpp"
 #include "runtime/engine/workflow/admission/admission.hpp"
+#include "runtime/engine/workflow/aliases.hpp"
 #include "runtime/engine/workflow/other_runs.hpp"
 #include "runtime/engine/workflow/precondition.hpp"
 #include "runtime/engine/workflow/version_names.hpp"
@@ -20,12 +21,16 @@ namespace tutti::engine {
 
 status run_admission::on(const start_run& request) {
   in_demand_ = true;
-  if (!request.child || !request.child->deployment)
+  if (!request.child)
     return start_requested(request);
   const auto names = TUTTI_TRY(versions_.names_for(request.child->deployment));
   if (!names)
     return postpone();
-  if (state_.latest_version == 0)
+  if (auto call = forwarded_call(state_, request, ctx_)) {
+    out_.sends.push_back(std::move(*call));
+    return unit{};
+  }
+  if (state_.latest_version == 0 || !request.child->deployment)
     return start_requested(request);
   const auto version = resolve_version(state_, request.version, *names);
   if (!version)

@@ -5,6 +5,7 @@
 #include "runtime/engine/deployment/workflow_rules.hpp"
 #include "runtime/engine/index/update.hpp"
 #include "runtime/engine/step/tags.hpp"
+#include "runtime/engine/workflow/aliases.hpp"
 #include "runtime/engine/workflow/version_names.hpp"
 
 #include <algorithm>
@@ -68,6 +69,9 @@ void version_store::add(const model::workflow_version& version) {
     // Runs of older versions may still be there.
     own_.step_tags = joined(std::move(own_.step_tags), tags);
   }
+  own_.alias_of.clear();
+  std::ranges::move(new_aliases(state_.aliases, version.workflow),
+                    std::back_inserter(own_.aliases));
   write_row(rows::version(state_.workflow_id, ++own_.latest_version), version);
   touch();
 }
@@ -123,6 +127,17 @@ status version_store::on(const record_uses& report) {
   return index_workflow(state_, &definition->workflow, ctx_, out_.rows, &report);
 }
 
+status version_store::on(const set_alias& request) {
+  invariant(request.workflow_id != state_.workflow_id, "an ID is no alias of itself");
+  if (state_.latest_version != 0)
+    return refuse({ec::conflict, "cannot rename workflow [" + request.workflow_id + "]: the ID ["
+                                   + state_.workflow_id + "] belongs to another workflow"});
+  own_.alias_of = request.workflow_id;
+  touch();
+  out_.answer = workflow_acted{request.workflow_id, 0, {}};
+  return unit{};
+}
+
 /// A run asks for the version that its restart names.
 status version_store::on(const restart_instance& request) {
   invariant(request.version.has_value(),
@@ -152,6 +167,12 @@ status version_store::on(const look_up_approvals& request) {
     return unit{};
   };
   const auto current = [&] { return next.workflows[static_cast<std::size_t>(next.index)]; };
+  if (const called_workflow target{state_.alias_of, current().version};
+      !state_.alias_of.empty() && std::ranges::count(next.workflows, target) == 0) {
+    next.workflows.insert(next.workflows.begin() + ++next.index, target);
+    send(workflow_entity(state_.alias_of), std::move(next));
+    return unit{};
+  }
   const auto names = TUTTI_TRY(names_for(request.deployment));
   if (!names)
     return postpone();

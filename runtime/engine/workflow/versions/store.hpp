@@ -16,6 +16,7 @@ public:
   status on(const restart_instance& request);
   status on(const look_up_approvals& request);
   status on(const record_uses& report);
+  status on(const set_alias& request);
 
   result<std::int64_t> resolve(const std::string& text) const;
   /// What names mean to a run with this pin. Nothing while its deployment is being applied.
