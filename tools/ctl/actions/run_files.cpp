@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/run_files.hpp"
 
+#include "tools/ctl/actions/project_files.hpp"
 #include "tools/ctl/api/blobs.hpp"
 #include "tools/ctl/api/start_run.hpp"
 
@@ -26,7 +27,7 @@ std::filesystem::path relative_path_of(const json_value& file, const boost::json
            && member(other, "step_id") == member(file, "step_id");
   };
   std::filesystem::path path = by_step ? text_of(file, "step_id") : "";
-  if (member(file, "kind") != "output"
+  if (member(file, "kind") != "output" && member(file, "kind") != "project"
       && std::any_of(files.begin(), files.end(), is_output_of_that_name))
     path /= "attachments";
   return path / text_of(file, "name");
@@ -60,6 +61,19 @@ status save_run_file(const invocation& call, const server_link& link, const json
 
 } // namespace
 
+result<json_value> list_run_files(const invocation& call, const server_link& link,
+                                  const std::string& run_target) {
+  const auto response = TUTTI_TRY(link.get(run_target + "/files"));
+  auto files = elements_of(response, "files");
+  // The outputs of a run can be too large for one response, which must not hide the other files.
+  if (const auto project = project_files_of_run(link, run_target))
+    files.insert(files.end(), project->begin(), project->end());
+  else
+    call.err() << "warning: cannot list the files of the run's project copy: "
+               << one_line(project.error().message) << "\n";
+  return json_value(boost::json::object{{"files", std::move(files)}});
+}
+
 status write_run_file(const server_link& link, const json_value& file, std::ostream& out) {
   return download_blob(link, text_of(file, "url"), number_of(file, "size"), text_of(file, "sha256"),
                        out);
@@ -87,7 +101,7 @@ status save_run_files(const invocation& call, const server_link& link, boost::js
 
 exit_code download_run_files(const invocation& call, const server_link& link, const run_name& run,
                              const std::string& directory) {
-  const auto response = link.get(run.path() + "/files");
+  const auto response = list_run_files(call, link, run.path());
   if (!response)
     return report(call, response.error());
   auto files = elements_of(*response, "files");

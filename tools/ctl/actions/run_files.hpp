@@ -8,6 +8,10 @@
 /// Downloads of the files that steps have stored. A `file` is an element of the API's `…/files`.
 namespace tutti::ctl {
 
+/// Those of the steps, and those of the run's copy of its project.
+result<json_value> list_run_files(const invocation& call, const server_link& link,
+                                  const std::string& run_target);
+
 status write_run_file(const server_link& link, const json_value& file, std::ostream& out);
 
 /// Saves the files, except links, as `DIRECTORY/NAME`, or with `by_step` as `DIRECTORY/STEP/NAME`.

@@ -24,13 +24,15 @@ status check_files_flags(const arguments& given, const address& target) {
   return unit{};
 }
 
-std::string files_target(const arguments& given, const address& target) {
-  auto path = instance_path(target.workflow_id, target.instance_id) + "/runs/"
-              + (given.has("run") ? given.text("run") : "latest");
-  if (!target.step_id.empty())
-    path += "/steps/" + client::percent_encode(target.step_id);
-  const auto attempt = given.text("attempt");
-  return path + "/files" + (attempt.empty() || attempt == "latest" ? "" : "?attempt=" + attempt);
+result<json_value> list_addressed_files(const invocation& call, const server_link& link,
+                                        const address& target) {
+  const auto run = instance_path(target.workflow_id, target.instance_id) + "/runs/"
+                   + (call.given.has("run") ? call.given.text("run") : "latest");
+  if (target.step_id.empty())
+    return list_run_files(call, link, run);
+  const auto attempt = call.given.text("attempt");
+  return link.get(run + "/steps/" + client::percent_encode(target.step_id) + "/files"
+                  + (attempt.empty() || attempt == "latest" ? "" : "?attempt=" + attempt));
 }
 
 boost::json::array matching_files(const json_value& response,
@@ -78,7 +80,7 @@ exit_code handle_files(const invocation& call) {
     return report_usage(call, valid.error().message);
   const auto link = call.link();
   const auto target = with_instance(link, *named);
-  const auto response = target ? link.get(files_target(call.given, *target)) : target.error();
+  const auto response = target ? list_addressed_files(call, link, *target) : target.error();
   if (!response)
     return report(call, response.error(), "tutti runs " + named->workflow_id);
   auto files = matching_files(*response, call.given.all("name"));
@@ -111,7 +113,8 @@ command files_command() {
     .help = "  Lists output files, attachments and executed notebooks. INSTANCE defaults to\n"
             "  'latest'. For the steps in a loop, select an iteration with 'LOOP[NAME=VALUE]'.\n"
             "  A download saves DIR/STEP/NAME, or DIR/NAME if you specify STEP. It verifies each\n"
-            "  file, and replaces an existing one.\n",
+            "  file, and replaces an existing one. Without STEP, it also saves what Python steps\n"
+            "  have written into their copy of the project, as DIR/NAME.\n",
     .examples = "  tutti files report\n"
                 "  tutti files report 3 --download results\n"
                 "  tutti files report 3 extract --name out.csv --download - | head\n"

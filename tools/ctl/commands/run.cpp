@@ -1,5 +1,6 @@
 #include "runtime/model/environments/names.hpp"
 #include "tools/ctl/actions/file_params.hpp"
+#include "tools/ctl/actions/project_files.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/run_files.hpp"
 #include "tools/ctl/actions/step_log.hpp"
@@ -232,6 +233,17 @@ std::string returned_text(const json_value& params) {
   return is_string || text.empty() ? param_text(member(params, "value")) : one_line(text);
 }
 
+void print_project_files(const invocation& call, const server_link& link, const run_name& run,
+                         bool has_own_node) {
+  const auto files = project_files_of_run(link, run.path());
+  if (!files || files->empty())
+    return;
+  call.out() << "  files      " << files->size() << " written in the run's copy of the project. "
+             << (has_own_node ? "This server stops now; to save them, run again with"
+                              : "To save them: tutti files " + name_of(run))
+             << " --download .\n";
+}
+
 exit_code wait_for_end(const invocation& call, const server_link& link, const run_name& run,
                        bool traced, const embedded_node* node) {
   const bool lines_asked = call.given.has("watch");
@@ -266,6 +278,8 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
     call.out() << x << "\n";
   if (!returned.is_null())
     call.out() << "  result     " << returned_text(params) << "\n";
+  if (traced && !call.given.has("download"))
+    print_project_files(call, link, run, node != nullptr);
   if (last->status != "SUCCEEDED") {
     say_last_output(call, link, run, *last);
     if (node)

@@ -12,7 +12,8 @@ const isRequiredArgument = ({ expression = '' }: Param) =>
   /throw 'the argument \w+ is required'/.test(expression);
 
 /** Params that the Python SDK adds to a workflow. */
-export const isSdkParam = (name: string) => /^(tutti_exact|started_by_signal$)/.test(name);
+export const isSdkParam = (name: string) =>
+  /^(tutti_exact|tutti_files$|tutti_start_files|started_by_signal$)/.test(name);
 
 export const isRequired = (param: Param) =>
   isRequiredArgument(param) ||
