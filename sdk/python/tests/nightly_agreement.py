@@ -1,7 +1,9 @@
-"""The comparison of test_agreement.py, for 5,000 more workflows."""
+"""The comparison of test_agreement.py, for 5,000 more workflows, and that of test_run_files.py."""
 
+import file_programs
 import pytest
 from agreement import compare
+from projects import BOTH_MODES
 
 BATCH = 250
 
@@ -12,3 +14,9 @@ def test_generated_workflows_run_like_their_plain_calls(node, first, tmp_path):
     print(dict(counts))
     assert not problems, "\n\n".join(problems)
     assert counts["returned"] > BATCH / 2, counts
+
+
+@BOTH_MODES
+@pytest.mark.parametrize("seed", range(2, 40))
+def test_generated_files(node, project, tmp_path, seed, dynamic):
+    file_programs.compare(node, project, tmp_path, seed, dynamic)

@@ -52,7 +52,7 @@ def main():
 def test_files_have_the_names_and_content_of_the_undecorated_code(node, project, dynamic):
     workflow = project(PIPELINE, FILES, dynamic=dynamic, edition=2)
     result = (run := node.start(workflow)).result(PATIENCE)
-    assert not [line for line in node.get(f"/workflows/{run.workflow_id}/instances/1/runs/1/logs")["lines"] if "warning" in line["text"]]
+    assert [warning["message"].partition(" only")[0] for warning in run.warnings()] == ["the run has changed data/old.csv"]
     assert workflow() == result
     project(PIPELINE, FILES)
     source = pathlib.Path(sys.modules[workflow.__module__].__file__).read_text()
@@ -60,94 +60,22 @@ def test_files_have_the_names_and_content_of_the_undecorated_code(node, project,
     assert result == ast.literal_eval(subprocess.check_output([sys.executable, "plain.py"], text=True))
 
 
-@BOTH_MODES
-def test_results_with_the_same_name_stay_apart(node, project, dynamic):
-    source = """
-@tutti.step(reuse=True)
-def write(text: str) -> Path:
-    Path("data/seed.csv").write_text(text)
-    return Path("data/seed.csv")
-@tutti.step
-def read(paths: list[Path]) -> list[str]:
-    return [path.read_text() for path in paths]
-def main() -> list[str]:
-    return read([write(text) for text in tutti.each(["a", "b"])])
-"""
-    assert node.start(project(source, FILES, dynamic=dynamic, edition=2)).result(PATIENCE) == ["a", "b"]
-
-
-NAMED = """
-@tutti.step
-def download(name) -> str:
-    Path(name).write_text("raw")
-    return name
-@tutti.step
-def append(name):
-    Path(name).write_text(Path(name).read_text() + "+")
-    return {"names": [os.path.abspath(name)], "label": "data"}
-@tutti.step
-def read(names):
-    return [Path(name).read_text() if os.path.exists(name) else None for name in names]
-"""
-
-
-@BOTH_MODES
-def test_a_string_takes_along_the_file_that_it_names(node, project, dynamic):
-    source = NAMED + f"""
-def main():
-    download.options(output_files=[Path("data")])("data/report.csv")
-    report = append(download("./data/seed.csv"))
-    texts = read([download(name) for name in tutti.each(["a", "b"])]) + read(report["names"])
-    if {dynamic} and not (OUT / "crashed").exists():
-        (OUT / "crashed").touch()
-        os.kill(os.getpid(), 9)
-    return texts
-"""
-    assert (run := node.start(project(source, FILES, dynamic=dynamic, edition=2))).result(PATIENCE) == ["raw", "raw", "raw+"]
-    assert "files_discarded" not in str(run.warnings())
-    assert dynamic or "data_seed.csv" in str(node.get(f"/workflows/{run.workflow_id}/instances/1/runs/1/steps/append/files"))
-
-
-@BOTH_MODES
-def test_a_named_file_that_does_not_arrive_has_a_warning(node, project, dynamic):
-    source = NAMED + """
-@tutti.step
-def log(text):
-    with open("twice", "a") as file:
-        file.write(text)
-    return file.name
-def main():
-    download("unread")
-    read([log("a"), log("b")])
-    return read([download("server.key")])
-"""
-    assert (run := node.start(project(source, FILES, dynamic=dynamic, edition=2))).result(PATIENCE) == [None]
-    for text in ("leaves unread in", "their own twice", "leaves server.key in"):
-        assert text in str(run.warnings())
-
-
 def test_many_lost_files_leave_space_for_the_remedy(node, project):
     source = "@tutti.step\ndef track():\n    for n in range(6):\n        Path('data', str(n) * 200).touch()\ndef main():\n    track()"
     (run := node.start(project(source, FILES, edition=2))).result(PATIENCE)
-    assert "output_files=['data']" in run.warnings()[0]["message"]
+    assert "use an absolute path" in run.warnings()[0]["message"]
 
 
-def test_lost_writes_and_uncached_reads_are_reported_and_debugging_has_the_files(node, project):
+def test_uncached_reads_are_reported_and_debugging_has_the_files(node, project):
     source = """
-@tutti.step
-def write() -> None:
-    Path("data/seed.csv").write_text("SEED")
-    Path("data/new.csv").touch()
 @tutti.step(cache="1h")
 def read() -> str:
     return next(Path().glob("*.md")).read_text()
 def main():
-    write()
     read()
 """
     with pytest.raises(tutti.RunFailed, match=r"reads the file README\.md"):
         (run := node.start(project(source, FILES, edition=2))).result(PATIENCE)
-    assert "leaves data/new.csv, data/seed.csv in" in run.logs("write", "stderr")
     pathlib.Path("README.md").write_text("edited")
     command = [sys.executable, "-m", "tutti", "debug", run.workflow_id, "-s", node.url, "--local-code"]
     assert "returned 'edited'" in subprocess.check_output(command, stderr=subprocess.STDOUT, text=True)

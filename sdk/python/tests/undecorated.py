@@ -26,7 +26,10 @@ class Future(concurrent.futures.Future):
         return self.result()
 
 
-def step(function):
+def step(function=None, **_):
+    if function is None:
+        return step
+
     def submit(*args):
         futures.append(future := Future())
         try:
@@ -40,14 +43,14 @@ def step(function):
 
 
 def workflow(**_):
-    def run(function, arguments):
+    def run(function, args, arguments):
         futures.clear()
-        result = function(**arguments)
+        result = function(*args, **arguments)
         for future in (future for future in futures if not future.is_read):
             future.result()
         return result
 
-    return lambda function: lambda **arguments: run(function, arguments)
+    return lambda function: lambda *args, **arguments: run(function, args, arguments)
 
 
 each = iter

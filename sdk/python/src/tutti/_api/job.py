@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 from tutti._api.active import active_tracer
 from tutti._api.configurable import Configurable
 from tutti._api.options import StepOptions
+from tutti._values.project_paths import with_bundle_paths
 from tutti.errors import TuttiError
 
 if TYPE_CHECKING:
@@ -22,6 +23,9 @@ class Reference(str):
 
 class ProjectFile(str):
     """An absolute path that the definition gets as a path relative to the bundle."""
+
+    def __new__(cls, path: object) -> ProjectFile:
+        return super().__new__(cls, with_bundle_paths(str(path)))
 
 
 class Job(Configurable, Generic[R_co]):

@@ -61,7 +61,7 @@ class StepOptions(TypedDict, total=False):
     sandbox: Mapping[str, Any]
     warm: bool
     reuse: bool
-    cache: Duration | None
+    cache: Duration | bool | None
     cache_version: str
     cache_ignore: Sequence[str]
     cache_files: Sequence[str | os.PathLike[str]]

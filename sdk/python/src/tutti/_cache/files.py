@@ -8,7 +8,7 @@ import hashlib
 import inspect
 import os
 import pathlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, cast
 
 from tutti._api.location import user_location
@@ -70,6 +70,14 @@ def _listed_values(option: Any, arguments: dict[str, Any]) -> Iterator[Any]:
         yield arguments.get(name, name)
 
 
+def placement_of(options: Mapping[str, Any]) -> dict[str, Any]:
+    """The options that make an added step run where this one does."""
+    placement = {name: options[name] for name in _PLACEMENT_OPTIONS if name in options}
+    if "kubernetes" in placement:
+        placement["kubernetes"] = {name: value for name, value in placement["kubernetes"].items() if name != "gpu"}
+    return placement
+
+
 def file_inputs(step: Any, bound: inspect.BoundArguments, by_default: bool, names_file: Callable[[Any], bool],
                 warn: Callable[[str], None]) -> dict[str, Any]:
     """Calls the added step, if this call needs it. `names_file` tells whether a value has a Path that travels without its content."""
@@ -86,8 +94,5 @@ def file_inputs(step: Any, bound: inspect.BoundArguments, by_default: bool, name
             warn(f"the cached result of {step._name} stays valid when the files at its argument {named[0]} change. Set cache_files={named!r}, "
                  "or cache_files=[] if that is intended")
         return {}
-    placement = {name: options[name] for name in _PLACEMENT_OPTIONS if name in options}
-    if "kubernetes" in placement:
-        placement["kubernetes"] = {name: value for name, value in placement["kubernetes"].items() if name != "gpu"}
-    added: Step[..., str] = Step(describe_files, cast(StepOptions, placement)).named(f"{step._name}_files")
+    added: Step[..., str] = Step(describe_files, cast(StepOptions, placement_of(options))).named(f"{step._name}_files")
     return {FILES_INPUT: added.after(*step._after, *bound.arguments.values())(values, is_listed)}

@@ -23,6 +23,7 @@ from tutti._compile.param_schema import accept_working_values
 from tutti._compile.reads import GATE_PARAM, OrderConflict, Reads
 from tutti._compile.steps import Json, StepWriter
 from tutti._compile.workflow_options import signal_sources, workflow_json
+from tutti._files.wiring import Wiring
 from tutti._project.editions import Edition, edition_of
 from tutti._project.variables import with_project_secrets
 from tutti._trace.cleanups import check_cleanups
@@ -92,8 +93,9 @@ def _connect(steps: dict[Node, Json], gates: dict[Node, Json], upstream: dict[No
 
 
 def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions, code: CodeReferences, entry: EntryModule) -> list[Json]:
-    reads = Reads(assign_names(nodes, arguments))
-    writer = StepWriter(reads, defaults, code, nodes, entry)
+    files = Wiring(nodes, code.runs_in_project)
+    reads = Reads(assign_names(nodes := files.nodes, arguments))
+    writer = StepWriter(reads, defaults, code, files, entry)
     written = {node: writer.write(node) for node in nodes}
     gates = {node: writer.write_gate(node) for node in nodes if node.condition is not None}
     writer.finish_plans()

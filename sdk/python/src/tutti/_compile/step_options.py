@@ -100,8 +100,8 @@ def _cache(options: Mapping[str, Any]) -> dict[str, Any]:
         raise ValueError(f"the option {min(details)} has no effect without cache")
     if (ttl := options.get("cache")) is None or ttl is False:
         return {}
-    if ttl is True or not isinstance(ttl, (str, int, float, dt.timedelta)):
-        raise ValueError(f'the option cache must be a duration such as "7d", not {ttl!r}')
+    if not isinstance(ttl := "7d" if ttl is True else ttl, (str, int, float, dt.timedelta)):
+        raise ValueError(f'the option cache must be True or a duration such as "7d", not {ttl!r}')
     return {"cache": {"ttl": duration_json(ttl)} | ({"version": str(options["cache_version"])} if "cache_version" in options else {})}
 
 

@@ -20,6 +20,7 @@ from tutti._compile.reads import GATE_PARAM, Reads, may_be_nan, state_code
 from tutti._compile.resources import RESOURCE_OPTIONS, compatible_defaults
 from tutti._compile.sel import render
 from tutti._compile.step_options import applies, apply_step_options, duration_json, reuses_interpreter
+from tutti._files.wiring import Wiring
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._runtime.retries import exception_names
 from tutti._trace.computable import Leaf, as_leaf
@@ -52,23 +53,15 @@ def _argument_schemas(node: Node) -> list[Schema]:
     return [schema for expr in node.args.values() for part in expr.walk() for schema in part.schema.walk()]
 
 
-def _file_sources(nodes: list[Node]) -> set[Node]:
-    """The steps whose strings can take files along, because only Python steps read them. See tutti._values.named_files."""
-    reads = {(part.node, node.kind == "python" and expr is not node.condition) for node in nodes
-             if node.kind != "evaluate" or node.name not in ("print", "log", "check")
-             for expr in (*node.args.values(), node.condition) if expr for part in expr.walk() if isinstance(part, Output)}
-    return {node for node, _ in reads if (node, False) not in reads and any(part.kind in ("str", "any") for part in node.schema.walk())}
-
-
 class StepWriter:
-    def __init__(self, reads: Reads, defaults: Mapping[str, Any], code: CodeReferences, nodes: list[Node], entry: EntryModule) -> None:
+    def __init__(self, reads: Reads, defaults: Mapping[str, Any], code: CodeReferences, files: Wiring, entry: EntryModule) -> None:
         self.plans: dict[Node, tuple[Json, Json]] = {}  # The plan of each Python step, and the parameter that will hold it.
         self._reads = reads
         self._defaults = defaults
         self._code = code
         self._entry = entry
-        self._gathered = gathered_steps(nodes)
-        self._file_sources = _file_sources(nodes) if code.runs_in_project else set()
+        self._gathered = gathered_steps(files.nodes)
+        self._files = files
 
     def write(self, node: Node) -> tuple[str, Json]:
         """The kind of step and its fields, without transitions and without the body of a loop."""
@@ -82,6 +75,7 @@ class StepWriter:
             raise DefinitionError(f"step {node.id}: {error}", node.location) from None
         if node.kind in ("evaluate", "split", "value", "next", "marker"):
             step["generated"] = True
+        self._files.complete(node, step, self.plans[node][0] if node in self.plans else {})
         if node.hook_for:
             step["hook_for"] = node.hook_for.id
         if node.is_result:  # For clients that do not have the workflow function.
@@ -97,7 +91,6 @@ class StepWriter:
         """Whether a result must stay inline is known only when all its readers are written."""
         for node, (plan, param) in self.plans.items():
             flags = {name: True for name in ("inline", "as_text", "whole_blobs") if getattr(node, name)}
-            flags = flags or ({"passes_files": True} if node in self._file_sources and "cached" not in plan else {})
             param |= _text(plan_text(with_cache_key(plan | flags, node.options)))
 
     def _param(self, expr: Expr, node: Node) -> Json:

@@ -95,7 +95,7 @@ def _prepare(options: argparse.Namespace, login: Settings, directory: Path) -> C
     use_code(job, plan.get("function", settings["function"]).partition(":")[0], server, directory, options.local_code)
     enter_work_directory(job, server, directory)
     if plan.get("in_project"):
-        copy_project(directory, options.local_code)
+        copy_project(directory, options.local_code, plan, settings.get("args") or {}, server)
     set_process_context(context := DebugContext(job, server))
     if options.checkpoint:
         is_latest = Attempt(step.run, step.get("attempts", "latest")).with_params().number == step.number

@@ -13,12 +13,14 @@ from typing import Any
 
 from tutti._api.context import Context
 from tutti._api.signal_event import SignalEvent
+from tutti._files.step import StepFiles
 from tutti._launcher.paths import bundle_directories, listed_directories
 from tutti._project.layout import list_files
 from tutti._runtime.context import StepContext
 from tutti._runtime.server import StepServer
 from tutti._values.checkpoint import Checkpoints
 from tutti._values.project_copy import ProjectCopy
+from tutti._values.secrets import Secrets
 from tutti.errors import TuttiError
 
 
@@ -93,7 +95,7 @@ def enter_work_directory(job: dict[str, Any], server: StepServer, directory: Pat
     os.chdir(work)
 
 
-def copy_project(directory: Path, is_local: bool) -> None:
+def copy_project(directory: Path, is_local: bool, plan: dict[str, Any], inputs: dict[str, Any], server: StepServer) -> None:
     """Of a local project, the step gets only what a push would bundle."""
     source = root = os.environ["TUTTI_BUNDLE"]
     if is_local:
@@ -101,4 +103,5 @@ def copy_project(directory: Path, is_local: bool) -> None:
         for file in list_files(root).included:
             (target := Path(source, os.path.relpath(file, root))).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(file, target)
-    ProjectCopy.current = ProjectCopy(source)
+    ProjectCopy.enter(plan, {}, is_reused=False, source=source)
+    StepFiles({"gets"}.intersection(plan.get("files", ())), server, Secrets()).receive(inputs, {})

@@ -26,14 +26,18 @@ from tutti._dynamic.closure import Closure
 from tutti._dynamic.generators import StartedCall
 from tutti._dynamic.identity import Origins
 from tutti._dynamic.values import SECRET_IN_ARGUMENT, ArgumentCodec
+from tutti._files.calls import state_for_call
+from tutti._files.wiring import Wiring
 from tutti._project.editions import Edition
 from tutti._runtime.call import BYTES, STATE_INPUT
 from tutti._runtime.process_settings import HASH_SEED
 from tutti._trace.capture import capture
 from tutti._trace.expr import Expr, Known
 from tutti._trace.graph import Node
+from tutti._values import portable_pickle
 from tutti._values.names import PICKLED_MODULE, resolve, unregister
 from tutti._values.params import tree_to_param
+from tutti._values.project_paths import with_bundle_paths
 from tutti._values.schema import ANY
 from tutti._values.secrets import Secrets
 from tutti._values.signature import argument_schemas
@@ -89,8 +93,8 @@ class CallCompiler:
         hooks = step_hook_nodes(node, self._arguments)
         if len(nodes := lower([node, *hooks], list(self._arguments))) > 1 + len(hooks):
             raise EncodingError("only a Python step can take such an argument. Pass plain data, such as a dict or a dataclass")
-        code = CodeReferences(self.edition.runs_in_project)
-        writer = StepWriter(Reads(assign_names(nodes, self._arguments)), self._defaults, code, nodes, self._entry)
+        code, files = CodeReferences(self.edition.runs_in_project), Wiring(nodes, self.edition.runs_in_project, state_for_call())
+        writer = StepWriter(Reads(assign_names(nodes, self._arguments)), self._defaults, code, files, self._entry)
         (kind, step), *hook_steps = map(writer.write, nodes)
         node.args = {}
         modules = [self._module] if self._module else []
@@ -115,7 +119,7 @@ class CallCompiler:
         text = json.dumps(call, ensure_ascii=False).encode(errors="replace")
         if self._secrets.occur_in(text + text.replace(b"$$", b"$")):
             raise EncodingError(SECRET_IN_ARGUMENT)
-        return call
+        return with_bundle_paths(call) if node.kind == "job" else call
 
     @functools.cached_property
     def _bundled_code(self) -> BundledCode:
@@ -147,9 +151,9 @@ class CallCompiler:
         unregister(name for name, target in objects.items() if not isinstance(target, type))
         content = ({name.partition(":")[2]: target for name, target in objects.items()}, state.changed_globals,
                    state.closure.functions if state.closure else [], generators)
-        dumps = (_require_cloudpickle() if objects or state.has_local_code else pickle).dumps
+        pickler = _require_cloudpickle() if objects or state.has_local_code else pickle
         try:
-            data = dumps(content)
+            data = portable_pickle.dumps(pickler, content)
         except Exception as error:
             raise EncodingError(f"the variables that the step uses cannot be pickled: {error}") from None
         codec = self._codecs[True]

@@ -41,7 +41,6 @@ from tutti._trace.graph import Kind, Node
 from tutti._trace.ownership import is_importable
 from tutti._trace.recorder import outputs_schema
 from tutti._trace.rereads import reread_arguments
-from tutti._values.project_copy import ProjectCopy
 from tutti._values.signature import result_schema
 from tutti.errors import DefinitionError, EncodingError
 
@@ -143,8 +142,6 @@ class Dispatcher:
             node = Node(kind, called._name, schema=result_schema(function), target=called, function=function, options=dict(called._options))
         if kind == "python":
             node.reread = self._reread_arguments(function, values)
-            if ProjectCopy.current:
-                ProjectCopy.current.note_arguments(paths_in(values, with_strings=True))
             values = values | file_inputs(called, bound, self._compiler.edition.keys_path_arguments,
                                           lambda value: any(map(is_on_node, paths_in(value))), self._warn)
         return self._start(node, called.id if kind == "workflow" else called.step_type if kind == "worker" else None, values, site)

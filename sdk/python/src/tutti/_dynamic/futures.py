@@ -10,9 +10,11 @@ from tutti._api.futures import Future
 from tutti._dynamic.closure import Closure
 from tutti._dynamic.event_loop import ReplayingLoop
 from tutti._dynamic.exits import Uncatchable, reject
+from tutti._dynamic.fibers import current_fiber
 from tutti._dynamic.results import ResultReader
 from tutti._dynamic.scheduler import Operation, Scheduler, Waiter
 from tutti._dynamic.server import Json
+from tutti._files.calls import take_changes
 from tutti._runtime.call import CacheKeyError
 from tutti._trace.graph import Node
 
@@ -22,6 +24,7 @@ class Call:
 
     def __init__(self, node: Node, operation: Operation, reader: ResultReader, check_effects: Callable[[Json], None] | None) -> None:
         self._check_effects = check_effects
+        self._has_effects = True
         self._reader = reader
         self.node = node
         self.operation = operation
@@ -30,10 +33,12 @@ class Call:
 
     def check_effects(self) -> None:
         assert self.operation.outcome
-        check, self._check_effects = self._check_effects, None
-        if check:
+        if self._has_effects:
+            check, self._check_effects, self._has_effects = self._check_effects, None, False
             with Uncatchable(f"finish the call of {self.node.name}"):
-                check(self.operation.outcome.get("outputs") or {})
+                take_changes(self.node.kind, self.operation.outcome, current_fiber.get())
+                if check:
+                    check(self.operation.outcome.get("outputs") or {})
 
     @property
     def error(self) -> BaseException | None:

@@ -15,13 +15,14 @@ from typing import Any
 
 from tutti._api.configurable import Configurable
 from tutti._api.context import current
+from tutti._files.calls import reaches_reader
 from tutti._trace.digest import config_digest, text_digest, value_digest
 from tutti._trace.heap import ATOMS, walk
 from tutti._trace.ownership import is_importable, is_own_class, is_own_function
 from tutti._trace.placeholder import Placeholder
 from tutti._values.names import name_of
 from tutti._values.paths import portable_name
-from tutti._values.project_copy import ProjectCopy
+from tutti._values.project_paths import portable_text
 from tutti._values.store import file_states
 from tutti._values.stored import Stored
 from tutti.errors import EncodingError, TuttiError
@@ -33,10 +34,9 @@ def _is_in_work_directory(path: pathlib.Path) -> bool:
     return os.path.abspath(path).startswith(os.path.join(os.environ["TUTTI_WORK_DIR"], ""))
 
 
-def is_local_file(path: pathlib.Path) -> bool:
-    """Whether it is in the driver's working directory, which no step can read. Other paths are passed as names."""
-    is_inside = _is_in_work_directory(path) and path.exists()
-    return is_inside and not (ProjectCopy.current and not path.is_absolute() and ProjectCopy.current.is_as_pushed(str(path)))
+def is_local_file(path: pathlib.Path, for_steps: bool = True) -> bool:
+    """Whether it is in the driver's working directory, and the reader does not get it from there. Other paths are passed as names."""
+    return _is_in_work_directory(path) and path.exists() and not reaches_reader(path, for_steps)
 
 
 def name_in_bundle(path: str) -> str | None:
@@ -102,6 +102,8 @@ class _HashingPickler(pickle.Pickler):
         self.fast = ignores_sharing
 
     def persistent_id(self, value: Any) -> str | None:
+        if type(value) is str and (text := portable_text(value)) != value:
+            return text
         return None if type(value) in _PLAIN else self._identity.substitute(value)
 
 
@@ -133,12 +135,9 @@ class Identity:
             return self._definition(value)
         if isinstance(value, Placeholder):  # As in the body of tutti.webhook.
             return repr(value._expr)
-        if isinstance(value, pathlib.Path) and (name := name_in_bundle(str(value))):
+        if isinstance(value, pathlib.Path) and (name := portable_text(str(value)) if reaches_reader(value, True) else name_in_bundle(str(value))):
             return name
-        # In a copy of the project, a relative Path in a global or an object is a name that is valid in each step.
-        is_name = isinstance(value, pathlib.Path) and ProjectCopy.current is not None and not value.is_absolute()
-        is_file = isinstance(value, pathlib.Path) and not (is_name and self._origins is None) and is_local_file(value)
-        self.has_local_files |= is_file and not is_name
+        self.has_local_files |= (is_file := isinstance(value, pathlib.Path) and is_local_file(value))
         if ref := value._encoded if isinstance(value, Stored) else self._origins and self._origins.find(value, self.definitions):
             self.has_stored_values |= isinstance(value, Stored)
             self._definition(type(value))

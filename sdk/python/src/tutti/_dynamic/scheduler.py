@@ -24,6 +24,7 @@ from tutti._dynamic.server import CallServer, Json
 from tutti._dynamic.sites import Site, call_site
 from tutti._dynamic.teardowns import pass_site
 from tutti._dynamic.uuids import UuidGuard
+from tutti._files.state import FILES
 from tutti._runtime.call import CHANGES_OUTPUT, EFFECTS_OUTPUT
 from tutti._runtime.exceptions import EXCEPTION_OUTPUT
 from tutti._runtime.run_warnings import warn
@@ -97,8 +98,9 @@ def _failure_record(outcome: Json) -> Json:
     failure, outputs = outcome.get("failure") or {}, outcome.get("outputs") or {}
     texts = {name: failure.get(name, "")[:_MESSAGE_CHARS_MAX] for name in ("message", "cause")}
     texts["traceback"] = failure.get("traceback", "")[-2 * _MESSAGE_CHARS_MAX:]
-    return {name: outcome[name] for name in ("status", "name", "withdrawn") if name in outcome} \
-        | {"failure": texts, "outputs": {name: outputs[name] for name in (EXCEPTION_OUTPUT, EFFECTS_OUTPUT, CHANGES_OUTPUT) if name in outputs}}
+    kept = {name: outputs[name] for name in (EXCEPTION_OUTPUT, EFFECTS_OUTPUT, CHANGES_OUTPUT, FILES) if name in outputs}
+    child = {"child": {name: value for name, value in outcome["child"].items() if name != "result"}} if "child" in outcome else {}
+    return {name: outcome[name] for name in ("status", "name", "withdrawn") if name in outcome} | {"failure": texts, "outputs": kept} | child
 
 
 def _recorded_failures(histories: list[History]) -> dict[str, Json]:

@@ -12,6 +12,7 @@ from tutti._dynamic.identity import Identity, Origins, is_local_file, name_in_bu
 from tutti._values.codec import Codec
 from tutti._values.encoder import Encoder
 from tutti._values.packing import Packer
+from tutti._values.project_paths import portable_text
 from tutti._values.schema import Schema
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobRef, BlobStore
@@ -56,8 +57,8 @@ class _ArgumentEncoder(Encoder):
             raise EncodingError("the copy of an optimizer would not update the copy of its model. Create it in the step, and pass its state_dict()")
         if ref := self.origins.find(value):
             return ref
-        if schema.kind == "path" and isinstance(value, (str, os.PathLike)) and not is_local_file(pathlib.Path(value)):
-            return (self._for_steps and name_in_bundle(os.fspath(value))) or os.fspath(value)
+        if schema.kind == "path" and isinstance(value, (str, os.PathLike)) and not is_local_file(pathlib.Path(value), self._for_steps):
+            return (self._for_steps and name_in_bundle(os.fspath(value))) or portable_text(os.fspath(value))
         if schema.kind == "pickle":
             (identity := Identity(None)).digest(value)
             if identity.has_local_files:
@@ -71,7 +72,7 @@ class ArgumentCodec(Codec):
         self._origins = origins
 
     def encode_all(self, values: Iterable[Any], schema: Schema) -> list[Any]:
-        encoder = _ArgumentEncoder(packer := Packer(self.store, self.joins), self._for_steps, self.secrets, passes_files=self._for_steps)
+        encoder = _ArgumentEncoder(packer := Packer(self.store, self.joins), self._for_steps, self.secrets)
         encoder.origins = self._origins
         trees = [encoder.encode(value, schema) for value in values]
         packer.flush()

@@ -22,7 +22,9 @@ _REPORTED = _PRIVATE.extended("", _EXCLUSIONS["reported"])
 
 
 def may_hold_credentials(name: str) -> bool:
-    return _REPORTED.ignores(f"/{name.lower()}", False)
+    """Also if one of the file's directories may."""
+    path = pathlib.PurePosixPath("/", name.lower())
+    return _REPORTED.ignores(str(path), False) or any(_REPORTED.ignores(str(parent), True) for parent in path.parents)
 
 
 def repository_ancestors(directory: str) -> Iterator[str]:

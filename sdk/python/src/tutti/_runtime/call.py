@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from tutti._api.context import current
-from tutti._api.endings import Ending, Reschedule, Skip
 from tutti._runtime.seeds import process_seeds
+from tutti._values import portable_pickle
 from tutti._values.codec import Codec
 from tutti._values.names import register
 from tutti._values.params import Param, from_param, tree_to_param
@@ -28,21 +28,11 @@ class CacheKeyError(Fatal):
     """A cached step has used something that its key does not cover. A plain call has no such error, so the caller cannot handle it."""
 
 
-class SkippedCall(Ending):
-    """Like a failed call, a skipped one reports its exception and its effects."""
-
-    def __init__(self, skip: Skip, outputs: dict[str, Param]) -> None:
-        super().__init__()
-        self.outcome, self.outputs = skip.outcome, outputs
-
-
 def with_state(raw: str, codec: Codec, run: Callable[[], dict[str, Param]], report: dict[str, Param] | None = None) -> dict[str, Param]:
     """`raw` has the functions and classes that cannot be imported, the globals that the workflow function has changed or deleted, and the
     states of its random generators. `report` gets the output with the changes to the caller's variables, also if the step raises.
     If it already has that output, from before a reschedule, the step continues with those changes."""
-    import pickle
-
-    objects, changed, functions, generators = pickle.loads(from_param(raw, BYTES, codec))
+    objects, changed, functions, generators = portable_pickle.load(from_param(raw, BYTES, codec))
     register(objects)
     process_seeds().restore(generators)
     if not changed and not functions:
@@ -97,10 +87,9 @@ def reporting_generators(report: dict[str, Param]) -> Iterator[None]:
             report[EFFECTS_OUTPUT] = {"type": "STRING", "value": base64.b64encode(zlib.compress(pickle.dumps({"generators": used}, 5))).decode()}
 
 
-def carry_outputs(request: Reschedule, outputs: dict[str, Param]) -> None:
+def carry_outputs(outcome: dict[str, Any], outputs: dict[str, Param]) -> dict[str, Any]:
     """A step that reschedules cannot have outputs, so its effects travel with its state."""
-    if outputs or _is_carrying(request.outcome["state"]):
-        request.outcome = request.outcome | {"state": {_CARRIED: outputs, "state": request.outcome["state"]}}
+    return outcome | {"state": {_CARRIED: outputs, "state": outcome["state"]}} if outputs or _is_carrying(outcome["state"]) else outcome
 
 
 def take_carried_outputs() -> dict[str, Param]:

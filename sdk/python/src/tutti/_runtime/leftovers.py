@@ -5,14 +5,14 @@ from __future__ import annotations
 import contextlib
 import itertools
 import os
-import sys
 from collections.abc import Collection, Iterator
 
+from tutti._files.accesses import log_paths
+from tutti._files.changes import listed
 from tutti._runtime.run_warnings import warn
 from tutti._values.project_copy import ProjectCopy, is_among, output_paths
 from tutti._values.store import BlobStore, file_states
 
-_SHOWN_MAX = 5
 _FILES_MAX = 2000
 
 
@@ -40,11 +40,6 @@ def bundle_files() -> dict[str, int]:
     return {}
 
 
-def _is_log(path: str) -> bool:
-    handlers = (reference() for reference in getattr(sys.modules.get("logging"), "_handlerList", ()))
-    return path.endswith(".log") or any(getattr(handler, "baseFilename", None) == path for handler in handlers)
-
-
 class Leftovers:
     """Create it before the user's modules are imported."""
 
@@ -58,21 +53,17 @@ class Leftovers:
         for copy, before in store.received.items():
             yield from ((path, os.path.dirname(copy)) for path, state in file_states(os.path.dirname(copy)).items()
                         if state != before.get(path) and "__pycache__" not in path)
-        yield from ((path, os.environ["TUTTI_BUNDLE"]) for path, state in bundle_files().items() if state != self._bundle.get(path))
 
     def report(self, store: BlobStore, returned: Collection[str], output_patterns: Collection[str]) -> None:
         """`returned` are the paths in the step's result."""
         with contextlib.suppress(KeyError, OSError):  # The step may still be removing files.
             directory = os.path.realpath(os.environ["TUTTI_WORK_DIR"])
             paths = [*returned, *output_paths(output_patterns, directory)]
-            kept = {*paths, *map(os.path.realpath, paths)}
-            lost = (os.path.relpath(path, parent) for path, parent in self._written(directory, store) if not (is_among(path, kept) or _is_log(path)))
-            if len(names := list(itertools.islice(lost, _FILES_MAX))) > _SHOWN_MAX:
-                names = list(dict.fromkeys(name.partition("/")[0] for name in names))
-            if names:
-                warn("files_discarded", f"the step leaves {', '.join(names[:_SHOWN_MAX])}{' and more' * (len(names) > _SHOWN_MAX)} in its "
-                                        "working directory, which is deleted. To keep a file, return its Path, set "
-                                        f"@tutti.step(output_files={names[:1]}), or write it to an absolute path or to object storage. For "
-                                        "scratch files, use tempfile")
-        for name in sorted(ProjectCopy.current.replaced) if ProjectCopy.current else ():
-            warn("files_discarded", f"several steps have each written their own {name}, and only one has arrived. Give each file its own name")
+            kept = {*paths, *map(os.path.realpath, paths), *filter(None, log_paths())}
+            shared = [(path, os.environ["TUTTI_BUNDLE"]) for path, state in bundle_files().items() if state != self._bundle.get(path)]
+            for files, problem in ((self._written(directory, store), "the step leaves {} in its working directory, which is deleted"),
+                                   (shared, "this step or a concurrent one leaves {} in the node's copy of the bundle, which is temporary")):
+                lost = (os.path.relpath(path, parent) for path, parent in files if not (is_among(path, kept) or path.endswith(".log")))
+                if names := listed(itertools.islice(lost, _FILES_MAX)):
+                    warn("files_discarded", f"{problem.format(names)}. To keep a file, return its Path, list it in output_files, or write it to "
+                                            "an absolute path or to object storage. For scratch files, use tempfile")

@@ -16,7 +16,7 @@ from tutti._runtime.server import StepServer
 from tutti._values.codec import TAG, Codec, build_record
 from tutti._values.exact import EXACT, Table
 from tutti._values.params import exact_tree
-from tutti._values.project_paths import with_local_paths
+from tutti._values.project_paths import roots, with_bundle_paths
 from tutti._values.schema import ANY, Schema
 from tutti.errors import EncodingError
 
@@ -188,7 +188,7 @@ class Evaluator:
             raw = self._output(*key)
         schema, codec = Schema.from_json(schema_json), Codec(self._server, trust="trusted" in flags)
         text = None if table is None else self._inputs[table[1]] if table[0] == "input" else self._output(table[1], table[2], EXACT)
-        tree, codec = exact_tree(with_local_paths(raw), self._parse_table(text), schema, codec)
+        tree, codec = exact_tree(raw if roots else with_bundle_paths(raw), self._parse_table(text), schema, codec)
         return _Encoded(tree, schema, codec)
 
     def _output(self, loop: str, step_id: str, name: str) -> Any:

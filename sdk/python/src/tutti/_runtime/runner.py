@@ -13,8 +13,9 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from tutti._api.context import current, set_process_context
-from tutti._api.endings import Ending, Reschedule, Skip, outcome_output
-from tutti._runtime.call import STATE_INPUT, SkippedCall, carry_outputs, reporting_generators, take_carried_outputs, with_state
+from tutti._api.endings import Ending, Skip, outcome_output
+from tutti._files.step import StepFiles
+from tutti._runtime.call import STATE_INPUT, carry_outputs, reporting_generators, take_carried_outputs, with_state
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.exceptions import exception_outputs
 from tutti._runtime.leftovers import Leftovers
@@ -45,7 +46,7 @@ _OUTPUT_ENCODER = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"))
 def warm_up() -> None:
     """Loads, once in a warm parent, what each step and its module would otherwise load."""
     for module in ("_api.step", "_workflow", "_api.control", "_api.signals", "_api.job", "_values.signature", "_http.blobs", "_values.items",
-                   "_values.summary"):
+                   "_values.summary", "_files.upload"):
         importlib.import_module(f"tutti.{module}")
     for module in ("atexit", "base64", "encodings.idna", "hashlib", "logging", "pickle", "shutil", "tempfile"):
         importlib.import_module(module)
@@ -244,6 +245,8 @@ def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dic
             _check_no_upload_path(outputs, inputs, server)
         return outputs
 
+    if StepFiles.current:
+        StepFiles.current.check_imports()
     return _call(function, _planned_arguments(plan, inputs, server), plan, encode, summaries)
 
 
@@ -278,9 +281,10 @@ def _check_cached_imports(params: dict[str, Any]) -> None:
         reject_node_imports(params)
 
 
-def _run_call(run: Callable[[], dict[str, Param]], params: dict[str, Any], plan: dict[str, Any], codec: Codec) -> dict[str, Param]:
-    """For a step that a dynamic workflow has called."""
-    changes, state = take_carried_outputs(), (params["python"].get("args") or {}).get(STATE_INPUT)
+def _run_call(run: Callable[[], dict[str, Param]], params: dict[str, Any], plan: dict[str, Any], codec: Codec,
+              changes: dict[str, Param]) -> dict[str, Param]:
+    """For a step that a dynamic workflow has called. `changes` gets the outputs that it has however it ends."""
+    state = (params["python"].get("args") or {}).get(STATE_INPUT)
 
     def observed() -> dict[str, Param]:
         _load(plan.get("function", params["python"]["function"]))
@@ -289,16 +293,9 @@ def _run_call(run: Callable[[], dict[str, Param]], params: dict[str, Any], plan:
 
     try:
         with _imported(params, plan):
-            outputs = with_state(state, codec, observed, changes) if state else observed()
-        return outputs | changes
-    except Reschedule as request:
-        carry_outputs(request, changes)
-        raise
-    except Skip as skip:
-        raise SkippedCall(skip, exception_outputs(skip, codec) | changes) from None
-    except Exception as error:
-        if not hasattr(error, "tutti_platform"):
-            _write_outputs(exception_outputs(error, codec) | changes, {"keep_outputs": True})
+            return with_state(state, codec, observed, changes) if state else observed()
+    except (Exception, Skip) as error:
+        changes |= {} if hasattr(error, "tutti_platform") else exception_outputs(error, codec)
         raise
 
 
@@ -358,27 +355,33 @@ def _run_step(params: dict[str, Any]) -> None:
         print("warning: reuse has no effect, because the step has started in a new interpreter instead of a warm one", file=sys.stderr)
     _extend_import_path()
     patterns = [listed] if isinstance(listed := params.get("output_files") or [], str) else listed
-    ProjectCopy.current = ProjectCopy.of_step(patterns, "driver" in plan) if plan.get("in_project") or settings.get("copy_bundle") else None
+    ProjectCopy.enter(plan, settings, is_reused)
     set_process_context(context := StepContext(params))
     show_log_records()
     inputs, server, leftovers = settings.get("args") or {}, StepServer(for_results=True), Leftovers()
     # Without a plan, the readers of the result can be steps of any type.
     codec = Codec(server, trust=bool(plan), for_steps=bool(plan) and not plan.get("as_text"), joins=not plan.get("whole_blobs"),
-                  secrets=context.masked_values, passes_files=("call" in plan and "TUTTI_CACHE_KEY" not in os.environ) or "passes_files" in plan)
+                  secrets=context.masked_values)
     summaries = Summaries(plan, inputs, codec.secrets)
+    files = StepFiles(plan.get("files", ()), StepServer(), codec.secrets, patterns)
+    changes = take_carried_outputs() if plan.keys() & {"call", "files"} else {}
     try:
         with summaries, unwinding_on_sigterm():
+            files.receive(inputs, changes)
             run = functools.partial(_run, params, plan, inputs, server, codec, summaries)
             if "call" in plan:
-                outputs = _run_call(run, params, plan, codec)
+                outputs = _run_call(run, params, plan, codec, changes)
             else:
                 with _imported(params, plan):
                     outputs = run()
         outcome = {"skip_downstream": context._skipped_steps} if context._skipped_steps else None
     except Ending as ending:
         _check_skip(ending.outcome, plan)
-        outputs, outcome = ending.outputs if isinstance(ending, SkippedCall) else {}, ending.outcome
+        outputs, outcome = {}, ending.outcome
     except Exception as error:
+        if not hasattr(error, "tutti_platform") and (kept := changes | files.outputs_of_failure()):
+            _write_outputs(kept, {"keep_outputs": True})
+            summaries.report(has_failed=True)
         _explain_missing_file(error)
         _explain_missing_module(error)
         if "retry_on" in plan:
@@ -388,6 +391,9 @@ def _run_step(params: dict[str, Any]) -> None:
         codec.stored_paths |= checkpoints.saved_paths
         checkpoints.clear()
     _print_losses(codec, plan)
+    outputs |= changes | files.outputs(server, codec.stored_paths, status := (outcome or {}).get("status", "succeeded"))
+    if outcome and status == "rescheduled" and plan.keys() & {"call", "files"}:
+        outputs, outcome = {}, carry_outputs(outcome, outputs)
     leftovers.report(codec.store, codec.stored_paths, patterns)
     if outputs or outcome:
         _write_outputs(outputs, outcome)

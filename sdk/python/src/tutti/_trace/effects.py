@@ -13,6 +13,7 @@ from collections.abc import Callable, Hashable
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
+from tutti._files.push_reads import READS_FILE, may_be_written
 from tutti._project.variables import is_imported
 from tutti._trace.frames import calling_frames, error_here, user_location
 from tutti._trace.heap import ATOMS, Place, has_placeholders, walk
@@ -100,13 +101,16 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
         _note_listing(tracer, args[0])
     if event not in _EVENTS or (tracer := current_tracer()) is None:
         return
-    if event == "open" and (not args[2] & _WRITE_FLAGS or isinstance(args[0], int) or args[0] == os.devnull):
+    is_read = event == "open" and not args[2] & _WRITE_FLAGS
+    if event == "open" and (isinstance(args[0], int) or args[0] == os.devnull or (is_read and not may_be_written(tracer, args[0]))):
         return
     if event == "http.client.send" and not (isinstance(args[1], bytes) and args[1].partition(b" ")[0].decode("latin-1").lower() in _SENDING):
         return
     frames = tracer.frames()
     if not frames or any(frame.f_code.co_filename.startswith("<frozen importlib") for frame in calling_frames(frames[-1])):
         return
+    if is_read:
+        return require_run(tracer, READS_FILE)
     if event in ("os.putenv", "os.unsetenv"):
         name = os.fsdecode(args[0])
         tracer.environment.setdefault(name, os.environ.get(name))

@@ -11,6 +11,7 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+from tutti._files.push_reads import READS_FILE, inspects_files
 from tutti._trace.accesses import definition_of
 from tutti._trace.effects import require_run
 from tutti._trace.expr import Invocation
@@ -40,6 +41,8 @@ def clock_default(function: Callable[..., Any]) -> str:
 
 def check_ambient(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...]) -> None:
     owner = getattr(function, "__self__", None)
+    if inspects_files(tracer, function, args):
+        require_run(tracer, READS_FILE)
     is_date_class = isinstance(owner, type) and issubclass(owner, dt.date)
     if (is_date_class and function.__name__ in CLOCK_METHODS) or _CLOCK_FUNCTIONS.get(name) == len(args):
         require_run(tracer, "reads the clock")

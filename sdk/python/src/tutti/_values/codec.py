@@ -14,7 +14,7 @@ from tutti._values.encoder import Encoder
 from tutti._values.names import resolve
 from tutti._values.packing import Packer
 from tutti._values.plain import has_two_forms, plain_tree
-from tutti._values.project_copy import ProjectCopy
+from tutti._values.project_paths import local_text
 from tutti._values.records import build_record
 from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, Schema
 from tutti._values.secrets import Secrets
@@ -40,13 +40,10 @@ class Codec:
 
     With `for_steps`, trees also have what only a reader with trust can use. With `joins`, many small parts share blobs.
     With `keeps_fields`, untrusted records come from instances, so their constructors must not convert the fields a second time.
-    With `passes_files`, a string takes along the file that it names.
     If `names_paths` returns True, a Path travels without its content. `stored_paths` and `losses` collect what the encoder reports."""
 
     def __init__(self, store: BlobStore | None = None, trust: bool = False, *, for_steps: bool = True, joins: bool = True,
-                 keeps_fields: bool = False, names_paths: Callable[[], bool] = lambda: False, secrets: Secrets | None = None,
-                 passes_files: bool = False) -> None:
-        self._passes_files = passes_files
+                 keeps_fields: bool = False, names_paths: Callable[[], bool] = lambda: False, secrets: Secrets | None = None) -> None:
         self._names_paths = names_paths
         self._store = store
         self._keeps_fields = keeps_fields
@@ -72,7 +69,7 @@ class Codec:
     def encode_all(self, values: Iterable[Any], schema: Schema) -> list[Any]:
         """The values share their blobs, like the parts of one value."""
         packer = Packer(self._store, joins=self.joins) if self._store else None
-        encoder = Encoder(packer, self._for_steps, self.secrets, self._passes_files)
+        encoder = Encoder(packer, self._for_steps, self.secrets)
         encoder.names_paths = self._names_paths
         trees = [encoder.encode(value, schema) for value in values]
         if packer:
@@ -100,7 +97,7 @@ class Codec:
                 return self._decode_any(tree)
         if kind in ATOMS:
             try:
-                return ATOMS[kind][1](tree)
+                return ATOMS[kind][1](local_text(tree) if type(tree) is str else tree)
             except (TypeError, ValueError, ArithmeticError):
                 raise mismatch(tree, schema) from None
         if kind == "optional":
@@ -143,19 +140,14 @@ class Codec:
         if isinstance(tree, list):
             return [self._decode_any(item) for item in tree]
         if not isinstance(tree, dict):
-            return tree
+            return local_text(tree) if type(tree) is str else tree
         if TAG not in tree:
-            return {key: self._decode_any(item) for key, item in tree.items()}
+            return {local_text(key): self._decode_any(item) for key, item in tree.items()}
         schema = Schema.from_json(tree[TAG])
         if not self.trust and any(part.cls for part in schema.walk()):
             raise UntrustedValue(f"the value asks for the class {schema}, which its annotation does not name. Annotate it with that class, "
                                  "or in a client pass trust=True if you trust the workflow")
         value = self.decode(tree["value"], schema)
-        if "file" in tree and self.trust and ProjectCopy.current:
-            from tutti._values.paths import read_path
-
-            del self.store.received[copy := read_path(tree["file"], self.store)]
-            return ProjectCopy.current.restore_named(copy, tree["file"]["origin"], value, "kept" in tree["file"])
         return _as_numpy_scalar(value, tree["dtype"]) if "dtype" in tree else value
 
     def _decode_record(self, tree: Any, schema: Schema) -> Any:
@@ -198,7 +190,7 @@ class Codec:
             from tutti._values.paths import local_name, receive_path
 
             tree = local_name(tree) if self.trust and isinstance(tree, str) else tree
-            return pathlib.Path(tree if isinstance(tree, str) else receive_path(tree, self.store, self.trust))
+            return pathlib.Path(local_text(tree) if isinstance(tree, str) else receive_path(tree, self.store, self.trust))
         if kind == "bytes" and isinstance(tree, str):
             import base64
 

@@ -9,11 +9,11 @@ from typing import Any
 
 from tutti._values import formats, records
 from tutti._values.atoms import ATOMS, is_rounded_as_float
-from tutti._values.named_files import NamedFiles
 from tutti._values.names import resolve
 from tutti._values.packing import Packer
 from tutti._values.plain import has_two_forms, plain_tree
 from tutti._values.project_copy import ProjectCopy
+from tutti._values.project_paths import portable_text
 from tutti._values.schema import ANY, RECORD_KINDS, SEQUENCE_KINDS, STR, Schema
 from tutti._values.secrets import Secrets
 from tutti._values.stored import Stored
@@ -34,8 +34,7 @@ class Encoder:
 
     `paths` are the files whose content has been stored, and `losses` describe what the tree lacks. `zones` are those that it names."""
 
-    def __init__(self, packer: Packer | None, for_steps: bool, secrets: Secrets, passes_files: bool = False) -> None:
-        self._files = NamedFiles(ProjectCopy.current, packer if passes_files else None, secrets) if ProjectCopy.current and packer else None
+    def __init__(self, packer: Packer | None, for_steps: bool, secrets: Secrets) -> None:
         self.paths: list[str] = []
         self.losses: list[str] = []
         self.names_paths: Callable[[], bool] = lambda: False  # Whether the reader has the same files.
@@ -84,7 +83,7 @@ class Encoder:
         if cls is list:
             return [self._encode_any(item) for item in value]
         if cls is dict and TAG not in value and all(type(key) is str for key in value):
-            return {key: self._encode_any(item) for key, item in value.items()}
+            return {portable_text(key): self._encode_any(item) for key, item in value.items()}
         from tutti._values.annotations import is_numpy_scalar, schema_of_value
 
         schema = schema_of_value(value) if cls is not dict else Schema("dict", (ANY, ANY))
@@ -121,8 +120,8 @@ class Encoder:
         if kind == "float" and type(value) is not float and is_rounded_as_float(value):
             name = type(value).__name__
             self.losses.append(f"a {name} is rounded to a float. To keep its digits, annotate it as {name}; otherwise convert it with float()")
-        if kind == "str" and self._files:
-            return self._files.encode(tree)
+        if kind == "str":
+            return portable_text(tree)
         if kind not in ("datetime", "time"):
             return tree
         if (annotations := annotations_of(value)) is None:
@@ -229,7 +228,7 @@ class Encoder:
         # Only a result is converted in a plain call too. An empty string would stand for the working directory.
         if kind == "path" and (isinstance(value, os.PathLike) or (packer is not None and isinstance(value, str) and value)):
             if packer is None or self.names_paths() or (ProjectCopy.current and not os.path.lexists(value)):
-                return value.as_posix() if hasattr(value, "as_posix") else os.fspath(value)  # Nodes run Linux.
+                return portable_text(value.as_posix() if hasattr(value, "as_posix") else os.fspath(value))  # Nodes run Linux.
             from tutti._values.paths import write_path
 
             self.paths.append(os.path.abspath(value))

@@ -7,7 +7,7 @@ import os
 import sys
 from typing import Any, BinaryIO, Literal
 
-from tutti._values import frames
+from tutti._values import frames, portable_pickle
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobRef, BlobStore
 from tutti._values.trees import require_store
@@ -92,10 +92,12 @@ class _PickleFile:
 
     def __init__(self, store: BlobStore | None) -> None:
         self.head = b""
+        self.may_name_copy = False
         self.file: BinaryIO | None = None
         self._store = store
 
     def write(self, data: Any) -> None:
+        self.may_name_copy |= portable_pickle.may_name_copy(data)
         if self.file is None and len(self.head) + memoryview(data).nbytes <= INLINE_BYTES_MAX:
             self.head += memoryview(data).tobytes("A")
             return
@@ -105,12 +107,12 @@ class _PickleFile:
         self.file.write(data.raw() if hasattr(data, "raw") else data)
 
 
-def _pickle(value: Any, store: BlobStore | None) -> _PickleFile:
+def _pickle(value: Any, store: BlobStore | None, is_portable: bool = False) -> _PickleFile:
     import pickle
 
-    output = _PickleFile(store)
+    output, module = _PickleFile(store), sys.modules.get("cloudpickle", pickle)
     try:
-        sys.modules.get("cloudpickle", pickle).dump(value, output, protocol=5)
+        portable_pickle.dump(module, value, output) if is_portable else module.dump(value, output, protocol=5)
     except OSError:
         raise
     except Exception as error:
@@ -118,7 +120,7 @@ def _pickle(value: Any, store: BlobStore | None) -> _PickleFile:
     finally:
         if output.file:
             output.file.close()
-    return output
+    return _pickle(value, store, is_portable=True) if output.may_name_copy and not is_portable else output
 
 
 def write_pickle(value: Any, store: BlobStore) -> BlobRef:
@@ -157,12 +159,12 @@ def read_blob(ref: BlobRef, kind: str, store: BlobStore, trust: bool) -> Any:
         raise UntrustedValue("the value is a pickle, and loading it can run arbitrary code. Arguments of workflows and workers "
                              "cannot be pickles. In a client, pass trust=True if you trust the workflow")
     if is_pickle and "data" in ref:
-        return importlib.import_module("pickle").loads(importlib.import_module("base64").b64decode(ref["data"]))
+        return portable_pickle.load(importlib.import_module("base64").b64decode(ref["data"]))
     path = local_copy(ref, store)
     try:
         with open(path, "rb") as file:
             if is_pickle:
-                return importlib.import_module("pickle").load(file)
+                return portable_pickle.load(file)
             if kind == "numpy":
                 return _read_numpy(file)
             if kind == "polars":

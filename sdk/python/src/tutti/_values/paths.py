@@ -119,6 +119,8 @@ def read_path(ref: BlobRef, store: BlobStore) -> str:
 
 def receive_path(ref: BlobRef, store: BlobStore, is_trusted: bool) -> str:
     """An argument of a start must not replace a file of the project."""
+    if ProjectCopy.current and (shared := ProjectCopy.current.shared_path(str(ref.get("origin", "")))):
+        return shared
     path = copy = read_path(ref, store)
     if is_trusted and ProjectCopy.current and "origin" in ref and (path := ProjectCopy.current.restore(copy, ref["origin"])) != copy:
         del store.received[copy]

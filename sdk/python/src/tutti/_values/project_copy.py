@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import itertools
 import os
 import sys
-from collections.abc import Collection, Iterable, Iterator
-from typing import ClassVar
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from typing import Any, ClassVar
 
+from tutti._values import project_paths
 from tutti._values.store import DIRECTORY_PREFIX, file_states
 from tutti.errors import Fatal
-
-NAMES_MAX = 1000  # The strings in one value that take a file along.
 
 
 def _have_same_content(one: str, other: str) -> bool:
@@ -46,25 +44,32 @@ def is_among(path: str, paths: Collection[str]) -> bool:
 class ProjectCopy:
     current: ClassVar[ProjectCopy | None] = None  # That of the running step.
 
-    def __init__(self, bundle: str, output_patterns: Collection[str] = (), only_forwards: bool = False) -> None:
+    def __init__(self, bundle: str) -> None:
         """A step with the option `working_dir` gets no files."""
-        self._root = os.path.realpath(os.environ["TUTTI_WORK_DIR"])
+        self.root = os.path.realpath(os.environ["TUTTI_WORK_DIR"])
+        self.is_shared: Callable[[str], bool] = lambda _: False  # Whether a name is up to date with the changes of earlier steps.
+        self.reports_changes = False  # To later steps.
+        self._bundle = bundle
+        self._inputs = file_states(self.root)
         self._pushed: dict[str, tuple[int, int]] = {}
-        if os.getcwd() == self._root:
-            self._copy(bundle, self._root)
-        self._provided = file_states(self._root)
-        self._named: set[str] = set()  # The files that have arrived or left with a string.
-        self._unforwarded: set[str] = set()  # Those of them that have not left with one.
-        self._kept: set[str] = set()  # Those of them that are output files of an earlier step.
-        self._output_patterns = output_patterns
-        self._only_forwards = only_forwards  # In a workflow function, such a file counts as written until a step gets it.
-        self.replaced: set[str] = set()  # The names of those that another one has overwritten.
+        self._restored: dict[str, tuple[int, int]] = {}
+        if os.getcwd() == self.root:
+            self._copy(bundle, self.root)
+        self.provided = self._inputs | self._pushed
 
     @classmethod
-    def of_step(cls, output_patterns: Collection[str], only_forwards: bool) -> ProjectCopy:
+    def enter(cls, plan: Mapping[str, Any], settings: Mapping[str, Any], is_reused: bool, source: str = "") -> None:
+        """Sets `current`. The modules of a reused interpreter outlive the copy, so their `__file__` stays in the bundle."""
+        cls.current, project_paths.roots[:] = None, []
+        if not plan.get("in_project") and not settings.get("copy_bundle"):
+            return
         if "TUTTI_BUNDLE" not in os.environ:
             raise Fatal("the step has python.copy_bundle, but no bundle; add `bundle`, or remove that setting")
-        return cls(os.environ["TUTTI_BUNDLE"], output_patterns, only_forwards)
+        cls.current = cls(source or os.environ["TUTTI_BUNDLE"])
+        if plan and os.getcwd() == cls.current.root:
+            project_paths.roots[:] = dict.fromkeys([cls.current.root, os.environ["TUTTI_WORK_DIR"]])
+            if not is_reused:
+                project_paths.locate_modules_in_copy()
 
     def _copy(self, source: str, target: str) -> None:
         """An input file takes the place of the project's."""
@@ -84,10 +89,10 @@ class ProjectCopy:
                 self._pushed |= file_states(path)
 
     def written(self) -> list[str]:
-        """The relative names of the files that the step has created or changed. Hidden directories belong to libraries."""
-        entries = [entry.path for entry in os.scandir(self._root) if not entry.name.startswith(".")]
-        return sorted(os.path.relpath(path, self._root) for entry in entries for path, state in file_states(entry).items()
-                      if state != self._provided.get(path) and "__pycache__" not in path)
+        """The relative names of the files that the step has created or changed, unless later steps get them. Hidden directories belong to libraries."""
+        entries = [] if self.reports_changes else [entry.path for entry in os.scandir(self.root) if not entry.name.startswith(".")]
+        return sorted(os.path.relpath(path, self.root) for entry in entries for path, state in file_states(entry).items()
+                      if state not in (self.provided.get(path), self._restored.get(path)) and "__pycache__" not in path)
 
     def is_as_pushed(self, path: str) -> bool:
         """Whether each step already has this file or directory."""
@@ -97,76 +102,44 @@ class ProjectCopy:
     def name_of(self, path: str) -> str:
         """For `restore`. An absolute path into the working directory starts with "./". Empty for a temporary copy."""
         absolute = os.path.abspath(path)
-        if DIRECTORY_PREFIX in absolute or absolute == self._root:
+        if DIRECTORY_PREFIX in absolute or absolute == self.root:
             return ""
-        if not absolute.startswith(os.path.join(self._root, "")):
+        if not absolute.startswith(os.path.join(self.root, "")):
             return absolute
-        return ("./" if os.path.isabs(path) else "") + os.path.relpath(absolute, self._root)
+        return ("./" if os.path.isabs(path) else "") + os.path.relpath(absolute, self.root)
 
     def restore(self, copy: str, name: str) -> str:
         """Returns the path under which the step finds a received value. It replaces only the project's files, and writes nowhere else."""
-        target = os.path.normpath(os.path.join(self._root, name))
+        target = os.path.normpath(os.path.join(self.root, name))
         files = {target + path.removeprefix(copy): path for path in file_states(copy)}
         if os.path.isabs(name):
             if os.path.exists(target) and all(_have_same_content(source, path) for path, source in files.items()):
                 return target
-        elif os.path.realpath(target).startswith(os.path.join(self._root, "")) and all(self._is_free(*entry) for entry in files.items()):
+        elif os.path.realpath(target).startswith(os.path.join(self.root, "")) and all(self._is_free(*entry) for entry in files.items()):
             for path in (path for path, state in file_states(target).items() if state == self._pushed.get(path)):
                 os.remove(path)
             _move(copy, target)
             for path in files:  # Backdated, for the same reason as the project's files.
                 os.utime(path, ns=(os.stat(path).st_mtime_ns - 10**9,) * 2)
-                self._provided |= file_states(path)
-            return name if os.getcwd() == self._root and not name.startswith("./") else target
+                self._restored |= file_states(path)
+            return name if os.getcwd() == self.root and not name.startswith("./") else target
         print(f"warning: the Path {name} arrives under a temporary name, because that path is missing or has other content here", file=sys.stderr)
         return copy
 
-    def entries(self) -> list[str]:
-        return os.listdir(self._root) if os.path.isdir(self._root) else []
+    def shared_path(self, name: str) -> str | None:
+        """For a name from `name_of`, unless the step needs the content that the value has."""
+        if not self.is_shared(relative := name.removeprefix("./")):
+            return None
+        return name if os.getcwd() == self.root and name == relative else os.path.join(self.root, relative)
 
-    def is_written(self, path: str) -> bool:
-        return not self._only_forwards and not file_states(os.path.abspath(path)).items() <= self._provided.items()
+    def has_pushed(self, name: str) -> bool:
+        return os.path.lexists(os.path.join(self._bundle, name))
 
-    def is_output_file(self, name: str) -> bool:
-        path = os.path.join(self._root, name)
-        return (path in self._kept and not self.is_written(path)) or is_among(path, set(output_paths(self._output_patterns, self._root)))
+    def is_input(self, name: str) -> bool:
+        return os.path.join(self.root, name) in self._inputs
 
-    def file_named(self, text: str) -> str:
-        """The relative name, if the string names a file in the working directory that other steps lack. Hidden files belong to libraries."""
-        if not os.path.isfile(text) or not (os.path.isabs(text) or os.getcwd() == self._root) or self.is_as_pushed(text):
-            return ""
-        if not (self.is_written(text) or self._only_forwards or os.path.abspath(text) in self._named):
-            return ""  # The step only reports the name of an input.
-        name = os.path.relpath(text, self._root)
-        return "" if name.startswith(".") or os.path.realpath(text) != os.path.join(self._root, name) else name
-
-    def set_passed_on(self, text: str, is_passed_on: bool) -> None:
-        """For a string that `file_named` accepts. Only a file that is not passed on counts as `written`."""
-        if (path := os.path.abspath(text)) in self._named and path not in self._kept:
-            self._provided.pop(path, None)
-        if is_passed_on:
-            self._named |= {path} if self.is_written(path) else set()
-            self._provided |= file_states(path)
-            self._unforwarded.discard(path)
-
-    def note_arguments(self, texts: Iterable[str]) -> None:
-        """A replay encodes no arguments, but its earlier process has passed on their files."""
-        for text in filter(self.file_named, itertools.islice(texts, NAMES_MAX)):
-            self.set_passed_on(text, True)
-
-    def restore_named(self, copy: str, name: str, text: str, is_kept: bool) -> str:
-        """Returns the string for a received file. As in a plain call, the latest content of a name replaces the earlier one."""
-        if not (target := os.path.realpath(os.path.join(self._root, name))).startswith(os.path.join(self._root, "")):
-            raise Fatal(f"the file {name} of an earlier step would leave the working directory; return it as a Path")
-        if target in self._unforwarded and os.path.exists(target) and not _have_same_content(copy, target):
-            self.replaced.add(name)
-        _move(copy, target)
-        os.utime(target, ns=(os.stat(target).st_mtime_ns - 10**9,) * 2)
-        self._named.add(target)
-        (self._kept.add if is_kept else self._kept.discard)(target)
-        self.set_passed_on(target, is_kept or not self._only_forwards)
-        self._unforwarded.add(target)
-        return text if os.getcwd() == self._root else target
+    def is_restored(self, name: str) -> bool:
+        return bool(self._restored) and not self._restored.items().isdisjoint(file_states(os.path.join(self.root, name)).items())
 
     def _is_free(self, path: str, source: str) -> bool:
         try:

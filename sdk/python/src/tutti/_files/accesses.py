@@ -1,0 +1,46 @@
+"""Observes how Python code opens the files of a directory. A comparison of the files cannot show that."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import sys
+from typing import Any
+
+_EVENTS = frozenset({"open", "os.mkdir"})
+
+
+class Accesses:
+    """Only the latest instance observes."""
+
+    def __init__(self, root: str) -> None:
+        self.opened: dict[str, bool] = {}  # Whether the first access to each name has used its earlier content.
+        self.relative: set[str] = set()  # The entries of the root that the code has reached by a relative path.
+        self._prefix = os.path.join(root, "")
+        _observers()[:] = [self]
+
+    def note(self, path: str, flags: int | None) -> None:
+        if (absolute := os.path.abspath(path)).startswith(self._prefix):
+            name = absolute.removeprefix(self._prefix)
+            if not os.path.isabs(path):
+                self.relative.add(name.partition("/")[0])
+            if flags is not None:
+                self.opened.setdefault(name, not flags & (os.O_TRUNC | os.O_EXCL))
+
+
+@functools.cache  # An audit hook cannot be removed.
+def _observers() -> list[Accesses]:
+    observers: list[Accesses] = []
+
+    def audit(event: str, args: tuple[Any, ...]) -> None:
+        if event in _EVENTS and observers:
+            with contextlib.suppress(TypeError, OSError):  # It is a descriptor, or the current directory is gone.
+                observers[0].note(os.fsdecode(args[0]), args[2] if event == "open" else None)
+
+    sys.addaudithook(audit)
+    return observers
+
+
+def log_paths() -> set[str]:
+    return {getattr(reference(), "baseFilename", "") for reference in getattr(sys.modules.get("logging"), "_handlerList", ())}

@@ -1,0 +1,108 @@
+"""Changes to the files of a project, and the rules for combining them."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Literal, NamedTuple
+
+from tutti._values.store import BlobRef
+
+FILES_MAX = 10_000
+BYTES_MAX = 1 << 30
+OVER_LIMIT = f"the changes of a run are limited to {FILES_MAX:,} files and {BYTES_MAX >> 30} GiB"
+_NAMED_MAX = 4
+
+
+class Change(NamedTuple):
+    """Stored as a JSON object without its defaults. `lost` is a file that cannot travel, and `read` only marks an earlier change."""
+
+    kind: Literal["file", "directory", "link", "deleted", "lost", "read"]
+    blob: BlobRef | None = None
+    size: int = 0
+    target: str = ""  # Of a link.
+    is_executable: bool = False
+    mtime_ns: int = 0
+    replaces: str = ""  # The `content` that its step has started with.
+    is_pushed: bool = False  # The project has this name.
+    is_read: bool = False  # By a later step.
+    is_update: bool = False  # Its step has read the earlier content, or appended to it.
+    is_database: bool = False
+    is_declared: bool = False  # In `output_files`.
+    is_log: bool = False  # A logging handler writes it.
+    names_directory: bool = False  # It contains the absolute path of its step's working directory.
+
+    @property
+    def content(self) -> str:
+        """The same in each run. Empty if the name is as in the project."""
+        if self.kind == "read" or (self.kind == "deleted" and not self.is_pushed):
+            return ""
+        return str(self.blob["sha256"][:32]) + "x" * self.is_executable if self.blob else self.kind + self.target
+
+
+Changes = dict[str, Change]  # By relative name.
+
+
+def merge(changes: Changes, later: Changes) -> list[str]:
+    """Adds `later`. Returns the names in which it overwrites a change that its steps have not seen."""
+    conflicts = []
+    for name, new in later.items():
+        if (old := changes.get(name)) is None or old.kind == "read":
+            changes[name] = new
+        elif new.kind == "read":
+            changes[name] = old._replace(is_read=old.is_read or old.content == new.replaces)
+        else:
+            if new.replaces != old.content and (new.content != old.content or new.is_update) and not new.is_log:
+                conflicts.append(name)
+            changes[name] = new._replace(replaces=old.replaces, is_update=old.is_update, is_declared=old.is_declared or new.is_declared)
+    return conflicts
+
+
+def merged(parts: Iterable[Changes]) -> Changes:
+    changes: Changes = {}
+    for part in parts:
+        merge(changes, part)
+    return changes
+
+
+def drop_excess(earlier: Changes, changes: Changes) -> list[str]:
+    """Marks the fullest directories and the largest files of `changes` as lost, until all fit into the limits. Returns their names."""
+    dropped = []
+    if len(earlier | changes) > FILES_MAX:
+        for name in [name for name, change in changes.items() if not change.content and not change.replaces]:
+            del changes[name]
+    added = {name: name[:name.find("/") + 1] + "*" for name, change in changes.items() if name not in earlier and not change.is_pushed}
+    excess = len(earlier | changes) - FILES_MAX
+    for pattern, count in Counter(added.values()).most_common():
+        if excess > 0:
+            dropped.append(pattern)
+            excess -= count
+    patterns = set(dropped)
+    for name in (name for name, pattern in added.items() if pattern in patterns):
+        del changes[name]
+    changes.update(dict.fromkeys(dropped, Change("lost")))
+    size = sum(change.size for change in merged([earlier, changes]).values())
+    for name, change in sorted(changes.items(), key=lambda entry: -entry[1].size):
+        if size > BYTES_MAX and change.size:
+            size -= change.size
+            changes[name] = Change("lost", replaces=change.replaces, is_pushed=change.is_pushed)
+            dropped.append(name)
+    return dropped
+
+
+def lasting_names(changes: Changes) -> list[str]:
+    """The changes that are more than a way from one step to another: results, and what the next plain call would continue with."""
+
+    def is_lasting(change: Change) -> bool:
+        if change.kind != "file":
+            return change.kind == "deleted" and change.is_pushed
+        return not change.is_read or change.is_update or change.is_database
+
+    return [name for name, change in changes.items() if is_lasting(change) and not (change.is_declared or change.is_log or name.endswith(".log"))]
+
+
+def listed(names: Iterable[str]) -> str:
+    """Short enough to leave space for a remedy in a warning."""
+    if len(shown := sorted(names)) > _NAMED_MAX:
+        shown = list(dict.fromkeys(name.partition("/")[0] for name in shown))
+    return ", ".join(name if len(name) <= 60 else f"...{name[-57:]}" for name in shown[:_NAMED_MAX]) + " and more" * (len(shown) > _NAMED_MAX)

@@ -1,0 +1,104 @@
+"""Applies changes to a step's copy of the project, and finds those that the step has made."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import stat
+from collections.abc import Iterator
+
+from tutti._files.accesses import Accesses, log_paths
+from tutti._files.changes import Change, Changes
+from tutti._values.project_copy import ProjectCopy
+from tutti._values.project_paths import local_text, portable_text
+from tutti._values.store import BlobStore
+
+
+def _version(status: os.stat_result) -> tuple[int, ...]:
+    return () if stat.S_ISDIR(status.st_mode) else (status.st_size, status.st_mtime_ns, status.st_ctime_ns, status.st_ino, status.st_mode)
+
+
+class Directory:
+    def __init__(self, project: ProjectCopy) -> None:
+        self.root = project.root
+        self._project = project
+        self._accesses = Accesses(self.root)
+        self._accesses.relative.update(os.listdir(self.root))
+        self._known = dict(self._scan())
+
+    def covers(self, name: str) -> bool:
+        """The root is also the home directory, whose hidden directories libraries reach by absolute paths."""
+        top = name.partition("/")[0]
+        return not top.startswith(".") or (not top.startswith((".tutti", "..")) and (
+            top in self._accesses.relative or not os.path.isdir(os.path.join(self.root, top))))
+
+    def _scan(self) -> Iterator[tuple[str, os.stat_result]]:
+        pending = [""]
+        for prefix in pending:
+            with contextlib.suppress(FileNotFoundError, PermissionError), os.scandir(os.path.join(self.root, prefix)) as entries:
+                for entry in entries:
+                    if entry.name != "__pycache__" and (prefix or self.covers(entry.name)):
+                        with contextlib.suppress(FileNotFoundError):  # A thread of the step may still be removing files.
+                            yield prefix + entry.name, entry.stat(follow_symlinks=False)
+                        pending += [f"{prefix}{entry.name}/"] if entry.is_dir(follow_symlinks=False) else []
+
+    def apply(self, changes: Changes, store: BlobStore) -> None:
+        """Writes through no link, and replaces no input file."""
+        names = sorted(name for name, change in changes.items() if change.kind != "read" and not self._project.is_input(name))
+        for name in filter(self._is_inside, reversed(names)):
+            self._clear(name, changes[name])
+        for name in filter(self._is_inside, names):
+            if changes[name].kind not in ("deleted", "lost"):
+                with contextlib.suppress(FileExistsError, NotADirectoryError, IsADirectoryError):  # Only after a conflict, which has its warning.
+                    self._create(name, changes[name], store)
+
+    def _is_inside(self, name: str) -> bool:
+        parent = os.path.dirname(f"{self.root}/{name}")
+        return os.path.realpath(parent) == parent.replace("/", os.sep)
+
+    def _clear(self, name: str, change: Change) -> None:
+        with contextlib.suppress(OSError):  # It is missing, or a parallel step has added to the directory.
+            mode = os.lstat(path := f"{self.root}/{name}").st_mode
+            if stat.S_IFMT(mode) != {"file": stat.S_IFREG, "directory": stat.S_IFDIR}.get(change.kind) or not mode & stat.S_IWUSR:
+                (os.rmdir if stat.S_ISDIR(mode) else os.remove)(path)
+                self._known.pop(name, None)
+
+    def _create(self, name: str, change: Change, store: BlobStore) -> None:
+        path = f"{self.root}/{name}"
+        os.makedirs(path if change.kind == "directory" else os.path.dirname(path), exist_ok=True)
+        if change.kind == "link":
+            os.symlink(local_text(change.target), path)
+        elif change.blob:
+            copy = store.get(change.blob)
+            (shutil.copyfile if os.path.exists(path) else shutil.move)(copy, path)  # A workflow function may have the file open.
+            shutil.rmtree(os.path.dirname(copy))
+            os.chmod(path, 0o755 if change.is_executable else 0o644)
+        self._accesses.relative.add(name.partition("/")[0])
+        self.settle(name, change)
+
+    def settle(self, name: str, change: Change) -> None:
+        """Backdates a file, so that its times show the next read or write, even within one tick of the clock."""
+        self._accesses.opened.pop(name, None)
+        with contextlib.suppress(OSError):
+            if change.kind == "file":
+                os.utime(f"{self.root}/{name}", ns=(0, change.mtime_ns - 1))
+            self._known[name] = os.lstat(f"{self.root}/{name}")
+
+    def collect(self, earlier: Changes) -> Changes:
+        """The changes since the last call, without their blobs, and which files of `earlier` were read."""
+        known, self._known = self._known, dict(self._scan())
+        changes, logs = dict.fromkeys(sorted(known.keys() - self._known.keys()), Change("deleted")), log_paths()
+        for name, status in self._known.items():
+            if name in known and _version(known[name]) == _version(status):
+                if name in earlier and earlier[name].blob and (status.st_atime_ns != known[name].st_atime_ns or name in self._accesses.opened):
+                    changes[name] = Change("read")
+            elif stat.S_ISDIR(status.st_mode):
+                changes[name] = Change("directory")
+            elif stat.S_ISLNK(status.st_mode):
+                changes[name] = Change("link", target=portable_text(os.readlink(f"{self.root}/{name}")))
+            elif stat.S_ISREG(status.st_mode) and not self._project.is_restored(name):
+                changes[name] = Change("file", size=status.st_size, is_executable=bool(status.st_mode & stat.S_IXUSR), mtime_ns=status.st_mtime_ns,
+                                       is_update=self._accesses.opened.get(name, False), is_log=f"{self.root}/{name}" in logs)
+        return {name: change._replace(replaces=earlier[name].content if name in earlier else "", is_pushed=self._project.has_pushed(name))
+                for name, change in changes.items()}

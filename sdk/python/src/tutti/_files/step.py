@@ -1,0 +1,159 @@
+"""The files of the run in the process of one step."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any, ClassVar
+
+from tutti._files import state
+from tutti._files.changes import OVER_LIMIT, Changes, drop_excess, lasting_names, listed, merge, merged
+from tutti._files.directory import Directory
+from tutti._files.lookup import resolved
+from tutti._runtime.run_warnings import warn
+from tutti._runtime.server import StepServer
+from tutti._values.params import Param
+from tutti._values.project_copy import ProjectCopy, is_among, output_paths
+from tutti._values.secrets import Secrets
+from tutti._values.store import BlobStore, file_states
+from tutti.errors import TuttiError
+
+
+def warn_about_conflicts(names: Collection[str]) -> None:
+    if names:
+        warn("files_conflict", f"parallel steps have each changed {listed(names)}, and only one version is kept. Give each its own file, or "
+                               "use a plain `for`. For scratch files, use tempfile")
+
+
+def _warn_about_losses(losses: Mapping[str, str]) -> None:
+    for cause in dict.fromkeys(losses.values()):
+        warn("files_discarded", f"later steps do not get {listed(name for name in losses if losses[name] == cause)}, because {cause}. Use an "
+                                "absolute path, object storage or a secret. For scratch files, use tempfile")
+
+
+class StepFiles:
+    """`roles` are the entry `files` of the plan; see tutti._files.wiring. Without them, it does nothing."""
+
+    current: ClassVar[StepFiles | None] = None  # If the running step has the run's files.
+
+    def __init__(self, roles: Collection[str], server: StepServer, secrets: Secrets, output_patterns: Collection[str] = ()) -> None:
+        self.server = server
+        self.directory: Directory | None = None
+        self._roles, self._secrets, self._patterns, self._pid = roles, secrets, output_patterns, os.getpid()
+        self._before: str | None = None  # None unless `receive` has succeeded.
+        self._all: Changes = {}
+        self._own: Changes = {}
+        self._saved: str | None = ""  # The item of `_own`, if that is stored.
+        StepFiles.current = None
+
+    def receive(self, inputs: Mapping[str, Any], carried: dict[str, Param]) -> None:
+        """`carried` has the step's own output from before a reschedule."""
+        if not self._roles or not (project := ProjectCopy.current):
+            return
+        if "TUTTI_NO_NETWORK" in os.environ:
+            if " " in inputs[state.FILES]:
+                warn("files_discarded", "the step does not get the files of earlier steps, because its sandbox has no network. Use input_files")
+            return
+        text = resolved(inputs[state.FILES], self.server)
+        text = state.entered(text) if "cached" in self._roles else text
+        before, _, own = state.followed_by(text, carried.pop(state.FILES, {}).get("value", "")).partition("|")
+        self._all = merged(state.load(before, self.server))
+        if before.count(";") > 1 and "reports" in self._roles and "cached" not in self._roles:
+            before = state.save(self._all, self.server)
+        self._join(state.load(own, self.server))
+        self._saved = own if own.count(";") <= 1 else None
+        if "gets" in self._roles and os.getcwd() == project.root:
+            self.directory = Directory(project)
+            self.directory.apply(self._without_uncached(self._all), self.server)
+            StepFiles.current, project.is_shared, project.reports_changes = self, self._is_shared, "reports" in self._roles
+            project.provided |= {} if project.reports_changes else file_states(project.root)
+        self._before = before
+
+    def _join(self, parts: Iterable[Changes]) -> None:
+        warn_about_conflicts({name for part in parts for name in merge(self._own, part)})
+        if self._own:
+            _warn_about_losses(dict.fromkeys(drop_excess(self._all, self._own), OVER_LIMIT))
+            merge(self._all, self._own)
+
+    def _without_uncached(self, changes: Changes) -> Changes:
+        """A log differs in each run, so no key covers it."""
+        return {name: change for name, change in changes.items() if not change.is_log} if "cached" in self._roles else changes
+
+    def _is_shared(self, name: str) -> bool:
+        if name in self._all and self._all[name].kind != "directory":
+            return self._all[name].kind != "lost"
+        kinds = {change.kind for other, change in self._all.items() if f"{other}/".startswith(f"{name}/")}
+        return bool(kinds) and "lost" not in kinds
+
+    def passes_on(self, name: str) -> bool:
+        """False for what has arrived only as the content of a Path."""
+        assert self.directory and ProjectCopy.current
+        return name == "." or (self.directory.covers(name) and not ProjectCopy.current.is_restored(name))
+
+    def check_imports(self) -> None:
+        """A plain call runs top-level code only once, before all steps."""
+        assert self.directory
+        paths = {name: f"{self.directory.root}/{name}" for name, change in self._all.items()
+                 if change.blob and not change.is_log and not name.endswith(("wal", "-shm", ".log"))}
+        if names := [name for name, path in paths.items() if not os.path.exists(path) or os.path.getsize(path) < self._all[name].size]:
+            warn("files_discarded", f"top-level code, which runs in each step, has reset {listed(names)} of an earlier step. Move it into a step")
+
+    def add(self, changes: Changes) -> None:
+        if changes:
+            warn_about_conflicts(merge(self._own, changes))
+            merge(self._all, changes)
+            self._saved = None
+
+    def add_from_call(self, changes: Changes) -> list[str]:
+        """Returns the files that have new content."""
+        assert self.directory
+        _warn_about_losses(dict.fromkeys(drop_excess(self._all, changes), OVER_LIMIT))
+        written = [name for name, new in changes.items() if new.blob and (name not in self._all or self._all[name].content != new.content)]
+        self.add(changes)
+        self.directory.apply(changes, self.server)
+        return [name for name in written if not changes[name].is_log]
+
+    def capture(self, store: BlobStore, returned: Collection[str] = ()) -> None:
+        """`returned` are the paths whose content is in the step's result."""
+        if not self.directory or not (changes := self._without_uncached(self.directory.collect(self._all))):
+            return
+        from tutti._files.upload import upload
+
+        root, read = self.directory.root, [name for name, change in changes.items() if change.kind == "read"]
+        if names := [name for name in read if self._all[name].names_directory and not self._all[name].is_log]:
+            warn("files_discarded", f"{listed(names)} has absolute paths into the working directory of an earlier step, which is deleted. "
+                                    "Store relative paths, or keep this data outside the project")
+        for name in (name for name in read if self._all[name].is_read and "cached" not in self._roles):
+            del changes[name]
+        declared = set(output_paths(self._patterns, root))
+        losses, kept = upload(changes, self._all, root, store, self._secrets), declared.union(returned)
+        _warn_about_losses({name: cause for name, cause in losses.items() if not is_among(f"{root}/{name}", kept)})
+        for name, change in changes.items():
+            self.directory.settle(name, change)
+        self.add({name: change._replace(is_declared=is_among(f"{root}/{name}", declared)) for name, change in changes.items()})
+
+    def saved_state(self, store: BlobStore) -> str:
+        if self._saved is None:
+            self._saved = state.save(self._own, store)
+        return self._saved if "cached" in self._roles else f"{self._before}|{self._saved}"
+
+    def outputs(self, store: BlobStore, returned: Collection[str] = (), status: str = "succeeded") -> dict[str, Param]:
+        if self._before is None or "reports" not in self._roles or os.getpid() != self._pid:
+            return {}
+        store = store if status == "succeeded" else self.server  # The node stores pending blobs only for a success.
+        self.capture(store, returned)
+        is_last = status == "skipped" or (status == "succeeded" and "last" in self._roles)
+        if is_last and self._before == state.OUTERMOST and (names := lasting_names(self._all)):
+            warn("files_kept_with_run", f"the run has changed {listed(names)} only in its own copy of the project, which the next run does not "
+                                        f"see. Fetch the files with `tutti files {os.environ['TUTTI_BLOB_SCOPE'].replace('/', ' ')} --download .` "
+                                        "If that is intended, list them in output_files; otherwise use an absolute path")
+        text = self.saved_state(store)
+        self.server.close()
+        return {state.FILES: {"type": "STRING", "value": text}} if state.own_part(text) or (text and status == "succeeded") else {}
+
+    def outputs_of_failure(self) -> dict[str, Param]:
+        """As in a plain call, `except` and `finally` see what the step has written. A retry does not."""
+        with contextlib.suppress(TuttiError, OSError):  # The step's own exception matters more.
+            return self.outputs(self.server, status="failed")
+        return {}

@@ -1,0 +1,164 @@
+"""Passes the state of the run's files along the steps of a definition. tutti._files.state describes its form."""
+
+from __future__ import annotations
+
+import heapq
+from typing import Any
+
+from tutti._api.step import Step
+from tutti._api.worker import Worker
+from tutti._cache.files import placement_of
+from tutti._files.state import FILES, OUTERMOST, START_PARAM
+from tutti._project.editions import edition_of
+from tutti._trace.capture import literal
+from tutti._trace.graph import Node
+from tutti._trace.heap import walk
+
+_SOURCES_MAX = 8  # Of one expression.
+_ADDRESS = "'?' + params.getFromInstance('workflow_id') + '/' + params.getFromInstance('workflow_instance_id') + '/"
+
+
+def _is_hook(node: Node) -> bool:
+    return "runs_on" in node.options.get("extra", ())
+
+
+def _is_cached(node: Node) -> bool:
+    return node.kind == "python" and bool(node.options.get("cache"))
+
+
+def _is_sequential(loop: Node | None) -> bool:
+    return loop is not None and (loop.kind == "while" or loop.options.get("concurrency") == 1)
+
+
+def _placements(node: Node) -> list[dict[str, Any]]:
+    """Where the functions run that can change files for this step."""
+    if node.kind == "workflow" and edition_of(node.target.function, node.target.settings).runs_in_project:
+        steps = [found for _, found in walk([node.target.function], into_steps=True) if isinstance(found, Step)]
+        defaults = node.target.settings.get("step_defaults", {})
+        only_workers = steps and all(isinstance(step, Worker) for step in steps)
+        return [] if only_workers else [placement_of({**defaults, **step._options}) for step in steps if not isinstance(step, Worker)] or [{}]
+    return [placement_of(node.options)] if node.kind == "python" and not _is_hook(node) else []
+
+
+def _in_run_order(nodes: list[Node]) -> list[Node]:
+    """Moves a step only if a branch has listed it before one that it waits for. The steps of a cycle come last."""
+    waits = {node: node.after.intersection(nodes) for node in nodes}
+    ready, ordered = [position for position, node in enumerate(nodes) if not waits[node]], []
+    while ready:
+        ordered.append(done := nodes[heapq.heappop(ready)])
+        for position, node in enumerate(nodes):
+            if done in waits[node]:
+                waits[node].remove(done)
+                if not waits[node]:
+                    heapq.heappush(ready, position)
+    return ordered + [node for node in nodes if waits[node]]
+
+
+class Wiring:
+    """`nodes` includes the steps that it has added. `start` is the state for a call of a dynamic workflow.
+
+    A Python step has roles: it `gets` the files, `reports` the next state, is `cached`, or is the `last` one of its workflow."""
+
+    def __init__(self, nodes: list[Node], is_enabled: bool, start: str = "") -> None:
+        self.nodes = nodes
+        self._start = start
+        self._roles: dict[Node, list[str]] = {}
+        self._sources: dict[Node, list[Node | None]] = {}
+        self._upstream: dict[Node, set[Node]] = {}
+        placements = {node: _placements(node) for node in nodes} if is_enabled else {}
+        self._writers = {step for node in placements if placements[node] for step in (node, *node.loops)}
+        if not self._writers:
+            return
+        self._placement = min((options for found in placements.values() for options in found), key=len)
+        self.nodes = []
+        for node in _in_run_order([node for node in nodes if not _is_hook(node)]):
+            self._add(node)
+        if not start:
+            self._mark_last()
+        for hook in filter(_is_hook, nodes):
+            self.nodes.append(hook)
+            if hook.kind == "python" and not _is_cached(hook):
+                self._roles[hook], self._sources[hook] = ["gets"], [None]
+
+    def _add(self, node: Node) -> None:
+        self._link(node)
+        # A question would spoil a cache key, and each iteration would ask it again.
+        needs_answer = node in self._writers and (_is_cached(node) or node.kind not in ("python", "evaluate"))
+        if needs_answer and not node.has_rule and self._has_question(node):
+            node.after = node.after | {self._add_lookup(Node("evaluate", "", node.parent, node.location, condition=node.condition, after=node.after))}
+            self._link(node)
+        if node.kind == "python":
+            self._roles[node] = ["gets", "reports", *["cached"] * _is_cached(node)]
+        self.nodes.append(node)
+
+    def _add_lookup(self, node: Node) -> Node:
+        node.name, node.is_named_last, node.args = "project_files", True, {"value": literal(None)}
+        node.options = {name: value for name, value in self._placement.items() if name in ("labels", "image", "kubernetes")}
+        self._writers.add(node)
+        self._roles[node] = ["reports"]
+        self._add(node)
+        return node
+
+    def _link(self, node: Node) -> None:
+        """Finds the steps whose outputs make up the state, the latest first. None stands for a question."""
+        upstream = self._upstream[node] = {step for direct in node.after for step in (direct, *self._upstream.get(direct, ()))}
+        sources = self._sources[node] = [None] if node.has_rule else list[Node | None]()
+        for step in () if node.has_rule else reversed(self.nodes):
+            if step in upstream and step.parent is node.parent and (step in self._writers or step.has_rule):
+                is_readable = step in self._roles and len(sources) < _SOURCES_MAX
+                sources += [step] if is_readable else []
+                if not is_readable or step.has_rule or self._is_complete(step, node):
+                    sources.append(None)  # Also if an operator has skipped that step.
+                    break
+
+    @staticmethod
+    def _is_complete(source: Node | None, reader: Node) -> bool:
+        return source is not None and not _is_cached(source) and source.condition in (None, reader.condition)
+
+    def _has_question(self, node: Node) -> bool:
+        sources = self._sources[node]
+        return (None in sources or _is_sequential(node.parent)) and not any(self._is_complete(source, node) for source in sources)
+
+    def _mark_last(self) -> None:
+        """The steps after a trigger rule may be skipped in a successful run, so the step before them counts as a last one too."""
+        steps = [node for node in self.nodes if node.parent is None]
+        while writers := [node for node in steps if node in self._writers]:
+            if "trigger_rule" not in (last := writers[-1]).options:
+                break
+            self._roles.get(last, []).append("last")
+            del steps[steps.index(last):]
+        else:
+            return
+        candidates = (node for node in steps[steps.index(last):] if node.kind in ("python", "evaluate") and node.condition is None
+                      and not _is_cached(node) and self._upstream[node] | {node} >= set(writers))
+        last = next(candidates, None) or self._add_lookup(Node("evaluate", "", location=last.location, after=set(writers)))
+        self._roles.setdefault(last, ["reports"]).append("last")
+
+    def _code(self, node: Node) -> str:
+        if self._start:
+            return f"'{self._start}'"
+        code = f"(params.containsKey('{START_PARAM}') ? params['{START_PARAM}'] : '{OUTERMOST}|')"
+        if node.parent:
+            code = f"params['{START_PARAM}_{len(node.loops)}']" + f" + {_ADDRESS};'" * _is_sequential(node.parent)
+        for source in reversed(self._sources[node]):
+            if source is None:
+                code += f" + {_ADDRESS}{node.id};'"
+            elif _is_cached(source):
+                code += f" + params.getFromStepOrDefault('{source.id}', '{FILES}', '')"
+            else:
+                code = f"params.getFromStepOrDefault('{source.id}', '{FILES}', {code})"
+        return code
+
+    def complete(self, node: Node, step: dict[str, Any], plan: dict[str, Any]) -> None:
+        """Adds the state to the JSON of a step."""
+        if node in self._roles:
+            plan["files"], code = self._roles[node], self._code(node)
+            inputs = step["params"]["python"]["value"].setdefault("args", {"type": "MAP", "value": {}})["value"]
+            inputs[FILES] = {"type": "STRING", "expression": code}
+            if "cache" in step:  # The key has only the digests. The answer to a question can differ in each run.
+                step["cache"]["ignore"] = [*step["cache"].get("ignore", ()), FILES]
+                key = f"({code}).replaceAll(' [^;]*|[!;|]', '').replace('?', '' + params.getFromInstance('workflow_run_id'))"
+                inputs[f"{FILES}_of_earlier_steps"] = {"type": "STRING", "expression": key}
+        elif node in self._writers:
+            name = START_PARAM if node.kind == "workflow" else f"{START_PARAM}_{len(node.loops) + 1}"
+            step["params"][name] = {"type": "STRING", "expression": f"({self._code(node)}).replaceAll('{OUTERMOST}|[|]', '') + '|'"}

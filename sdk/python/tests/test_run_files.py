@@ -1,0 +1,202 @@
+"""What a step changes in its copy of the project reaches the steps after it."""
+
+import subprocess
+import sys
+
+import pytest
+from file_programs import compare, download
+from harness import BIN, PATIENCE
+from projects import BOTH_MODES
+
+from tutti._compile.definition import compile_workflow
+from tutti._files import changes
+from tutti._files.changes import Change
+
+STEPS = """
+@tutti.step
+def write(name: str, text: str = "x", mode: str = "w"):
+    Path(name).parent.mkdir(parents=True, exist_ok=True)
+    with open(name, mode) as file:
+        file.write(text)
+@tutti.step
+def read(*names) -> str:
+    return " ".join(Path(name).read_text() if os.path.exists(name) else "-" for name in names)
+def is_first(name):
+    return not (OUT / name).exists() and not (OUT / name).touch()
+"""
+
+
+def warnings_of(run):
+    return "\n".join(f"{warning['reason']}: {warning['message']}" for warning in run.warnings())
+
+
+@BOTH_MODES
+@pytest.mark.parametrize("seed", range(2))
+def test_generated_files(node, project, tmp_path, seed, dynamic):
+    compare(node, project, tmp_path, seed, dynamic)
+
+
+@BOTH_MODES
+def test_only_lasting_and_lost_files_have_warnings(node, project, tmp_path, dynamic):
+    source = STEPS + """
+@tutti.step
+def misc():
+    import logging, sqlite3
+    logging.root.addHandler(logging.FileHandler("journal"))
+    sqlite3.connect("sales.db").execute("create table t(x)")
+    os.system("cat native")
+    os.symlink("raw", "link")
+    write.function(os.path.expanduser("~/.library/state"))
+    tutti.current().mask(token := "hunter" * 2)
+    write.function("token", token)
+def main():
+    for name in ("raw", "native", "report", "server.key", ".aws/config"):
+        write(name)
+    write("history", "", "a")
+    write.options(output_files=["declared"])("declared")
+    misc()
+    found = read("link", "history", "server.key", ".aws/config", ".library/state", "token")
+    for text in tutti.each(["a", "b"]):
+        write("other", text)
+        write("same", "x")
+    read("same", "other")
+    return found
+"""
+    assert (run := node.start(project(source, edition=2, dynamic=dynamic))).result(PATIENCE) == "x  - - - -"
+    for text in ("run has changed history, report, sales.db only", "each changed other,", "get server.key,", "get .aws/config,", "get token,"):
+        assert text in warnings_of(run)
+    assert len(run.warnings()) == 5
+    assert set(download(node, run, tmp_path / "saved")) == {"declared", "history", "journal", "native", "other", "raw", "report", "sales.db", "same"}
+
+
+@BOTH_MODES
+def test_repeated_work_changes_a_file_once(node, project, tmp_path, dynamic):
+    source = STEPS + f"""
+@tutti.step(retries=1, backoff=1)
+def flaky(name: str):
+    write.function("f", name, "a")
+    if name == "r" and is_first(name):
+        raise OSError
+    if name == "s" and is_first(name):
+        raise tutti.Reschedule(0.01)
+    if name == "!" and is_first(name):
+        raise tutti.Fatal("restart")
+    write.function(str(OUT / "finished"), name, "a")
+@tutti.workflow(id="child_{dynamic}", edition=2)
+def child(names: list[str]):
+    for name in names:
+        flaky(name)
+def main():
+    child(["r", "s"])
+    if {dynamic} and is_first("crash"):
+        os.kill(os.getpid(), 9)
+    write("f", "-", "a")
+    child(["a", "!", "b"])
+    return read("f")
+"""
+    assert (run := node.start(project(source, edition=2, dynamic=dynamic))).wait(PATIENCE) == "FAILED"
+    assert download(node, run, tmp_path / "saved") == ["f"]
+    assert (run := run.restart()).result(PATIENCE) == "rss-a!b"
+    assert dynamic or (tmp_path / "out/finished").read_text() == "rsa!b"
+    assert run.restart(from_beginning=True).result(PATIENCE) == "rs-a!b"
+
+
+def test_cleanups_hooks_and_steps_after_a_skip_have_the_files(node, project, tmp_path):
+    source = STEPS + """
+@tutti.step
+def fail():
+    write.function("f", "!", "a")
+    raise OSError
+@tutti.step
+def note(name: str = "hook"):
+    (OUT / name).write_text(read.function("f"))
+def main():
+    write("f")
+    fail.options(on_failure=note)()
+    try:
+        fail()
+        write("f")
+    finally:
+        note("cleanup")
+"""
+    assert (run := node.start(project(source, edition=2, dynamic=False))).wait(PATIENCE) == "FAILED"
+    assert (tmp_path / "out/hook").read_text() == "x!"
+    subprocess.run([BIN / "tutti", "skip", run.workflow_id, "1", "fail", "-s", node.url], check=True)
+    assert node.get_run(run.workflow_id, 1).wait(PATIENCE) == "FAILED"
+    assert (tmp_path / "out/cleanup").read_text() == "x!"
+
+
+@BOTH_MODES
+def test_a_cache_key_has_the_files_and_a_hit_restores_its_own(node, project, tmp_path, dynamic):
+    source = STEPS + """
+@tutti.step(cache=True)
+def double():
+    write.function("out", read.function("in") * 2)
+    write.function(str(OUT / "computed"), read.function("in"), "a")
+def main(text: str):
+    for name in tutti.each(["in"]):
+        write(name, text)
+    double()
+    return read("out")
+"""
+    workflow = project(source, edition=2, dynamic=dynamic, fail_on_warning=True)
+    assert [node.start(workflow, text=text).result(PATIENCE) for text in "aba"] == ["aa", "bb", "aa"]
+    assert (tmp_path / "out/computed").read_text() == "ab"
+
+
+@BOTH_MODES
+def test_absolute_paths_lead_into_the_copy_of_each_step(node, project, dynamic):
+    source = STEPS + f"""
+HERE = Path(__file__).resolve().parent
+class Config:
+    def __init__(self):
+        self.paths = [HERE / "f", str(HERE / "f")]
+@tutti.step
+def locate():
+    write.function("f", "old")
+    return [os.path.expanduser("~/f"), HERE / "f", Path("f")], Config()
+@tutti.step
+def use(paths, config, here):
+    return read.function(*paths, *config.paths, here / "f")
+def main():
+    paths, config = locate()
+    write("f", "new")
+    found = use(paths, config, HERE)
+    if {dynamic} and is_first("crash"):
+        os.kill(os.getpid(), 9)
+    return found
+"""
+    assert node.start(project(source, edition=2, dynamic=dynamic, fail_on_warning=True)).result(PATIENCE).split() == ["new"] * 6
+
+
+def test_the_commands_have_the_files(node, project):
+    workflow = project(STEPS + "def main():\n    write('f')\n    return read('f')", edition=2)
+    file, name = sys.modules[workflow.__module__].__file__, workflow.id
+
+    def tutti(*arguments):
+        return subprocess.check_output([BIN / "tutti", *arguments, "-s", node.url], stderr=subprocess.STDOUT, text=True)
+
+    assert f"tutti files {name} 1 --download ." in tutti("run", file, "-o", "text")
+    assert "returned 'x'" in tutti("debug", name, "1", "read")
+    assert "SUCCEEDED" in tutti("run", file, "--only", "read", "--from", "1")
+
+
+def test_top_level_code_that_resets_a_file_is_an_error_on_request(node, project):
+    workflow = project(STEPS + "open('f', 'w').close()\ndef main():\n    write('f')\n    read('f')", edition=2, fail_on_warning=True)
+    assert (run := node.start(workflow)).wait(PATIENCE) == "FAILED"
+    assert "has reset f of an earlier step" in warnings_of(run)
+
+
+@pytest.mark.parametrize(("body", "is_dynamic"), [
+    ("write('f'); write('g', open('f').read())", True), ("write('f'); write('g', str(Path('g').exists()))", True),
+    ("write('g', Path('f').read_text())", False), ("write('f'); tutti.sql('q.sql', connection='db')()", False)])
+def test_a_function_that_reads_the_files_of_its_steps_is_dynamic(project, body, is_dynamic):
+    workflow = project(f"{STEPS}def main():\n    {body}", {"f": "stale", "q.sql": "select 1"}, edition=2)
+    assert ("an earlier step can change" in compile_workflow(workflow).notice) == is_dynamic
+
+
+def test_limits_cost_the_fullest_directory_and_the_largest_file():
+    found = {f"images/{number}": Change("file") for number in range(changes.FILES_MAX)}
+    found |= {"data/large": Change("file", size=changes.BYTES_MAX), "data/small": Change("file", size=1)}
+    assert changes.drop_excess({}, found) == ["images/*", "data/large"]
+    assert {name: change.kind for name, change in found.items()} == {"images/*": "lost", "data/large": "lost", "data/small": "file"}
