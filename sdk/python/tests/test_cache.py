@@ -134,8 +134,8 @@ def test_the_variables_of_a_closure_are_in_the_key(node):
 
 
 def test_cache_needs_a_duration():
-    with pytest.raises(DefinitionError, match="must be a duration"):
-        compile_workflow(tutti.workflow(lambda: stamp.options(cache=True)(1), id="wrong"))
+    with pytest.raises(DefinitionError, match="or a duration"):
+        compile_workflow(tutti.workflow(lambda: stamp.options(cache=[])(1), id="wrong"))
 
 
 @tutti.step(cache="1h")

@@ -45,6 +45,8 @@ def misc():
     logging.root.addHandler(logging.FileHandler("journal"))
     sqlite3.connect("sales.db").execute("create table t(x)")
     os.system("cat native")
+    sqlite3.unclosed = open("raw", "a")
+    sqlite3.unclosed.write("y")
     os.symlink("raw", "link")
     write.function(os.path.expanduser("~/.library/state"))
     tutti.current().mask(token := "hunter" * 2)
@@ -62,7 +64,7 @@ def main():
     read("same", "other")
     return found
 """
-    assert (run := node.start(project(source, edition=2, dynamic=dynamic))).result(PATIENCE) == "x  - - - -"
+    assert (run := node.start(project(source, edition=2, dynamic=dynamic))).result(PATIENCE) == "xy  - - - -"
     for text in ("run has changed history, report, sales.db only", "each changed other,", "get server.key,", "get .aws/config,", "get token,"):
         assert text in warnings_of(run)
     assert len(run.warnings()) == 5
@@ -96,7 +98,8 @@ def main():
 """
     assert (run := node.start(project(source, edition=2, dynamic=dynamic))).wait(PATIENCE) == "FAILED"
     assert download(node, run, tmp_path / "saved") == ["f"]
-    assert (run := run.restart()).result(PATIENCE) == "rss-a!b"
+    run = run.restart()
+    assert run.result(PATIENCE) == "rss-a!b"
     assert dynamic or (tmp_path / "out/finished").read_text() == "rsa!b"
     assert run.restart(from_beginning=True).result(PATIENCE) == "rs-a!b"
 

@@ -81,7 +81,7 @@ def per_process() -> int:
 
 @tutti.step
 def lost_file():
-    Path("rows.csv").touch()
+    Path("rows.key").touch()
 
 
 @tutti.step
@@ -125,7 +125,7 @@ def cases():
     lost_file()
     set_seed()
     return found | {"drawn": drawn(), "fitted": show(scaler.mean), "counter": [counter(), counter()], "per_process": per_process(),
-                    "lost_file": exists("rows.csv"), "returned_file": exists(returned_file())}
+                    "lost_file": exists("rows.key"), "returned_file": exists(returned_file())}
 
 
 @tutti.workflow(edition=2, dynamic=False)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import gc
+import io
 import os
 import sys
 from typing import Any
@@ -18,6 +20,7 @@ class Accesses:
         self.opened: dict[str, bool] = {}  # Whether the first access to each name has used its earlier content.
         self.relative: set[str] = set()  # The entries of the root that the code has reached by a relative path.
         self._prefix = os.path.join(root, "")
+        self._has_writes = False
         _observers()[:] = [self]
 
     def note(self, path: str, flags: int | None) -> None:
@@ -27,6 +30,18 @@ class Accesses:
                 self.relative.add(name.partition("/")[0])
             if flags is not None:
                 self.opened.setdefault(name, not flags & (os.O_TRUNC | os.O_EXCL))
+                self._has_writes |= bool(flags & (os.O_WRONLY | os.O_RDWR))
+
+    def flush(self) -> None:
+        """Python flushes the files that are still open only when it exits."""
+        if not self._has_writes or not os.path.isdir("/proc/self/fd"):
+            return
+        paths = {os.path.realpath(f"/proc/self/fd/{number}") for number in os.listdir("/proc/self/fd")} - log_paths()
+        for file in gc.get_objects() if any(path.startswith(self._prefix) for path in paths) else ():
+            if type(file) in (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom):
+                with contextlib.suppress(OSError, ValueError):
+                    if os.readlink(f"/proc/self/fd/{file.fileno()}").startswith(self._prefix):
+                        file.flush()
 
 
 @functools.cache  # An audit hook cannot be removed.

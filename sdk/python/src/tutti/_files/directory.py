@@ -23,15 +23,15 @@ class Directory:
     def __init__(self, project: ProjectCopy) -> None:
         self.root = project.root
         self._project = project
-        self._accesses = Accesses(self.root)
-        self._accesses.relative.update(os.listdir(self.root))
+        self.accesses = Accesses(self.root)
+        self.accesses.relative.update(os.listdir(self.root))
         self._known = dict(self._scan())
 
     def covers(self, name: str) -> bool:
         """The root is also the home directory, whose hidden directories libraries reach by absolute paths."""
         top = name.partition("/")[0]
         return not top.startswith(".") or (not top.startswith((".tutti", "..")) and (
-            top in self._accesses.relative or not os.path.isdir(os.path.join(self.root, top))))
+            top in self.accesses.relative or not os.path.isdir(os.path.join(self.root, top))))
 
     def _scan(self) -> Iterator[tuple[str, os.stat_result]]:
         pending = [""]
@@ -74,12 +74,12 @@ class Directory:
             (shutil.copyfile if os.path.exists(path) else shutil.move)(copy, path)  # A workflow function may have the file open.
             shutil.rmtree(os.path.dirname(copy))
             os.chmod(path, 0o755 if change.is_executable else 0o644)
-        self._accesses.relative.add(name.partition("/")[0])
+        self.accesses.relative.add(name.partition("/")[0])
         self.settle(name, change)
 
     def settle(self, name: str, change: Change) -> None:
         """Backdates a file, so that its times show the next read or write, even within one tick of the clock."""
-        self._accesses.opened.pop(name, None)
+        self.accesses.opened.pop(name, None)
         with contextlib.suppress(OSError):
             if change.kind == "file":
                 os.utime(f"{self.root}/{name}", ns=(0, change.mtime_ns - 1))
@@ -91,7 +91,7 @@ class Directory:
         changes, logs = dict.fromkeys(sorted(known.keys() - self._known.keys()), Change("deleted")), log_paths()
         for name, status in self._known.items():
             if name in known and _version(known[name]) == _version(status):
-                if name in earlier and earlier[name].blob and (status.st_atime_ns != known[name].st_atime_ns or name in self._accesses.opened):
+                if name in earlier and earlier[name].blob and (status.st_atime_ns != known[name].st_atime_ns or name in self.accesses.opened):
                     changes[name] = Change("read")
             elif stat.S_ISDIR(status.st_mode):
                 changes[name] = Change("directory")
@@ -99,6 +99,6 @@ class Directory:
                 changes[name] = Change("link", target=portable_text(os.readlink(f"{self.root}/{name}")))
             elif stat.S_ISREG(status.st_mode) and not self._project.is_restored(name):
                 changes[name] = Change("file", size=status.st_size, is_executable=bool(status.st_mode & stat.S_IXUSR), mtime_ns=status.st_mtime_ns,
-                                       is_update=self._accesses.opened.get(name, False), is_log=f"{self.root}/{name}" in logs)
+                                       is_update=self.accesses.opened.get(name, False), is_log=f"{self.root}/{name}" in logs)
         return {name: change._replace(replaces=earlier[name].content if name in earlier else "", is_pushed=self._project.has_pushed(name))
                 for name, change in changes.items()}

@@ -142,6 +142,8 @@ class StepFiles:
         if self._before is None or "reports" not in self._roles or os.getpid() != self._pid:
             return {}
         store = store if status == "succeeded" else self.server  # The node stores pending blobs only for a success.
+        if self.directory:
+            self.directory.accesses.flush()
         self.capture(store, returned)
         is_last = status == "skipped" or (status == "succeeded" and "last" in self._roles)
         if is_last and self._before == state.OUTERMOST and (names := lasting_names(self._all)):

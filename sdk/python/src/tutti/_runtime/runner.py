@@ -391,7 +391,7 @@ def _run_step(params: dict[str, Any]) -> None:
         codec.stored_paths |= checkpoints.saved_paths
         checkpoints.clear()
     _print_losses(codec, plan)
-    outputs |= changes | files.outputs(server, codec.stored_paths, status := (outcome or {}).get("status", "succeeded"))
+    outputs |= changes | files.outputs(server, codec.stored_paths, status := str((outcome or {}).get("status", "succeeded")))
     if outcome and status == "rescheduled" and plan.keys() & {"call", "files"}:
         outputs, outcome = {}, carry_outputs(outcome, outputs)
     leftovers.report(codec.store, codec.stored_paths, patterns)

@@ -89,7 +89,7 @@ class ProjectCopy:
                 self._pushed |= file_states(path)
 
     def written(self) -> list[str]:
-        """The relative names of the files that the step has created or changed, unless later steps get them. Hidden directories belong to libraries."""
+        """The relative names of the files that the step has written, unless later steps get them. Hidden directories belong to libraries."""
         entries = [] if self.reports_changes else [entry.path for entry in os.scandir(self.root) if not entry.name.startswith(".")]
         return sorted(os.path.relpath(path, self.root) for entry in entries for path, state in file_states(entry).items()
                       if state not in (self.provided.get(path), self._restored.get(path)) and "__pycache__" not in path)
