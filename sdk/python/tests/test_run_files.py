@@ -96,7 +96,8 @@ def main():
     child(["a", "!", "b"])
     return read("f")
 """
-    assert (run := node.start(project(source, edition=2, dynamic=dynamic))).wait(PATIENCE) == "FAILED"
+    run = node.start(project(source, edition=2, dynamic=dynamic))
+    assert run.wait(PATIENCE) == "FAILED"
     assert download(node, run, tmp_path / "saved") == ["f"]
     run = run.restart()
     assert run.result(PATIENCE) == "rss-a!b"
@@ -122,7 +123,8 @@ def main():
     finally:
         note("cleanup")
 """
-    assert (run := node.start(project(source, edition=2, dynamic=False))).wait(PATIENCE) == "FAILED"
+    run = node.start(project(source, edition=2, dynamic=False))
+    assert run.wait(PATIENCE) == "FAILED"
     assert (tmp_path / "out/hook").read_text() == "x!"
     subprocess.run([BIN / "tutti", "skip", run.workflow_id, "1", "fail", "-s", node.url], check=True)
     assert node.get_run(run.workflow_id, 1).wait(PATIENCE) == "FAILED"

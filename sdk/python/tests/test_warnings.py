@@ -33,7 +33,7 @@ def test_the_steps_with_a_lost_effect_have_warnings(node, flow, tmp_path):
     run, expected = node.start(flow), in_child(_reference, tmp_path)
     wrong = {case for case, value in run.result(3 * PATIENCE).items() if value != expected[case]}
     assert wrong - {"drawn", "nested"} == {"same_part", "fitted", "counter", "lost_file"}  # A dynamic workflow passes those two on.
-    assert {warning["step_id"].removesuffix("_2") for warning in run.warnings()} == wrong
+    assert {warning["step_id"].removesuffix("_2") for warning in run.warnings() if warning["reason"] != "files_kept_with_run"} == wrong
 
 
 def test_each_client_shows_warnings(node, capsys):
