@@ -90,6 +90,7 @@ nav:
           - guide/trials.md
           - guide/repository.md
           - guide/deployments.md
+          - guide/renames.md
           - guide/environments.md
       - Handle failures:
           - guide/retries.md

@@ -61,6 +61,14 @@ def test_the_subject_names_the_project_the_environment_and_the_workflow(node, na
     assert (claims["sub"], claims.get("project"), claims["trial"]) == (f"{subject}:workflow:{name}", project, "--trial" in flags)
 
 
+def test_a_project_can_have_one_short_subject(node):
+    job = {"env": {"T": JOB["env"]["T"] | {"secret": "oidc:vault#project"}}}
+    assert verified(node, token_of(node, "sales.any", **job))["sub"] == "project:sales"
+    for suffix in ("", "#project"):
+        step = f"job: {{id: a, type: shell, script: ls, env: {{T: {{secret: 'oidc://iam.googleapis.com/pool{suffix}'}}}}}}"
+        assert ("127 bytes" in node.push(f"workflow: {{id: sales.{'w' * 110}, jobs: [{step}]}}").stdout) == (not suffix)
+
+
 @pytest.mark.parametrize(("job", "hours"), [({}, 24), ({"timeout": "5h"}, 5.5), ({"timeout": "3d"}, 24)])
 def test_a_token_lasts_for_the_timeout_of_its_step(node, job, hours):
     claims = verified(node, token_of(node, **job))

@@ -128,6 +128,8 @@ engine::views::json_result push_plan_json(const api_deps& deps, const checked_pu
                           {"running_run_count", before.running_count},
                           {"released_run_count", after.running_count - before.running_count},
                           {"blocked_run_count", after.queued_count}};
+  if (const auto& renamed_to = push.order.request.workflow.renamed_to)
+    out["renamed_to"] = *renamed_to;
   if (!stored.is_null())
     out["base_version_id"] = stored.at("metadata").at("workflow_version_id");
   for (const auto& [name, number] : {std::pair{"active_version_id", after.active_version},

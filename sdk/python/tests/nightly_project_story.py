@@ -20,10 +20,10 @@ class Team:
         node.tutti("role", "grant", "edit", f"group:{name}", "--on", f"project:{name}")
         self.token = node.token(f"{name}-developer", groups=[name])
         self.ci_file = (self.root / ".github/workflows/tutti.yml").read_text()
-        self.secrets = {}
-        for secret, scope in re.findall(r"Secret (\w+) .* the role edit on ([\w:@*-]+)", self.ci_file):
-            self.secrets[f"secrets.{secret}"] = node.token(f"{name}-{secret}")
-            node.tutti("role", "grant", "edit", f"user:{name}-{secret}", "--on", scope)
+        node.tutti("role", "grant", "admin", f"{name}-lead", "--on", f"project:{name}")
+        lead = {"TUTTI_SERVER": node.url, "TUTTI_TOKEN": node.token(f"{name}-lead")}
+        setup = re.findall(r"^tutti (?:role|token) .*", (self.root / "README.md").read_text(), re.MULTILINE)
+        self.secrets = {f"secrets.{command.split()[-1]}": self.shell(command, **lead).strip() for command in setup}
         self.shell(f"git init -q -b main && git remote add origin https://ci:hunter2@github.com/example/{name}.git")
 
     def shell(self, command, code=0, **variables):

@@ -67,7 +67,7 @@ def test_indirect_uses_are_in_the_key(source):
     assert first != second
 
 
-@pytest.mark.parametrize("path", ["README.md", "notes/report.ipynb", "configs/small.py"])
+@pytest.mark.parametrize("path", ["README.md", "CODEOWNERS", "notes/report.ipynb", "configs/small.py"])
 @pytest.mark.parametrize("body", ["(Path(__file__).parent / name).read_text()", "name.read_text()\ndef f(name): load(Path(__file__).parent / name)",
                                   "name"])
 def test_documents_and_scripts_count_if_the_step_can_locate_them(path, body):

@@ -15,6 +15,7 @@ import {
   signalHref,
   workflowHref,
   type Place,
+  shownId,
 } from '../lib/links';
 import { timeZone, toggleTheme } from '../lib/settings';
 import { navigate } from '../lib/url';
@@ -121,10 +122,10 @@ function useFound(q: string, env?: string): Item[] {
     enabled: byParam,
   }).data;
   return [
-    ...workflows.map(({ workflow_id: id }) => link(id, workflowHref(id), 'workflow')),
+    ...workflows.map((each) => link(shownId(each), workflowHref(each.workflow_id), 'workflow')),
     ...signals.map(({ name }) => link(name, signalHref(name), 'signal')),
     ...runs.map((run) =>
-      link(`${run.workflow_id}/${run.workflow_instance_id}`, runHref(run), 'run', run.status),
+      link(`${shownId(run)}/${run.workflow_instance_id}`, runHref(run), 'run', run.status),
     ),
     ...(iterations
       ? [...iterations, link(`Runs with ${q}`, runsHref({ param: q }), 'search')]

@@ -21,9 +21,15 @@ export function queryString(query: Query = {}) {
 export const usagesHref = (kind: string, name: string, event?: number) =>
   `/usages${queryString({ kind, name, event })}`;
 
+/** The ID that users know. A renamed workflow keeps its first one in URLs. */
+export const shownId = (of: { workflow_id: string; renamed_to?: string }) =>
+  of.renamed_to ?? of.workflow_id;
+
 /** A run, or something in it, as a URL names it. */
 export interface Place {
   workflow: string;
+  /** The ID to show instead. URLs have the stored one. */
+  renamedTo?: string;
   instance: number;
   /** Absent for the latest run. */
   run?: number;
@@ -75,11 +81,11 @@ export const runHref = (run: Omit<RunRef, 'workflow_run_id'>, step?: string, que
   );
 
 /** The words that name a place to `tutti`: `W 212 fit[store=318] model`. */
-export function placeWords({ workflow, instance, path }: Place) {
+export function placeWords({ workflow, renamedTo, instance, path }: Place) {
   const steps = path.flatMap((step, i) =>
     i % 2 ? [] : i + 1 < path.length ? `${step}[${path[i + 1]}]` : step,
   );
-  return [workflow, String(instance), ...steps];
+  return [renamedTo ?? workflow, String(instance), ...steps];
 }
 
 export const placeName = (place: Place) => placeWords(place).join('/');
@@ -97,7 +103,7 @@ export function parsePlace(name: string | string[]): Place | undefined {
 
 export function placeCrumbs(place: Place): Crumb[] {
   return [
-    { label: place.workflow, href: workflowHref(place.workflow) },
+    { label: place.renamedTo ?? place.workflow, href: workflowHref(place.workflow) },
     ...[runNumber(place), ...place.path].map((label, i) => ({
       label,
       href: placeHref({ ...place, path: place.path.slice(0, i) }),

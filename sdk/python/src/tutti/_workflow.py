@@ -89,6 +89,7 @@ def workflow(function: Callable[..., Any] | None = None, /, **options: Unpack[Wo
         on_signal: A signal, or a list of signals that must all have a new event. A dict names the parameters that become arguments.
         on_failure, on_success, on_stop, on_exit: Steps or messages that run after the other steps.
         timeout: The duration after which a run is stopped.
+        renamed_from: The earlier ID of the workflow, or several. The workflow keeps its runs and state, and all its IDs work.
         fail_on_warning: True fails each step that adds a warning to the run, also in subworkflows.
         result_from: With `leaves`, only the steps without downstream steps decide whether a run succeeds.
         import_in_steps: Whether steps in other modules run the top-level code of this one. Default: all; in edition 1, those known to need it.

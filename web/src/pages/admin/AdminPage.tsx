@@ -2,7 +2,8 @@ import type { ComponentType } from 'react';
 import { account } from '../../api/client';
 import { useAllowed, useDenial, type Permission } from '../../api/permissions';
 import { Page } from '../../frame/Page';
-import { useSegments } from '../../lib/url';
+import { useSegments, useUrlQuery } from '../../lib/url';
+import { SearchField } from '../../ui/SearchField';
 import { Empty, Loading } from '../../ui/states';
 import './admin.css';
 import { Audit } from './Audit';
@@ -22,6 +23,8 @@ interface Tab {
   help: string;
   /** The permission to read the tab. */
   requires?: Permission;
+  /** It can be narrowed to a project, and the same role on that project is then enough. */
+  hasProjects?: boolean;
 }
 
 const ADMIN: Permission = ['admin', 'cluster'];
@@ -32,7 +35,13 @@ const TABS: Record<AdminTab, Tab> = {
   tokens: { Content: Tokens, cli: 'token list', help: 'operate/login#api-tokens' },
   sources: { Content: Sources, cli: 'source list', help: 'guide/sources' },
   sinks: { Content: Sinks, cli: 'sink list', help: 'guide/sinks', requires: ADMIN },
-  limits: { Content: Limits, cli: 'permits', help: 'guide/limits', requires: VIEW },
+  limits: {
+    Content: Limits,
+    cli: 'permits',
+    help: 'guide/limits',
+    requires: VIEW,
+    hasProjects: true,
+  },
   breakpoints: {
     Content: Breakpoints,
     cli: 'break',
@@ -40,14 +49,23 @@ const TABS: Record<AdminTab, Tab> = {
   },
   templates: { Content: Templates, cli: 'template list', help: 'guide/templates' },
   backups: { Content: Backups, cli: 'backup status', help: 'operate/backup', requires: VIEW },
-  audit: { Content: Audit, cli: 'audit', help: 'operate/security#audit-log', requires: ADMIN },
+  audit: {
+    Content: Audit,
+    cli: 'audit',
+    help: 'operate/security#audit-log',
+    requires: ADMIN,
+    hasProjects: true,
+  },
 };
 
 const isTab = (name: string): name is AdminTab => Object.hasOwn(TABS, name);
 
-function TabContent({ tab: { Content, requires } }: { tab: Tab }) {
-  const isAllowed = useAllowed(requires);
-  const denial = useDenial(requires ?? false);
+function TabContent({ tab: { Content, requires, hasProjects } }: { tab: Tab }) {
+  const { project } = useUrlQuery();
+  const permission: Permission | undefined =
+    requires && hasProjects && project ? [requires[0], `project:${project}`] : requires;
+  const isAllowed = useAllowed(permission);
+  const denial = useDenial(permission ?? false);
   if (denial) return <Empty title="You cannot view this page">{denial}</Empty>;
   return isAllowed ? <Content /> : <Loading />;
 }
@@ -79,6 +97,7 @@ export default function AdminPage() {
           </span>
         </p>
       )}
+      {tab.hasProjects && <SearchField name="project" label="Project" type="text" />}
       <TabContent tab={tab} />
     </Page>
   );

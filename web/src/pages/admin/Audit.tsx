@@ -28,8 +28,14 @@ function Action({ entry }: { entry: AuditEntry }) {
 }
 
 export function Audit() {
-  const { by, q, outcome = '', after } = useUrlQuery();
-  const filter = { by: by?.trim(), q: q?.trim(), outcome: keyIn(OUTCOMES, outcome), cursor: after };
+  const { by, q, project, outcome = '', after } = useUrlQuery();
+  const filter = {
+    project,
+    by: by?.trim(),
+    q: q?.trim(),
+    outcome: keyIn(OUTCOMES, outcome),
+    cursor: after,
+  };
   const query = useSearchPage('/audit', filter);
   return (
     <>

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { request } from '../../api/client';
+import type { Permission } from '../../api/permissions';
 import { useApi } from '../../api/queries';
 import type { TagUse } from '../../api/types';
 import { count } from '../../lib/format';
@@ -39,19 +40,17 @@ function LimitForm({ existing, onClose }: { existing?: TagUse; onClose: () => vo
 }
 
 export function Limits() {
+  const { after, project } = useUrlQuery();
+  const requires: Permission = project ? ['admin', `project:${project}`] : ['edit', 'cluster'];
   const query = useApi('/tag-permits', {
-    query: { first: 50, cursor: useUrlQuery().after },
+    query: { first: 50, cursor: after, project },
     live: false,
     everyMs: 3000,
   });
   const [form, setForm] = useState<{ existing?: TagUse }>();
   const actions = (row: TagUse) => (
     <>
-      <Button
-        className="small"
-        requires={['edit', 'cluster']}
-        onClick={() => setForm({ existing: row })}
-      >
+      <Button className="small" requires={requires} onClick={() => setForm({ existing: row })}>
         Edit
       </Button>
       {row.max_allowed !== undefined && (
@@ -59,7 +58,7 @@ export function Limits() {
           verb="Remove"
           subject={`the limit of ${row.tag}`}
           effect="All steps that wait for this tag start immediately. The limit may be protecting another system."
-          requires={['edit', 'cluster']}
+          requires={requires}
           remove={() => request('DELETE', '/tag-permits', { query: { tag: row.tag } })}
         />
       )}
@@ -68,7 +67,7 @@ export function Limits() {
   return (
     <>
       <Intro text="A concurrency limit caps how many steps with a tag run at the same time.">
-        <Button className="primary" requires={['edit', 'cluster']} onClick={() => setForm({})}>
+        <Button className="primary" requires={requires} onClick={() => setForm({})}>
           New limit
         </Button>
       </Intro>

@@ -52,9 +52,9 @@ function TokenForm({ isAdmin, onCreated, onClose }: FormProps) {
         value={days}
         onChange={setDays}
       />
+      <TextField label="User" required value={user} onChange={setUser} />
       {isAdmin ? (
         <>
-          <TextField label="User" required value={user} onChange={setUser} />
           <TextField
             label="Groups"
             help="Separated by commas. By default, your own token has your groups."
@@ -73,7 +73,8 @@ function TokenForm({ isAdmin, onCreated, onClose }: FormProps) {
         </>
       ) : (
         <p className="note">
-          A token for another user, or for more than 90 days, requires the admin role on cluster.
+          A token for another user, or for more than 90 days, requires the admin role on cluster. A
+          project's admins can name an account such as ci@PROJECT.project.
         </p>
       )}
     </FormDialog>

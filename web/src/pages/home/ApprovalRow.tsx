@@ -7,7 +7,7 @@ import { AttentionRow } from './AttentionRow';
 export function ApprovalRow({ approval, gone }: { approval: Approval; gone: boolean }) {
   return (
     <AttentionRow
-      name={`${approval.root_workflow_id}/${approval.root_instance_id}`}
+      name={`${approval.renamed_to ?? approval.root_workflow_id}/${approval.root_instance_id}`}
       href={runHref(approval, approval.step_id)}
       verdict={['wait', 'Waiting for approval']}
       when={

@@ -23,7 +23,7 @@ interface Row {
 }
 
 const concernKey = (entry: AttentionEntry) =>
-  `${entry.kind} ${entry.subject ?? entry.source ?? entry.sink ?? entry.workflow_id} ${entry.workflow_instance_id}`;
+  `${entry.kind} ${entry.subject ?? entry.source ?? entry.sink ?? entry.workflow_id} ${entry.kind === 'token' ? entry.message : entry.workflow_instance_id}`;
 
 export function AttentionPanel({ query }: { query: UseQueryResult<Attention> }) {
   const { all, owner, env } = useUrlQuery();

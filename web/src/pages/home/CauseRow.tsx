@@ -4,7 +4,7 @@ import { useDenial, type Permission } from '../../api/permissions';
 import { runPath } from '../../api/routes';
 import type { AttentionEntry, FailedRun, RunFailureCause } from '../../api/types';
 import { plural, relative, withoutColors } from '../../lib/format';
-import { runHref } from '../../lib/links';
+import { runHref, shownId } from '../../lib/links';
 import { statusOf } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
 import { ActionButton } from '../../ui/actions';
@@ -51,7 +51,7 @@ export function CauseRow({ cause, failures, gone }: Props) {
       name={
         only
           ? runName(only)
-          : `${plural(runs.length, 'run')} of ${workflows.length > 1 ? plural(workflows.length, 'workflow') : newest.workflow_id}`
+          : `${plural(runs.length, 'run')} of ${workflows.length > 1 ? plural(workflows.length, 'workflow') : shownId(newest)}`
       }
       href={only ? runHref(only) : logHref}
       runDate={only?.run_date}

@@ -1,6 +1,6 @@
 import type { AttentionEntry } from '../../api/types';
 import { duration, plural, relative, withoutColors } from '../../lib/format';
-import { queryString, runHref, signalHref, workflowHref } from '../../lib/links';
+import { queryString, runHref, signalHref, workflowHref, shownId } from '../../lib/links';
 import type { Kind } from '../../lib/status';
 import { isLoop } from '../../lib/steps';
 import { CommandLine } from '../../ui/actions';
@@ -47,6 +47,8 @@ function verdict(concern: AttentionEntry): [Kind, string] {
       return ['fail', 'Backup problem'];
     case 'results_waiting':
       return ['wait', 'Waiting for the blob store'];
+    case 'token':
+      return ['wait', 'Token expires'];
     case 'no_worker':
       return ['wait', 'No worker'];
     case 'breakpoint':
@@ -94,11 +96,14 @@ export function ConcernRow({ concern, gone }: { concern: AttentionEntry; gone: b
     command,
   } = concern;
   const run = workflow_instance_id ? { workflow_id, workflow_instance_id } : undefined;
-  let name = run ? `${workflow_id}/${workflow_instance_id}` : (source ?? sink ?? workflow_id);
+  let name = run
+    ? `${shownId(concern)}/${workflow_instance_id}`
+    : (source ?? sink ?? shownId(concern));
   let href = run ? runHref(run) : workflowHref(workflow_id);
   if (!workflow_id) href = source ? '/admin/sources' : '/admin/sinks';
   if (concern.kind === 'cluster_paused') [name, href] = ['Cluster', '/cluster'];
   if (concern.subject) [name, href] = [concern.subject, '/cluster'];
+  if (concern.kind === 'token') href = '/admin/tokens';
   if (concern.kind === 'late_signal') href = signalHref(name);
   return (
     <AttentionRow

@@ -3,7 +3,7 @@ import type { QueryOf } from '../../api/routes';
 import type { Attention, RunSummary } from '../../api/types';
 import { count, duration, percent, plural } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
-import { pageHref, runsHref, runHref } from '../../lib/links';
+import { pageHref, runsHref, runHref, shownId } from '../../lib/links';
 import { Panel } from '../../ui/Panel';
 import { Empty, Loaded } from '../../ui/states';
 import { ProgressBar } from '../../ui/status';
@@ -23,7 +23,7 @@ const WAITS: Record<string, string> = {
   worker: 'waiting for a worker',
 };
 
-const nameOf = (run: RunSummary) => `${run.workflow_id}/${run.workflow_instance_id}`;
+const nameOf = (run: RunSummary) => `${shownId(run)}/${run.workflow_instance_id}`;
 
 function RunRow({ run, gone, now }: { run: RunSummary; gone: boolean; now: number }) {
   const { total = 0, done = 0, running = 0, failed = 0 } = run.progress ?? {};

@@ -19,7 +19,7 @@ export function StartsPanel({
         {({ elements }) =>
           elements.length ? (
             <div className="next">
-              {elements.map(({ time, workflow_id, trigger, paused }, i) => (
+              {elements.map(({ time, workflow_id, renamed_to, trigger, paused }, i) => (
                 <a
                   key={i}
                   href={workflowHref(workflow_id)}
@@ -28,7 +28,7 @@ export function StartsPanel({
                   <span className="soft">
                     <Time at={time} />
                   </span>
-                  <span className="cut strong">{workflow_id}</span>
+                  <span className="cut strong">{renamed_to ?? workflow_id}</span>
                   <span className="note cut num">{paused ? 'Paused' : rhythmOf(trigger)}</span>
                 </a>
               ))}

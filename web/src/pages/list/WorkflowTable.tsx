@@ -1,7 +1,7 @@
 import type { RecentRun, WorkflowListEntry } from '../../api/types';
 import { plainId } from '../../lib/filters';
 import { duration, moment } from '../../lib/format';
-import { runHref, workflowHref } from '../../lib/links';
+import { runHref, workflowHref, shownId } from '../../lib/links';
 import { shownStatus, statusOf } from '../../lib/status';
 import { hrefWith, useUrlQuery } from '../../lib/url';
 import { Status } from '../../ui/status';
@@ -48,7 +48,7 @@ function WorkflowRow({ workflow }: { workflow: WorkflowListEntry }) {
     <tr>
       <td className="cut" title={[workflow_id, name, ...tags].filter(Boolean).join(', ')}>
         <a className="strong" data-row href={workflowHref(workflow_id)}>
-          {plainId(workflow_id, env)}
+          {plainId(shownId(workflow), env)}
         </a>
         {tags.slice(0, TAGS_SHOWN).map((tag) => (
           <a key={tag} className="tag" href={hrefWith({ tag, after: '' })}>

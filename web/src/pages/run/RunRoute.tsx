@@ -15,6 +15,7 @@ import {
   type Place,
 } from '../../lib/links';
 import { isLoop } from '../../lib/steps';
+import { useStoredId } from '../../lib/storedId';
 import { useSegments, useUrlQuery, type UrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
 import InstancePage from '../instance/InstancePage';
@@ -90,6 +91,7 @@ export default function RunRoute() {
       2000,
   });
   const view = query.data;
+  useStoredId(place.workflow, isInline(place) ? undefined : view?.place.workflow);
   if (!view || isGone(query.error))
     return (
       <Page className="tight" crumbs={placeCrumbs(place)} cli={cli('get', ...placeWords(place))}>

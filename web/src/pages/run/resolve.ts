@@ -44,9 +44,11 @@ async function fromTop(place: Place): Promise<Place> {
 
 /** Follows the path of a place down through its loops. */
 export async function resolve(named: Place, signal: AbortSignal): Promise<RunView | StepView> {
-  const place = await fromTop(named);
+  let place = await fromTop(named);
   const progress = (route: RunPath) => get(`${route}/progress`, {}, signal);
   let run = await progress(runPath(runAt({ ...place, run: undefined })));
+  if (run.renamed_to || run.workflow_id !== place.workflow)
+    place = { ...place, workflow: run.workflow_id, renamedTo: run.renamed_to };
   const superseded = !!place.run && place.run !== run.workflow_run_id;
   if (superseded) run = await progress(runPath(runAt(place)));
   let loop: RunView['loop'];

@@ -1,9 +1,10 @@
 import { get } from '../../api/client';
+import { shownId } from '../../lib/links';
 import type { QueryOf } from '../../api/routes';
 import type { RunSummary } from '../../api/types';
 import { hasEnded } from '../../lib/status';
 
-export const runName = (run: RunSummary) => `${run.workflow_id}/${run.workflow_instance_id}`;
+export const runName = (run: RunSummary) => `${shownId(run)}/${run.workflow_instance_id}`;
 
 export const isOpenFailure = (run: RunSummary) =>
   !run.restarted &&

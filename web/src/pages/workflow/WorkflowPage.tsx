@@ -10,6 +10,7 @@ import { editorHref, formHref, queryString, workflowHref } from '../../lib/links
 import { pins, togglePin } from '../../lib/settings';
 import { formStepOf } from '../../lib/steps';
 import { useStore } from '../../lib/store';
+import { useStoredId } from '../../lib/storedId';
 import { useSegments, useUrlQuery } from '../../lib/url';
 import { nameOf } from '../../lib/users';
 import { ActionButton } from '../../ui/actions';
@@ -44,6 +45,8 @@ export default function WorkflowPage() {
     live: false,
     keep: true,
   });
+  useStoredId(id, overview.data?.workflow_id);
+  const renamedTo = version.data?.workflow.renamed_to;
   const about = version.data?.workflow.description?.trim() || version.data?.workflow.name;
   const command =
     tab === 'runs' || tab === 'calendar'
@@ -56,11 +59,12 @@ export default function WorkflowPage() {
   return (
     <Page
       className="p-workflow tight"
-      crumbs={[{ label: 'Workflows', href: '/w' }, { label: id }]}
+      crumbs={[{ label: 'Workflows', href: '/w' }, { label: renamedTo ?? id }]}
       cli={command}
     >
       <div className="title">
-        <h1>{id}</h1>
+        <h1>{renamedTo ?? id}</h1>
+        {renamedTo && <span className="note">Renamed from {id}</span>}
         {overview.data && version.data && (
           <Summary overview={overview.data} version={version.data} />
         )}

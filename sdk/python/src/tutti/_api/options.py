@@ -99,6 +99,7 @@ class WorkflowOptions(TypedDict, total=False):
     on_exit: Hooks
     timeout: Duration
     fail_on_warning: bool
+    renamed_from: str | Sequence[str]
     result_from: Literal["all_steps", "leaves"]
     validate_parameters: bool
     import_in_steps: bool

@@ -13,9 +13,9 @@ from tutti._cache.reach import Reach, UnknownReach
 from tutti._values.names import PICKLED_MODULE
 
 _LIBRARY_PREFIX = ".tutti/lib/"
-_DOCUMENT = re.compile(r"(README|CHANGELOG|LICENSE)(\.(md|rst|txt))?|.*\.ipynb")
+_DOCUMENT = re.compile(r"(README|CHANGELOG|LICENSE)(\.(md|rst|txt))?|.*\.ipynb|(\.gitlab/|docs/)?CODEOWNERS|\.github/.*")
 _LOCATES_FILES = re.compile(r"__file__|__path__|__spec__|__loader__|TUTTI_BUNDLE|co_filename|sys\.path|import.*(resources|inspect)|find_spec"
-                            r"|[\"'/](README|CHANGELOG|LICENSE)|ipynb")
+                            r"|[\"'/](README|CHANGELOG|LICENSE|CODEOWNERS|\.github)|ipynb")
 _MODULE_AS_FILE = re.compile(r"\b(\w+)\.(?:__file__|py[\"'])")
 _SETTINGS_SUFFIXES = (".yaml", ".yml", ".json", ".toml", ".ini", ".cfg", ".conf", ".gin")
 _SETTINGS_BYTES_MAX = 1 << 20

@@ -26,6 +26,8 @@ _HOOK_PARAMS = {name: Builtin(name, STR) for name in ("run_status", "failed_step
 def _function_node(hook: Step[..., Any], available: Mapping[str, Expr]) -> Node:
     location = function_location(hook.function)
     parameters = inspect.signature(hook.function).parameters
+    if "run_url" in parameters and parameters["run_url"].default is inspect.Parameter.empty:
+        available = {"run_url": Builtin("run_url", STR), **available}
     for name, parameter in parameters.items():
         if name not in available and parameter.default is parameter.empty:
             raise DefinitionError(f"the hook {hook._name} cannot get the argument {name}; it can take {', '.join(available)}", location)

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import io
 import re
 import sys
 import uuid
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from tutti._http.blobs import upload
@@ -26,6 +27,7 @@ _TRIGGER_SWITCHES = ("time_trigger_disabled", "signal_trigger_disabled")
 _REDUNDANT_TRIGGER_FIELDS = {"timezone": "UTC", "run_in_gap": True, "every_minute": True}
 _OLD_SERVERS = ("0.1.", "0.2.")  # Release 0.3.0 reports 0.2.0.
 _PAUSED_VERSIONS_MAX = 100
+_ENVIRONMENT_PREFIX = re.compile(r"^env--[^.]+--[^.]+\.")
 
 
 def set_pointer(document: Any, pointer: str, value: Any) -> None:
@@ -99,15 +101,21 @@ def _paused_triggers(api: Api, latest: Json) -> Operation[Json]:
     return {}
 
 
+def _deployed_version(api: Api, workflow: Json) -> Operation[Json | None]:
+    for workflow_id in (workflow["id"], *workflow.get("renamed_from", ())):
+        with contextlib.suppress(NotFound, PermissionDenied):  # Whoever cannot read an existing workflow cannot push it either.
+            return dict((yield from api.call("GET", api_path("workflows", workflow_id, "versions", "default"))))
+    return None
+
+
 def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -> Operation[int]:
     """If activating the definition would change the triggers of an existing workflow or a project's production, it becomes an inactive version."""
     workflow = definition["workflow"]
-    try:
-        deployed = yield from api.call("GET", api_path("workflows", workflow["id"], "versions", "default"))
-    except (NotFound, PermissionDenied):  # Whoever cannot read an existing workflow cannot push it either.
+    deployed = yield from _deployed_version(api, workflow)
+    if deployed is None:
         return (yield from _push_definition(api, definition, user, notices))
     triggers = _triggers(deployed["workflow"]) if deployed.get("is_active") else (yield from _paused_triggers(api, deployed))
-    is_production = "deployment" in deployed and deployed["workflow"]["id"] == workflow["id"]  # That of an environment has a prefix.
+    is_production = "deployment" in deployed and not _ENVIRONMENT_PREFIX.match(deployed["workflow"]["id"])
     if is_production or triggers or _triggers(workflow) or "schedule" in workflow:
         # Only the server's form of a definition can be compared with a stored one.
         checked = yield from api.call("PUT", api_path("workflows", "actions", "validate", details=True), definition)
@@ -130,10 +138,21 @@ def _push_for_start(api: Api, definition: Json, user: str, notices: list[str]) -
     return version
 
 
-def push_json(api: Api, definition: Json, bundle: bytes | None, user: str, **options: object) -> Operation[int]:
+def _with_bundle(api: Api, definition: Json, bundle: bytes | None, send: Callable[[], Operation[int]]) -> Operation[int]:
+    """Only the server knows the stored ID of a workflow that is being renamed, and names it when it lacks the bundle."""
     if bundle is not None:
         yield from upload(api, {"workflow_id": definition["workflow"]["id"]}, io.BytesIO(bundle))
-    return (yield from _push_definition(api, {"properties": {}, **definition}, user, [], **options))
+        try:
+            return (yield from send())
+        except BadRequest as error:
+            if error.reason != "bundle_not_found" or "renamed_from" not in definition["workflow"]:
+                raise
+            yield from upload(api, {"workflow_id": error.fields["workflow_id"]}, io.BytesIO(bundle))
+    return (yield from send())
+
+
+def push_json(api: Api, definition: Json, bundle: bytes | None, user: str, **options: object) -> Operation[int]:
+    return _with_bundle(api, definition, bundle, lambda: _push_definition(api, {"properties": {}, **definition}, user, [], **options))
 
 
 def plan_json(api: Api, definition: Json, user: str) -> Operation[PushPlan]:
@@ -142,7 +161,7 @@ def plan_json(api: Api, definition: Json, user: str) -> Operation[PushPlan]:
 
 def _planned_id(plan: PushPlan) -> str:
     """The ID as the code has it. That in a plan has the prefix of its environment."""
-    return re.sub(r"^env--[^.]+--[^.]+\.", "", plan["workflow_id"])
+    return _ENVIRONMENT_PREFIX.sub("", plan.get("renamed_to", plan["workflow_id"]))
 
 
 def _pinned_definition(entry: Exported, versions: dict[str, int]) -> Json:
@@ -177,10 +196,8 @@ def push(api: Api, exported: list[Exported], user: str, for_start: bool, plans: 
         yield from plan(api, exported, user, preconditions)
     versions: dict[str, int] = {}
     for entry, options in zip(exported, preconditions, strict=True):
-        workflow_id = entry.compiled.workflow.id
-        if entry.bundle:
-            yield from upload(api, {"workflow_id": workflow_id}, io.BytesIO(entry.bundle.data))
         definition = _pinned_definition(entry, versions)
-        versions[workflow_id] = yield from (_push_for_start(api, definition, user, entry.notices) if for_start
-                                            else _push_definition(api, definition, user, entry.notices, **options))
+        send = (functools.partial(_push_for_start, api, definition, user, entry.notices) if for_start
+                else functools.partial(_push_definition, api, definition, user, entry.notices, **options))
+        versions[entry.compiled.workflow.id] = yield from _with_bundle(api, definition, entry.bundle.data if entry.bundle else None, send)
     return versions

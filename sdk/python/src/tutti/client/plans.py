@@ -147,6 +147,7 @@ class PushPlan(_RequiredPushPlan, total=False):
         retention_change: How many instances a shorter retention removes, and when.
     """
 
+    renamed_to: str
     base_version_id: int
     active_version_id: int
     next_start_time: int
