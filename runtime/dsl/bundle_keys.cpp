@@ -114,8 +114,10 @@ private:
 
 bool replace_bundle_keys(node& document, const bundle_packer& pack, report& out) {
   const auto is_bundle = [](const entry& item) { return item.key.text == model::bundle_param; };
-  const auto workflow = std::find_if(document.entries.begin(), document.entries.end(),
-                                     [](const auto& x) { return lower(x.key.text) == "workflow"; });
+  const auto workflow
+    = std::find_if(document.entries.begin(), document.entries.end(), [](const auto& x) {
+        return lower(x.key.text) == "workflow" || x.key.text == "template";
+      });
   const auto strict = strict::is_strict(document);
   if (workflow == document.entries.end() || (!strict && reads_bundle_param(document)))
     return false;

@@ -2,6 +2,7 @@
 
 #include "runtime/dsl/scalar.hpp"
 #include "runtime/model/definition.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
 namespace tutti::dsl {
 
@@ -49,6 +50,8 @@ void apply_edition(const edition& defaults, std::vector<model::step>& steps) {
   for (auto& step : steps) {
     if (step.steps)
       apply_edition(defaults, *step.steps);
+    if (defaults.checks_templates && step.sub_type && model::step_types::runs_job(step.type))
+      step.strict_template = true;
     if (defaults.copies_bundle && to_string(step.type) == "Python" && step.params
         && step.params->contains("bundle"))
       if (auto* python = step.params->find("python"))

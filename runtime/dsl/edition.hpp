@@ -18,6 +18,8 @@ namespace tutti::dsl {
 struct edition {
   /// A Python step with a bundle starts in a copy of that bundle.
   bool copies_bundle = false;
+  /// Steps with a template in Maestro's form are `strict_template`, and run their `type_version`.
+  bool checks_templates = false;
   /// A trial of a project's workflow runs in the user's personal environment.
   bool has_personal_trials = false;
   /// A run finds the subworkflows and job templates of its project in its own deployment.
@@ -31,6 +33,7 @@ struct edition {
 /// Edition N is at the index N - 1.
 inline constexpr std::array editions{edition{},
                                      edition{.copies_bundle = true,
+                                             .checks_templates = true,
                                              .has_personal_trials = true,
                                              .pins_runs = true,
                                              .protects_dependents = true,

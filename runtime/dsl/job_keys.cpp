@@ -387,6 +387,7 @@ private:
       if (auto of_template = in_.find_template(*type, version)) {
         found = of_template;
         x_.step.sub_type = *type;
+        take_template_version(*found, here);
       }
     if (!found && !version_ && model::reads_as_worker_type(*type)) {
       found = step_type::worker;
@@ -404,6 +405,16 @@ private:
                           "unknown step type or job template " + quoted(*type)
                             + (version == "default" ? "" : " in version " + quoted(version)),
                           *type, job_type_words(), error_reason::unknown_step_type);
+  }
+
+  /// In Maestro, `type_version` only selects the step type.
+  void take_template_version(step_type type, const path& where) {
+    if (type == step_type::template_ || in_.defaults.checks_templates)
+      x_.step.sub_type_version = version_;
+    else if (version_.value_or("default") != "default" && !item_.value.find("sub_type_version"))
+      in_.out.hint(type_->at(), where,
+                   "type_version does not select the version that runs; add sub_type_version",
+                   {}, error_reason::template_not_found);
   }
 
   void infer_type() {

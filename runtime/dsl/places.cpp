@@ -212,6 +212,7 @@ std::vector<mistake> locate(std::string_view yaml, std::vector<std::string> sent
     if (!document || document->entries.empty())
       return out;
     const auto* root = document->find("workflow");
+    root = root ? root : document->find("template");
     const finder all{(root ? *root : document->entries.front()).value};
     // Each place is a search through the document, and nobody reads more than these.
     constexpr std::size_t placed_max = 200;

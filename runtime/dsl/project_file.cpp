@@ -4,6 +4,7 @@
 #include "runtime/dsl/document.hpp"
 #include "runtime/dsl/environment_classes.hpp"
 #include "runtime/dsl/project_alerts.hpp"
+#include "runtime/dsl/template_reader.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/projects/project.hpp"
@@ -171,6 +172,8 @@ result<std::string_view> document_kind_in(std::string_view text) {
   const auto root = load_tree(text, out);
   if (!root)
     return out.to_error();
+  if (root->find("template") && is_template_document(text))
+    return std::string_view{"template"};
   if (root->find("workflow") || root->find("Workflow") || root->find("tutti"))
     return std::string_view{"workflow"};
   // A source whose key `signal` or `connection` has lost its indentation is still a source.

@@ -83,8 +83,12 @@ void report::add_unknown(place at, const path& where, const std::string& message
                          std::string{nearest}, std::string{reason}});
 }
 
-void report::hint(place at, const path& where, std::string message, std::string suggestion) {
+void report::hint(place at, const path& where, std::string message, std::string suggestion,
+                  std::string_view reason) {
+  if (hints_full())
+    return;
   hint(warning_scope::edition_2, at, where, std::move(message), std::move(suggestion));
+  hints_.back().reason = reason;
 }
 
 void report::hint(warning_scope scope, place at, const path& where, std::string message,

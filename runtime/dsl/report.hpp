@@ -57,7 +57,8 @@ public:
   bool full() const { return count_ > mistake_limit; }
 
   /// Says something about a place that is no mistake. The first `hint_limit` are kept.
-  void hint(place at, const path& where, std::string message, std::string suggestion = {});
+  void hint(place at, const path& where, std::string message, std::string suggestion = {},
+            std::string_view reason = {});
 
   /// The same for a warning that an earlier release had.
   void hint(warning_scope scope, place at, const path& where, std::string message,

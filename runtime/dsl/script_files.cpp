@@ -45,7 +45,7 @@ public:
   void visit(node& x, const path& where) {
     constexpr std::string_view ways
       = " workflow jobs job foreach while subworkflow on_failure on_success on_stop on_exit "
-        "on_late ";
+        "on_late template ";
     for (std::size_t i = 0; i < x.items.size(); ++i)
       visit(x.items[i], path{where, i});
     for (auto& item : x.entries)

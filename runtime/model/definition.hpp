@@ -11,6 +11,7 @@
 #include "runtime/model/rules/trigger_rule.hpp"
 #include "runtime/model/secret.hpp"
 #include "runtime/model/signal_definition.hpp"
+#include "runtime/model/template_link.hpp"
 #include "runtime/model/time_trigger.hpp"
 
 #include <cstdint>
@@ -244,6 +245,10 @@ struct step {
   std::optional<cache_policy> cache{};
   /// A compiler has added the step, so graphs may hide it. It has no effect on a run.
   std::optional<bool> generated{};
+  std::optional<template_link> job_template{};
+  /// With a template in Maestro's form: an undeclared argument or a missing template is an error,
+  /// not a warning. Protocol 6.
+  std::optional<bool> strict_template{};
 
   bool operator==(const step&) const = default;
 
@@ -268,6 +273,8 @@ struct step {
       field(760, "trigger_rule", &self::trigger_rule), field(761, "lifecycle", &self::lifecycle),
       field(762, "requires_success", &self::requires_success), field(800, "cache", &self::cache),
       field(850, "generated", &self::generated),
+      field(940, "job_template", &self::job_template),
+      field(941, "strict_template", &self::strict_template),
       field(22, "signal_dependencies", &self::signal_dependencies),
       field(23, "signal_outputs", &self::signal_outputs), field(15, "params", &self::params),
       field(21, "steps", &self::steps));

@@ -52,6 +52,9 @@ std::string_view duplicate_id(const std::vector<step>& steps, id_set& seen) {
   for (const auto& x : steps) {
     if (!seen.insert(x.id).second)
       return x.id;
+    // The jobs of a template have their own IDs, which its push has checked.
+    if (x.job_template)
+      continue;
     if (auto inner = duplicate_id(body_of(x), seen); !inner.empty())
       return inner;
   }
@@ -102,7 +105,7 @@ const param_map* loop_params_of(const step& x) {
 
 flaw loop_flaw(const std::vector<step>& steps, id_set& outer) {
   for (const auto& x : steps) {
-    if (!is_loop(x))
+    if (!is_loop(x) || x.job_template)
       continue;
     const auto* params = loop_params_of(x);
     if (!params)
@@ -184,13 +187,18 @@ std::string find_cycle(const std::vector<step>& steps, bool nested) {
   return found;
 }
 
+bool has_approval_step(const step& x) {
+  return x.type == step_types::approval::type_id
+         || std::ranges::any_of(body_of(x), has_approval_step);
+}
+
 /// @pre `hook` has `runs_on`, and is one of `steps`
 flaw event_hook_flaw(const step& hook, const std::vector<step>& steps) {
   const auto start = "[workflow step definitions] step [" + hook.id + "] ";
   const auto is_its_approval = [&](const step& other) {
     return other.type == step_types::approval::type_id && other.id == hook.hook_for.value_or("");
   };
-  if (hook.type == step_types::approval::type_id)
+  if (has_approval_step(hook))
     return start + "is a hook, which cannot be an approval";
   if (hook.runs_on == run_result::approval
       && std::none_of(steps.begin(), steps.end(), is_its_approval))
@@ -220,7 +228,8 @@ flaw hook_flaw(const std::vector<step>& steps, bool in_loop) {
                        + "] runs after all others (runs_on, on_failure, on_success), so ";
     if (auto wrong = event_hook_flaw(x, steps))
       return wrong;
-    if ((in_loop && x.runs_on != run_result::approval) || x.kind != step_kind::step)
+    if ((in_loop && x.runs_on != run_result::approval)
+        || (x.kind != step_kind::step && !x.job_template))
       return start + "it must be a plain job outside of loops";
     const auto leads_here = [&](const step& y) { return y.transition.successors.contains(x.id); };
     if (!x.transition.successors.empty() || std::any_of(steps.begin(), steps.end(), leads_here))

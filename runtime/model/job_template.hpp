@@ -21,6 +21,12 @@ struct job_template_definition {
   std::optional<std::vector<tag>> tags;
   std::optional<string_map> inherit_from;
   std::optional<param_map> params;
+  // Only a template of the step type `template` has the rest. Protocol 6.
+  std::optional<ordered_map<raw_json>> param_schema{};
+  /// Params that each call must set. Their values in `params` only show the type.
+  std::optional<std::vector<std::string>> required{};
+  std::optional<string_map> outputs{}; ///< `${PARAM@STEP}` by name
+  std::optional<std::vector<step>> steps{};
 
   bool operator==(const job_template_definition&) const = default;
 
@@ -30,7 +36,10 @@ struct job_template_definition {
                       field(2, "step_type", &self::step_type), field(3, "version", &self::version),
                       field(4, "description", &self::description), field(5, "tags", &self::tags),
                       field(6, "inherit_from", &self::inherit_from),
-                      field(7, "params", &self::params));
+                      field(7, "params", &self::params),
+                      field(940, "param_schema", &self::param_schema),
+                      field(941, "required", &self::required),
+                      field(942, "outputs", &self::outputs), field(943, "steps", &self::steps));
   }
 };
 
@@ -65,13 +74,18 @@ struct job_template_metadata {
 struct job_template {
   std::optional<job_template_metadata> metadata;
   std::optional<job_template_definition> definition;
+  /// Counts the changes of this version. 0: not stored yet, or stored before protocol 6.
+  std::int64_t revision = 0;
+  std::string bundle_project{}; ///< whose blobs have the bundles of the jobs
 
   bool operator==(const job_template&) const = default;
 
   template <class self = job_template>
   static constexpr auto fields() {
     return field_list(field(1, "metadata", &self::metadata),
-                      field(2, "definition", &self::definition));
+                      field(2, "definition", &self::definition),
+                      field(940, "revision", &self::revision, emit::stored_only),
+                      field(941, "bundle_project", &self::bundle_project, emit::stored_only));
   }
 };
 

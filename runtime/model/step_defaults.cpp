@@ -144,7 +144,7 @@ void collect_plain_steps(std::vector<step>& steps, std::vector<step*>& out) {
   for (auto& one : steps)
     if (one.steps)
       collect_plain_steps(*one.steps, out);
-    else if (one.kind == step_kind::step && !is_mail_hook(one))
+    else if (one.kind == step_kind::step && !is_mail_hook(one) && one.type != step_type::template_)
       out.push_back(&one);
 }
 

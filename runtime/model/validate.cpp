@@ -9,6 +9,7 @@
 #include "runtime/model/signals/signal_flaws.hpp"
 #include "runtime/model/step_types/python/driver.hpp"
 #include "runtime/model/step_types/strict_code.hpp"
+#include "runtime/model/template_calls.hpp"
 
 #include <algorithm>
 #include <array>
@@ -198,7 +199,7 @@ void check_signal_triggers(findings& out, const std::vector<signal_trigger>& all
 
 /// What no step of kind `step` can have as its type. Types that nobody runs are for the dry run.
 flaw type_flaw(const step& x) {
-  if (x.kind != step_kind::step)
+  if (x.kind != step_kind::step || is_unlinked_call(x))
     return std::nullopt;
   if (x.type == no_step_type)
     return "may not be null";

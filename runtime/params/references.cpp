@@ -178,6 +178,9 @@ reference_set body_references(const model::step& loop) {
       out.merge(step_references(step));
       out.merge(body_references(step));
     }
+  // The jobs of a template read no steps outside it.
+  if (loop.job_template)
+    std::erase_if(out, [](const auto& name) { return name.find("__") != std::string::npos; });
   return out;
 }
 

@@ -30,7 +30,8 @@ TABLE = [
     ("none", USERS | {"anonymous", "step"}, """check_liveness check_health check_readiness list_step_keys deliver_webhook
         get_login_methods start_oidc_login finish_oidc_login redeem_oidc_code"""),
     ("login", USERS, """get_openapi get_openapi_at_root get_yaml_schema get_run_actions get_step_actions list_grants
-        check_right list_own_roles list_templates get_template get_caller begin_session end_session create_token list_tokens revoke_token
+        check_right list_own_roles list_templates get_template list_template_revisions
+        get_caller begin_session end_session create_token list_tokens revoke_token
         renew_step_token get_capabilities"""),
     ("view on each workflow", USERS, """list_workflows list_runs list_active_runs list_late_runs get_attention
         get_run_timeline list_workflow_groups
@@ -95,7 +96,7 @@ TABLE = [
         get_tag_permit list_workers list_executors ask_shell"""),
     ("edit on cluster", from_role("edit", "cluster"), "set_tag_permit remove_tag_permit remove_tag_permit_by_query"),
     ("admin on cluster", {"cluster-admin"}, """list_backups start_backup verify_replicas resume_cluster get_resume_plan
-        change_cluster_settings create_join_token change_node push_template
+        change_cluster_settings create_join_token change_node push_template roll_back_template upload_template_bundle
         push_template_yaml remove_template act_in_shell make_client_token list_clients revoke_client reseal_secrets
         list_sinks push_sink test_sink delete_sink
         make_executor_token drain_executor uncordon_executor list_audit_entries"""),

@@ -122,6 +122,7 @@ constexpr const char* required_cases[] = {
   "environment-values: jobs with the value",
   "generated-steps: loads",
   "renames: forwarded calls",
+  "templates: newer revisions",
   "typed-params: retained files",
   "uses: computed names",
   "warnings: restarted runs",

@@ -56,11 +56,6 @@ std::string_view yaml_in(const definition_file& file) {
   return file.json ? std::string_view{} : file.text;
 }
 
-/// Only a server knows its job templates.
-std::optional<model::step_type> any_template(std::string_view name, std::string_view) {
-  return model::parse_step_type(name) ? std::nullopt : std::optional{model::step_type::template_};
-}
-
 result<model::workflow_create_request> read(const definition_file& file,
                                             std::vector<dsl::mistake>* hints,
                                             const dsl::template_lookup& templates = {}) {
@@ -164,7 +159,7 @@ std::optional<error> judged(const result<model::workflow_create_request>& reques
 std::optional<std::string> size_mistake_of(const definition_file& file, const error& refusal) {
   if (refusal.code != ec::bad_request || !refusal.details.empty())
     return std::nullopt;
-  const auto request = read(file, nullptr, any_template);
+  const auto request = read(file, nullptr, http::assume_template);
   return request ? http::size_mistake(*request, workflow_limits{}.definition_max_bytes)
                  : std::nullopt;
 }
@@ -214,7 +209,9 @@ result<definition_file> read_definition(const std::string& name) {
 void complete_definition(definition_file& file, bundle_cache& bundles) {
   // Parsing would be most of the time that the push of a large project takes.
   const auto mentions = [&](const char* key) { return file.text.find(key) != std::string::npos; };
-  if (file.json || !(mentions("file") || mentions("bundle")) || file.kind())
+  if (file.json || !(mentions("file") || mentions("bundle")))
+    return;
+  if (const auto* kind = file.kind(); kind && kind->key != "template")
     return;
   auto whole = dsl::inline_script_files(file.text, [&](const std::string& script) {
     return read_script(std::filesystem::path{file.name}.parent_path() / script);
@@ -269,7 +266,7 @@ result<model::workflow_create_request> read_request(const definition_file& file)
 
 findings examine(const definition_file& file) {
   if (const auto* kind = file.kind()) {
-    const auto valid = kind->check(file.text);
+    const auto valid = file.incomplete ? *file.incomplete : kind->check(file.text);
     return {valid ? std::vector<diagnostic>{} : mistakes_of(file, valid.error()), {}};
   }
   std::vector<dsl::mistake> hints;
@@ -281,12 +278,12 @@ findings examine(const definition_file& file) {
 
 std::vector<diagnostic> hints_of(const definition_file& file) {
   std::vector<dsl::mistake> hints;
-  const auto request = read(file, &hints, any_template);
+  const auto request = read(file, &hints, http::assume_template);
   return hint_texts(file, request, hints);
 }
 
 std::vector<diagnostic> mistakes_of(const definition_file& file, const error& refusal) {
-  const auto request = read(file, nullptr, any_template);
+  const auto request = read(file, nullptr, http::assume_template);
   if (auto size = size_mistake_of(file, refusal))
     return diagnostics_of({*size});
   // The first thing that a newcomer's definition lacks.
@@ -298,7 +295,7 @@ std::vector<diagnostic> mistakes_of(const definition_file& file, const error& re
 }
 
 boost::json::value workflow_of(const definition_file& file) {
-  const auto request = read(file, nullptr, any_template);
+  const auto request = read(file, nullptr, http::assume_template);
   return request ? model::to_json(request->workflow) : boost::json::value{};
 }
 

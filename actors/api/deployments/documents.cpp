@@ -5,6 +5,7 @@
 #include "actors/api/deployments/unchanged_documents.hpp"
 #include "actors/api/projects/alerts.hpp"
 #include "actors/api/projects/deployed_names.hpp"
+#include "actors/api/templates/checks.hpp"
 #include "actors/api/workflows/definition_advice.hpp"
 #include "actors/api/workflows/editor.hpp"
 #include "actors/api/workflows/template_body.hpp"
@@ -14,11 +15,13 @@
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/dsl/signals/declaration_reader.hpp"
 #include "runtime/dsl/sources/reader.hpp"
+#include "runtime/dsl/template_reader.hpp"
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/workflow/bundles.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
+#include "runtime/model/template_calls.hpp"
 #include "runtime/model/trial_ids.hpp"
 
 #include <fmt/format.h>
@@ -126,6 +129,8 @@ public:
       for (const auto& document : previous.documents)
         if (is_due(document))
           add_leftover(document, previous, prunes);
+      if (takes_templates)
+        check_templates();
     }
     read_callers_of_later_names();
     reject_undeclared_params();
@@ -302,16 +307,62 @@ private:
         fmt::format("it runs as [{}], not as its owner [{}]; remove [owner]", owner_, named));
   }
 
-  status read_template(manifest_document& document, engine::project_object& object) const {
+  /// Templates use each other, so the types of their jobs are known only after all were read.
+  void check_templates() {
+    for (const auto& entry : draft_.templates)
+      if (auto& object = draft_.objects[entry.second]; object.is_written())
+        if (const auto ok = check_own_template(documents_[entry.second], object); !ok)
+          draft_.reject(entry.second, ok.error());
+  }
+
+  status check_own_template(const manifest_document& document,
+                            engine::project_object& object) const {
+    auto& definition = std::get<model::job_template>(object.definition).definition;
+    std::vector<dsl::mistake> hints;
+    if (draft_.stored_templates && dsl::is_template_document(document.text))
+      definition
+        = TUTTI_TRY(read_yaml_template(document.text, draft_.template_reader(), hints)).definition;
+    object.warnings = TUTTI_TRY(check_template(*definition, document.text, draft_.limits,
+                                               *draft_.language, draft_.template_reader()));
+    std::ranges::move(dsl::to_strings(hints), std::back_inserter(object.warnings));
+    return unit{};
+  }
+
+  /// Returns the warnings.
+  result<std::vector<std::string>> link_workflow(const manifest_document& document,
+                                                 model::workflow& definition,
+                                                 const engine::template_reader& templates) const {
+    const auto is_deployed_along = [&](const std::string& name, const std::string& version) {
+      const auto own = draft_.templates.find(draft_.stored_name(name) + ":" + version);
+      return own != draft_.templates.end()
+             && std::holds_alternative<model::job_template>(draft_.objects[own->second].definition);
+    };
+    return link_pushed(definition, document.is_json ? std::string_view{} : document.text,
+                       {.find = templates,
+                        .language = draft_.language,
+                        .is_deployed_along = is_deployed_along,
+                        .allows_missing = !draft_.stored_templates});
+  }
+
+  static result<model::job_template_create_request>
+  read_template_request(const manifest_document& document) {
+    if (dsl::is_template_document(document.text))
+      return dsl::read_template(document.text, assume_template);
     const auto value = TUTTI_TRY(document.is_json ? model::parse_text(document.text)
                                                   : dsl::yaml_to_json(document.text));
-    auto body = TUTTI_TRY(model::from_json<model::job_template_create_request>(value));
+    return model::from_json<model::job_template_create_request>(value);
+  }
+
+  status read_template(manifest_document& document, engine::project_object& object) const {
+    auto body = TUTTI_TRY(read_template_request(document));
     body.owner = model::user{owner_, {}, false};
     if (draft_.manifest.git)
       body.git_info = git_of(document);
     auto made = TUTTI_TRY(template_from_body(std::move(body), draft_.limits));
     const std::string job_type = made.definition->job_type;
     document.name = job_type + ":" + made.definition->version;
+    document.bundles = model::bundles_of_template(*made.definition);
+    made.bundle_project = made.definition->steps ? draft_.target.project : "";
     object.definition = std::move(made);
     return check_project_prefix(draft_.target.project, job_type);
   }
@@ -395,9 +446,10 @@ private:
     document.name = body.workflow.id;
     if (document.name.empty())
       return bad_request("workflow.id is required");
+    object.warnings = TUTTI_TRY(link_workflow(document, body.workflow, templates));
     const auto bundles = engine::bundles_of(body.workflow);
     document.bundles.assign(bundles.begin(), bundles.end());
-    object.warnings = dsl::to_strings(hints);
+    std::ranges::move(dsl::to_strings(hints), std::back_inserter(object.warnings));
     auto& properties = body.properties ? *body.properties : body.properties.emplace();
     if (properties.tags && !properties.tags->empty())
       return bad_request("a deployment cannot set properties.tags; use the tags of the workflow");
@@ -501,6 +553,7 @@ status check_manifest(std::string_view manifest_json, const params::expression_e
   const auto body = TUTTI_TRY(model::parse_text(manifest_json));
   auto manifest = TUTTI_TRY(read_manifest(body));
   deployment_draft draft{.manifest = std::move(manifest)};
+  draft.language = &language;
   read_documents(draft, {}, false);
   for (std::size_t index = 0; index < draft.objects.size(); ++index)
     if (draft.objects[index].kind == engine::object_kind::workflow

@@ -6,6 +6,7 @@
 #include "runtime/dsl/project_file.hpp"
 #include "runtime/model/projects/project.hpp"
 #include "runtime/model/validate.hpp"
+#include "runtime/params/evaluator.hpp"
 
 #include <map>
 #include <optional>
@@ -20,6 +21,7 @@ struct deployment_draft {
   model::project environment{}; ///< has no base for production
   model::limits limits{};
   engine::template_reader stored_templates{}; ///< null without a server
+  const params::expression_evaluator* language = &params::basic_evaluator();
   const engine::shard_reader* rows = nullptr; ///< null without a server
   deployment_manifest manifest{};
   dsl::project_file project_file{};

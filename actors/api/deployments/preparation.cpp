@@ -46,6 +46,7 @@ public:
       draft_{.target = options.target,
              .limits = deps.limits,
              .stored_templates = engine::views::templates_of(deps.rows),
+             .language = deps.language.get(),
              .rows = &deps.rows,
              .is_published = base.is_published || !deps.protocol
                              || deps.protocol() >= engine::protocol_6,

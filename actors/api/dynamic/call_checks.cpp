@@ -6,6 +6,7 @@
 #include "runtime/dsl/json_forms/expansion.hpp"
 #include "runtime/engine/definition/nested_approvals.hpp"
 #include "runtime/engine/definition/trial.hpp"
+#include "runtime/engine/params/template_link.hpp"
 #include "runtime/engine/views/approvals/called_approvals.hpp"
 #include "runtime/engine/workflow/bundles.hpp"
 #include "runtime/model/environments/names.hpp"
@@ -20,7 +21,7 @@ namespace {
 status check_call_shape(const std::vector<model::step>& steps) {
   const auto& call = steps.front();
   for (const auto& step : steps) {
-    if (step.steps || model::step_types::python::is_driver(step))
+    if ((step.steps && !step.job_template) || model::step_types::python::is_driver(step))
       return bad_request("a call cannot be a loop or a dynamic step; use a subworkflow");
     if (engine::contains_approval(step))
       return bad_request("a call cannot be an approval; put the approval and the steps that it "
@@ -92,6 +93,8 @@ status read_call_steps(const api_deps& deps, const request& incoming,
     return bad_request("expected one step in definition and in each of hooks");
   definition.relaxed_step_ids = pushed.relaxed_step_ids;
   const auto is_trial = run.properties().trial;
+  TUTTI_TRY(engine::link_templates(definition, {.find = engine::views::templates_of(deps.rows),
+                                                .language = deps.language.get()}));
   auto checked = check_call_shape(definition.steps);
   // The workflow's ID alone selects the environment, whatever the request names.
   if (checked)

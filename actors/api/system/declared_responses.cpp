@@ -1,9 +1,10 @@
 #include "actors/api/system/declared_responses.hpp"
 
-#include "actors/api/environments/responses.hpp"
 #include "actors/api/deployments/consequence.hpp"
+#include "actors/api/environments/responses.hpp"
 #include "actors/api/executors/responses.hpp"
 #include "actors/api/system/join_token.hpp"
+#include "actors/api/templates/changes.hpp"
 #include "actors/api/uses/dangling_names.hpp"
 #include "runtime/engine/bulk/json.hpp"
 #include "runtime/engine/plan/plan.hpp"
@@ -29,6 +30,7 @@ void add_declared_schemas(boost::json::object& schemas) {
     &table_of<dangling_name>(),
     &table_of<join_token_response>(),
     &table_of<deployment_consequence>(),
+    &table_of<template_history_response>(),
     &table_of<engine::views::survey::calendar_response>(),
     &table_of<engine::views::survey::starts_response>(),
     &table_of<executor_list_response>(),

@@ -7,6 +7,7 @@
 #include "actors/api/security/audit_notes.hpp"
 #include "actors/api/security/identity_routes.hpp"
 #include "actors/api/security/workflow_checks.hpp"
+#include "actors/api/templates/checks.hpp"
 #include "actors/api/trials/callers.hpp"
 #include "actors/api/trials/routes.hpp"
 #include "actors/api/uses/dangling_names.hpp"
@@ -114,6 +115,7 @@ struct submission {
   push_options options{};
   std::string owner_warning{};
   engine::resolved_workflow ids{};
+  std::vector<std::string> template_warnings{};
 };
 
 using verdict_use = void (*)(submission&, push_verdict);
@@ -158,6 +160,21 @@ status place_submission(submission& x) {
   return unit{};
 }
 
+/// Reads the definition, and links its templates.
+result<workflow_create_request> read_submitted(submission& x) {
+  auto body = TUTTI_TRY(x.yaml ? from_yaml(*x.deps, x.asked, x.hints)
+                               : from_json_body(x.asked, x.hints));
+  x.template_warnings
+    = TUTTI_TRY(link_pushed(body.workflow, x.yaml ? x.asked.body : std::string_view{},
+                            {.find = templates_in_environment(*x.deps, x.asked.environment),
+                             .language = x.deps->language.get()}));
+  // A client cannot find these itself, and the CLI prints only its own hints.
+  for (const auto& hint : x.hints)
+    if (hint.reason == error_reason::template_not_found)
+      x.template_warnings.push_back(hint.message);
+  return body;
+}
+
 /// Its expressions are tried out: where that takes long, on a thread that serves nobody else.
 void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, verdict_use then) {
   auto x = std::make_shared<submission>(submission{
@@ -168,7 +185,7 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
   if (read.refusal())
     return x->to(*read.refusal());
   auto written = x->yaml ? take_written_source(x->asked.body) : std::nullopt;
-  auto body = x->yaml ? from_yaml(*deps, x->asked, x->hints) : from_json_body(x->asked, x->hints);
+  auto body = read_submitted(*x);
   if (!body)
     return then(*x, {.invalid = body.error(), .unfit = {}});
   x->readable = true;
@@ -227,6 +244,7 @@ dsl::scoped_warnings warnings_of_steps(const submission& x) {
   if (!x.owner_warning.empty())
     out.push_back(x.owner_warning);
   warnings.mark(dsl::warning_scope::strict_format);
+  out.insert(out.end(), x.template_warnings.begin(), x.template_warnings.end());
   std::ranges::move(provider_warnings(*x.deps, x.body), std::back_inserter(out));
   if (!x.ids.warning.empty())
     out.push_back(x.ids.warning);

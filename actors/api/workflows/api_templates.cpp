@@ -1,10 +1,15 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
+#include "actors/api/templates/changes.hpp"
+#include "actors/api/templates/checks.hpp"
 #include "actors/api/workflows/template_body.hpp"
+#include "actors/api/workflows/yaml_definition.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/security/audit/request_notes.hpp"
+#include "runtime/dsl/template_reader.hpp"
 #include "runtime/dsl/yaml_json.hpp"
+#include "runtime/model/template_calls.hpp"
 
 /// Job templates (spec 05 §8).
 namespace tutti::http {
@@ -37,7 +42,12 @@ result<job_template_create_request> from_yaml(const request& asked) {
 
 void put_template(const api_deps& deps, template_source read, const request& asked,
                   const responder& to) {
-  auto body = read(asked);
+  const auto find = templates_in_environment(deps, asked.environment);
+  const auto has_jobs = read == template_source{from_yaml} && dsl::is_template_document(asked.body);
+  std::vector<dsl::mistake> hints;
+  auto body = has_jobs ? read_yaml_template(asked.body, find, hints) : read(asked);
+  if (body && has_jobs)
+    body->owner = model::user{asked.user, {}, false};
   auto checked = body ? template_from_body(std::move(*body), deps.limits) : body.error();
   if (!checked)
     return to(to_response(checked.error()));
@@ -46,16 +56,16 @@ void put_template(const api_deps& deps, template_source read, const request& ask
     const std::string job_type = made.definition->job_type;
     asked.notes->side_effects.emplace_back("job_type", model::json_text(model::value{job_type}));
   }
-  const auto expected = read_expected_version(asked);
-  if (!expected)
-    return to(to_response(expected.error()));
+  auto warnings = check_template(*made.definition, has_jobs ? asked.body : std::string_view{},
+                                 deps.limits, *deps.language, find);
+  if (!warnings)
+    return to(to_response(warnings.error()));
+  std::ranges::move(dsl::to_strings(hints), std::back_inserter(*warnings));
   if (auto ok = place_pushed(deps, asked, *made.definition); !ok)
     return to(to_response(ok.error()));
-  made.metadata->version_author = model::user{asked.user, {}, false};
-  made.metadata->create_time = deps.now();
-  auto entity = engine::template_entity(made.definition->job_type);
-  ask(deps, std::move(entity),
-      engine::make_message(engine::put_job_template{std::move(made), *expected}), to);
+  if (made.definition->steps)
+    made.bundle_project = model::shared_template_project;
+  store_template(deps, asked, std::move(made), std::move(*warnings), to);
 }
 
 /// Answers a sentence, not JSON.
@@ -105,6 +115,7 @@ void add_template_routes(route_table& to, const deps_ptr& deps) {
   };
   add(templates_path, body_kind::json, from_json);
   add(templates_path + "/yaml", body_kind::yaml, from_yaml);
+  add_template_history_routes(to, deps, template_path);
   add_read(to, needs::login, templates_path, [deps](param_reader& read) -> views::json_result {
     auto* cursor = read.text("cursor");
     if (!cursor && !read.text("first"))

@@ -1,12 +1,56 @@
 #include "actors/api/workflows/yaml_definition.hpp"
 
+#include "runtime/base/error_reasons.hpp"
+#include "runtime/dsl/edition.hpp"
 #include "runtime/dsl/places.hpp"
 #include "runtime/dsl/strict/lowering.hpp"
+#include "runtime/dsl/template_reader.hpp"
 #include "runtime/engine/job/file_checks.hpp"
+#include "runtime/model/template_calls.hpp"
 
+#include <map>
 #include <utility>
 
 namespace tutti::http {
+
+namespace {
+
+/// A template that is unreadable, deleted or without a default version must not pass for a type of
+/// workers, because its step would wait forever.
+template <class Request, class Read>
+result<Request> read_with_template_types(std::string_view yaml, const engine::template_reader& find,
+                                         std::vector<dsl::mistake>& hints, Read read) {
+  std::optional<error> unreadable;
+  std::map<std::string, bool> missing; // with whether a project owns it
+  const auto type_of = [&](std::string_view name, std::string_view version) {
+    auto found = find(name, version);
+    if (found && !*found && version == "default" && !model::parse_step_type(name))
+      found = find(name, engine::any_template_version);
+    if (!found)
+      unreadable = found.error();
+    else if (*found && !(*found)->definition)
+      missing.emplace(name, !model::project_of_template(**found).empty());
+    return found && *found && (*found)->definition ? (*found)->definition->step_type : std::nullopt;
+  };
+  auto request = read(yaml, type_of, &hints);
+  if (unreadable)
+    return *unreadable;
+  for (const auto& [name, is_deployed] : missing) {
+    auto message = "the job template [" + name
+                   + "] was deleted, or has no default version; restore it or set type_version. "
+                     "For a worker of that name, write type: Worker and sub_type";
+    if (is_deployed || dsl::declared_edition(yaml).value_or(dsl::edition{}).checks_templates)
+      return bad_request(std::move(message));
+    hints.push_back({.line = 0,
+                     .column = 0,
+                     .path = {},
+                     .message = std::move(message),
+                     .reason = std::string{error_reason::template_not_found}});
+  }
+  return request;
+}
+
+} // namespace
 
 result<model::workflow_create_request> read_yaml_definition(std::string_view yaml,
                                                             const dsl::template_lookup& templates,
@@ -25,18 +69,20 @@ result<model::workflow_create_request> read_yaml_definition(std::string_view yam
 result<model::workflow_create_request> read_yaml_with_templates(std::string_view yaml,
                                                                 const engine::template_reader& find,
                                                                 std::vector<dsl::mistake>& hints) {
-  // A template that cannot be read must not pass for a type of workers.
-  std::optional<error> unreadable;
-  const auto type_of = [&](std::string_view job_type, std::string_view version) {
-    const auto found = find(job_type, version);
-    if (!found)
-      unreadable = found.error();
-    return found && *found && (*found)->definition ? (*found)->definition->step_type : std::nullopt;
-  };
-  auto request = read_yaml_definition(yaml, type_of, &hints);
-  if (unreadable)
-    return *unreadable;
-  return request;
+  return read_with_template_types<model::workflow_create_request>(yaml, find, hints,
+                                                                  read_yaml_definition);
+}
+
+result<model::job_template_create_request> read_yaml_template(std::string_view yaml,
+                                                              const engine::template_reader& find,
+                                                              std::vector<dsl::mistake>& hints) {
+  return read_with_template_types<model::job_template_create_request>(yaml, find, hints,
+                                                                      dsl::read_template);
+}
+
+std::optional<model::step_type> assume_template(std::string_view name,
+                                                std::string_view /*version*/) {
+  return model::parse_step_type(name) ? std::nullopt : std::optional{model::step_type::template_};
 }
 
 bool is_strict_yaml(std::string_view yaml) {

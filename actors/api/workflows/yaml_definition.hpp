@@ -18,6 +18,14 @@ result<model::workflow_create_request> read_yaml_with_templates(std::string_view
                                                                 const engine::template_reader& find,
                                                                 std::vector<dsl::mistake>& hints);
 
+/// The same for a template that has jobs.
+result<model::job_template_create_request> read_yaml_template(std::string_view yaml,
+                                                              const engine::template_reader& find,
+                                                              std::vector<dsl::mistake>& hints);
+
+/// Where the templates are not known: takes each type that is not built in for one.
+std::optional<model::step_type> assume_template(std::string_view name, std::string_view version);
+
 bool is_strict_yaml(std::string_view yaml);
 
 } // namespace tutti::http

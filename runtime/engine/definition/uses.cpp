@@ -5,6 +5,7 @@
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/step_types/connections.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
+#include "runtime/model/template_calls.hpp"
 #include "runtime/params/interpolate.hpp"
 
 #include <algorithm>
@@ -51,6 +52,11 @@ std::string selected_template_version(const model::workflow& definition) {
 
 void add_template_use(const model::step& step, const model::workflow& definition,
                       std::vector<use>& uses) {
+  if (model::calls_template(step))
+    uses.push_back({.kind = use_kind::job_template,
+                    .name = step.job_template->name,
+                    .version = step.job_template->version,
+                    .arguments = argument_names_in(step.params)});
   if (step.sub_type && model::step_types::runs_job(step.type))
     uses.push_back(
       {.kind = use_kind::job_template,
@@ -126,7 +132,7 @@ std::vector<use> uses_of_step(const model::step& step, const model::workflow& de
     for (const auto& signal : *step.signal_dependencies)
       uses.push_back(
         signal_use(signal.name, use_role::awaited, argument_names_in(signal.match_params)));
-  if (step.type == model::step_type::subworkflow || step.type == model::step_type::template_)
+  if (step.type == model::step_type::subworkflow || step.kind == model::step_kind::template_)
     uses.push_back(workflow_use(step));
   add_template_use(step, definition, uses);
   add_credential_uses(step, definition.id, uses);

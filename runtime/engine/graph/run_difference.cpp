@@ -45,6 +45,8 @@ run_difference compare_runs(run_ptr then, const run_context& now) {
   else if (then->version_id() != now.version_id())
     out.summary = fmt::format("the version has changed from {} to {}", then->version_id(),
                               now.version_id());
+  else if (then->spec.relinked_calls != now.spec.relinked_calls)
+    out.summary = "a template has changed";
   else if (then->upstream_digest() != now.upstream_digest())
     out.summary = now.loop ? "a restart has repeated or changed a step outside its loop"
                            : "a step upstream of its subworkflow has run again";

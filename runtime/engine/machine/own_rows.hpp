@@ -19,7 +19,8 @@ constexpr bool reads_own_rows(entity_kind x) {
          || x == entity_kind::signal || x == entity_kind::triggers
          || x == entity_kind::permits || x == entity_kind::records
          || x == entity_kind::blob_ledger || x == entity_kind::census
-         || x == entity_kind::bulk_actions || x == entity_kind::deployments;
+         || x == entity_kind::bulk_actions || x == entity_kind::deployments
+         || x == entity_kind::job_template;
 }
 
 /// Applied rows of a shard overlaid by the rows that one entity wrote and that are not applied

@@ -136,6 +136,8 @@ struct loop_spec {
   std::int64_t call_number = 0;
   /// The inline ID of the call with the same key that a restart has discarded; may be empty.
   std::string replaced_call_id{};
+  /// Set if the only iteration runs the jobs of a template. As in `template_link`.
+  std::optional<model::string_map> template_outputs{};
 
   template <class Self = loop_spec>
   static constexpr auto fields() {
@@ -158,6 +160,7 @@ struct loop_spec {
       field(521, "guards_later_steps", &Self::guards_later_steps),
       field(790, "call_number", &Self::call_number),
       field(791, "replaced_call_id", &Self::replaced_call_id),
+      field(940, "template_outputs", &Self::template_outputs),
       field(100, "outer_params", &Self::outer_params));
   }
 };
@@ -268,6 +271,8 @@ struct run_spec {
   /// Child of a step: changes when a step upstream of that step runs again.
   std::string upstream_digest{};
   std::optional<single_step_source> single_step{};
+  /// The calls of templates that have changed since the version was pushed.
+  std::vector<model::step> relinked_calls{};
 
   template <class Self = run_spec>
   static constexpr auto fields() {
@@ -299,7 +304,7 @@ struct run_spec {
       field(650, "interval", &Self::interval), field(651, "has_past_key", &Self::has_past_key),
       field(530, "single_step", &Self::single_step), field(520, "asked_again", &Self::asked_again),
       field(521, "upstream_digest", &Self::upstream_digest),
-      field(70, "versions", &Self::versions));
+      field(940, "relinked_calls", &Self::relinked_calls), field(70, "versions", &Self::versions));
   }
 
   static constexpr auto retired_fields() {

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/params/param_schema.hpp"
 #include "runtime/engine/params/supplied_params.hpp"
+#include "runtime/engine/params/template_arguments.hpp"
 #include "runtime/engine/params/template_use.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
 #include "runtime/params/environment_values.hpp"
@@ -36,7 +37,8 @@ params::step_inputs inputs_of(const step_scope& in) {
   out.step.error_retries = in.error_retries;
   if (in.step_uuid)
     out.step.step_uuid = *in.step_uuid;
-  out.step.type = in.definition->type;
+  // A call has none of the params of a loop.
+  out.step.type = in.definition->job_template ? model::step_type::template_ : in.definition->type;
   if (in.definition->sub_type)
     out.step.sub_type = *in.definition->sub_type;
   out.definition = in.definition->params ? &*in.definition->params : nullptr;
@@ -45,7 +47,7 @@ params::step_inputs inputs_of(const step_scope& in) {
   out.upstream = in.upstream;
   // What the engine adds to every step is derived when it is read, not stored a million times.
   out.with_defaults = false;
-  out.overrides = params::overrides_of(in.default_params, in.definition->type);
+  out.overrides = params::overrides_of(in.default_params, out.step.type);
   out.evaluator = in.language;
   out.size_max = static_cast<std::size_t>(in.params_max_chars);
   out.host = in.host;
@@ -56,6 +58,10 @@ params::step_inputs inputs_of(const step_scope& in) {
 }
 
 result<model::param_map> evaluate_with_template(const step_scope& in, params::step_inputs inputs) {
+  if (in.definition->job_template) {
+    auto own = TUTTI_TRY(params::evaluate_step_params(inputs, in.now));
+    return bind_template_params(*in.definition, std::move(own), std::move(inputs), in.now);
+  }
   if (!in.rows || !takes_template(*in.definition))
     return params::evaluate_step_params(inputs, in.now);
   auto schema = template_in_scope(in);
@@ -114,6 +120,13 @@ std::string environment_warning(const step_scope& in, const model::param_map& ev
     return {};
   const auto ok = params::check_environment_use(evaluated, inputs_of(in));
   return ok ? std::string{} : ok.error().message;
+}
+
+std::vector<std::string> ignored_template_settings(const step_scope& in) {
+  if (!in.rows || !takes_template(*in.definition))
+    return {};
+  return ignored_template_settings(in.run->workflow->workflow, *in.definition, &in.run->params(),
+                                   templates_in(*in.rows, in.run->properties().deployment));
 }
 
 std::vector<model::tag> template_tags(const step_scope& in) {
@@ -197,6 +210,12 @@ model::param_map passed_down(const model::param_map& workflow_params, const mode
   parent.workflow = &workflow_params;
   parent.step = &own;
   parent.step_definition = definition.params ? &*definition.params : nullptr;
+  auto of_call = definition.job_template ? definition.job_template->params : model::param_map{};
+  if (definition.job_template) {
+    for (const auto& [name, x] : definition.params.value_or(model::param_map{}))
+      of_call.set(name, x);
+    parent.step_definition = &of_call;
+  }
   parent.iteration = true;
   auto down = params::pass_down(parent);
   // An iteration is given values, which are its evaluated parameters as they are.

@@ -55,6 +55,9 @@ result<model::param_map> merge_step_params(const step_scope& in);
 /// In an environment without classes, a step keeps its own value of a param. Empty if it has none.
 std::string environment_warning(const step_scope& in, const model::param_map& evaluated);
 
+/// See template_arguments.hpp.
+std::vector<std::string> ignored_template_settings(const step_scope& in);
+
 /// Tags of the step's job template that it has not itself (spec 04b §10.6).
 std::vector<model::tag> template_tags(const step_scope& in);
 

@@ -72,7 +72,8 @@ std::optional<std::string> use_in_steps(const std::vector<model::step>& steps,
                                      .trace = &trace};
     params::evaluation{*own, names}.evaluate_where_possible();
     auto use = access::restricted_use({step, workflow_params, *own, trace.outlines});
-    if (!use && step.steps)
+    // The defaults of a template are evaluated in the run, which then checks its jobs.
+    if (!use && step.steps && !step.job_template)
       use = use_in_steps(*step.steps, first_iteration_params(step, workflow_params, *own),
                          instance);
     if (use)

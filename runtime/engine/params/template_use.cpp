@@ -4,6 +4,7 @@
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/rows/template_history.hpp"
 #include "runtime/engine/state/deployment_history.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/params/merge.hpp"
@@ -25,13 +26,18 @@ std::string name_of(std::string_view job_type, std::string_view version) {
   return "[" + std::string{job_type} + "][" + std::string{version} + "]";
 }
 
-std::string template_version_of(const model::step& step, const model::param_map* workflow_params) {
-  if (step.sub_type_version)
-    return *step.sub_type_version;
-  auto* param = workflow_params ? workflow_params->find("job_template_version") : nullptr;
-  auto* text = param && param->evaluated_result ? param->evaluated_result->as<std::string>()
-                                                : nullptr;
-  return text ? *text : "default";
+result<std::optional<model::job_template>> read_any_version(const row_reader& reader,
+                                                            std::string_view job_type) {
+  std::optional<model::job_template> found;
+  const auto take = [&](std::string_view, model::job_template&& row) {
+    found.emplace().metadata = std::move(row.metadata);
+    return false;
+  };
+  for (const auto& prefix : {template_history_prefix(job_type), rows::job_template_prefix(job_type)}) {
+    const auto [from, to] = rows::range_of_prefix(prefix);
+    TUTTI_TRY(scan_rows_back<model::job_template>(reader, from, to, take));
+  }
+  return found;
 }
 
 /// Puts a template behind its ancestors.
@@ -102,6 +108,8 @@ status merge_workflow(template_schema& schema, const model::param_map& workflow_
 template_reader templates_in(const row_reader& reader, const std::optional<deployment_pin>& pin) {
   return [&reader, pin](std::string_view job_type,
                         std::string_view version) -> result<std::optional<model::job_template>> {
+    if (version == any_template_version)
+      return read_any_version(reader, job_type);
     const auto key = rows::job_template(job_type, version);
     const auto row = TUTTI_TRY(template_row_as_of(reader, key, pin));
     if (!row)
@@ -111,6 +119,15 @@ template_reader templates_in(const row_reader& reader, const std::optional<deplo
       return corrupt_row(key, found.error());
     return std::optional{std::move(*found)};
   };
+}
+
+std::string template_version_of(const model::step& step, const model::param_map* workflow_params) {
+  if (step.sub_type_version)
+    return *step.sub_type_version;
+  auto* param = workflow_params ? workflow_params->find("job_template_version") : nullptr;
+  auto* text = param && param->evaluated_result ? param->evaluated_result->as<std::string>()
+                                                : nullptr;
+  return text ? *text : "default";
 }
 
 bool takes_template(const model::step& step) {

@@ -19,6 +19,9 @@ namespace tutti::engine {
 using template_reader = std::function<result<std::optional<model::job_template>>(
   std::string_view job_type, std::string_view version)>;
 
+/// As a version, asks whether the name is or was that of a template. The result has no definition.
+inline constexpr std::string_view any_template_version = "*";
+
 /// Templates among the rows of a shard. With a pin, those of its project are as of that deployment.
 template_reader templates_in(const row_reader& rows, const std::optional<deployment_pin>& pin = {});
 
@@ -31,6 +34,8 @@ struct template_schema {
 
 /// Whether a step may have a template at all.
 bool takes_template(const model::step& step);
+
+std::string template_version_of(const model::step& step, const model::param_map* workflow_params);
 
 /// The template of a step with all that it inherits. Nothing if the step has none, or its template
 /// does not exist. Bad request: it is of another step type, or inherits from itself.

@@ -26,6 +26,7 @@ struct authored_content {
   std::string operator()(const auto& /*other*/) const { return {}; }
 
   std::string operator()(model::job_template value) const {
+    value.revision = 0;
     if (value.metadata) {
       value.metadata->version_author.reset();
       value.metadata->git_info.reset();

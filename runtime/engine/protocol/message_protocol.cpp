@@ -31,6 +31,7 @@ std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
     protocol = std::max({protocol, protocol_of_type(step.type, step.params),
                          step.cache && step.cache->ignore ? protocol_6 : 1,
                          has_project_subject(step) ? protocol_6 : 1,
+                         step.job_template || step.strict_template ? protocol_6 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});
   return protocol;
 }
@@ -52,6 +53,9 @@ std::uint64_t protocol_of_content(const message& request) {
   if (const auto* push = request.get_if<push_definition>())
     return std::max(protocol_of_steps(push->request.workflow.steps),
                     push->request.workflow.fail_on_warning ? protocol_6 : 1);
+  if (const auto* put = request.get_if<put_job_template>();
+      put && put->what.definition && put->what.definition->steps)
+    return protocol_6;
   if (const auto* put = request.get_if<put_job_template>(); put && put->what.definition)
     return protocol_of_type(put->what.definition->step_type.value_or(model::step_type::noop),
                             put->what.definition->params);

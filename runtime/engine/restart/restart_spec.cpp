@@ -7,6 +7,7 @@
 #include "runtime/engine/params/param_schema.hpp"
 #include "runtime/engine/params/spec_rules.hpp"
 #include "runtime/engine/params/supplied_params.hpp"
+#include "runtime/engine/params/template_link.hpp"
 #include "runtime/engine/restart/restart_warnings.hpp"
 #include "runtime/engine/restart/version_change.hpp"
 #include "runtime/engine/state/child_run.hpp"
@@ -128,6 +129,8 @@ result<restart_decision> build_restart(const run_ptr& last, const std::vector<ca
   const auto& old = previous.workflow->workflow;
   const auto& definition = request.version ? *request.version->definition : old;
   TUTTI_TRY(take_version(spec, request));
+  if (request.version)
+    spec.relinked_calls = TUTTI_TRY(relink_for_run(definition, around));
   take_restart_request(spec, previous, request, around.now);
   TUTTI_TRY(keep_checked_inputs(spec, previous.spec, request, definition));
   spec.timeout_ms = 0;

@@ -81,6 +81,9 @@ status check_literals(const template_schema& schema, const model::param_map& mer
 
 /// The names of the params that the enclosing loops pass to a step, and those of `loop`.
 std::set<std::string> with_loop_names(std::set<std::string> names, const model::step& loop) {
+  if (loop.job_template)
+    for (const auto& entry : loop.job_template->params)
+      names.insert(entry.first);
   if (!loop.params)
     return names;
   for (const auto& [name, param] : *loop.params) {

@@ -6,6 +6,8 @@
 namespace tutti::engine {
 
 model::param_map iteration_params(const loop_spec& loop, const run_spec& run) {
+  if (loop.template_outputs)
+    return loop.params;
   auto index = run.instance_id - 1;
   auto own = loop.initiator.type == model::initiator_type::while_
                ? params::while_iteration_params(run.loop_values, index, run.create_time)

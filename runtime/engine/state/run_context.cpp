@@ -1,6 +1,7 @@
 #include "runtime/engine/state/run_context.hpp"
 
 #include "runtime/base/not_found.hpp"
+#include "runtime/engine/definition/linked_calls.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
@@ -12,6 +13,11 @@
 #include <cassert>
 
 namespace tutti::engine {
+
+run_context::run_context(run_spec what, workflow_ptr definition, loop_ptr around)
+  : spec(std::move(what)),
+    workflow(with_relinked_calls(std::move(definition), spec.relinked_calls)),
+    loop(std::move(around)) {}
 
 const model::param_map& run_context::params() const {
   if (time_of_unstored_dates(spec)) {

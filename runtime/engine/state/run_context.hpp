@@ -31,10 +31,7 @@ struct compiled_loop {
 /// shared by the actors of the run.
 class run_context {
 public:
-  run_context(run_spec what, workflow_ptr definition, loop_ptr around)
-    : spec(std::move(what)),
-      workflow(std::move(definition)),
-      loop(std::move(around)) {}
+  run_context(run_spec what, workflow_ptr definition, loop_ptr around);
 
   const run_spec spec;
   const workflow_ptr workflow;

@@ -163,6 +163,7 @@ struct while_state {
   std::int64_t target = 0;
   bool lacks_approval = false;    ///< the last iteration does
   bool has_all_approvals = false; ///< likewise
+  std::string template_name{};    ///< if the only iteration runs its jobs
 
   bool operator==(const while_state&) const = default;
 
@@ -177,6 +178,7 @@ struct while_state {
                       field(9, "leaves", &self::leaves),
                       field(10, "ancestor_iterations", &self::ancestor_iterations),
                       field(11, "target", &self::target),
+                      field(940, "template_name", &self::template_name),
                       field(760, "lacks_approval", &self::lacks_approval),
                       field(761, "has_all_approvals", &self::has_all_approvals));
   }

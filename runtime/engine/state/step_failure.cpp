@@ -66,6 +66,9 @@ std::string job_error_line(const step_state& attempt) {
 std::string failure_with_cause(const step_state& attempt) {
   if (!has_cause_below(attempt) || !last_error(attempt.timeline).empty())
     return failure_text(attempt);
+  if (attempt.repeat && !attempt.repeat->template_name.empty())
+    return shortened_failure("Template " + attempt.repeat->template_name + " "
+                             + attempt.cause_below);
   const auto& child = attempt.child;
   const auto subject
     = child ? "Subworkflow " + child->workflow_id + "/" + std::to_string(child->instance_id)

@@ -10,6 +10,7 @@
 #include "runtime/engine/step/loops/foreach_again.hpp"
 #include "runtime/engine/step/loops/retry_queue.hpp"
 #include "runtime/engine/step/loops/seed.hpp"
+#include "runtime/engine/step/loops/template_call.hpp"
 #include "runtime/engine/step/loops/while.hpp"
 #include "runtime/engine/step/precondition.hpp"
 #include "runtime/engine/step/processor.hpp"
@@ -202,6 +203,11 @@ void step_processor::begin_while() {
   if (!discarded.empty())
     note(model::log_level::info, std::move(discarded));
   mem_.state.repeat = std::move(*loop);
+  if (const auto& link = mem_.definition().job_template)
+    note(model::log_level::info,
+         "Running the template [" + link->name + "] in version [" + link->version + "], "
+           + (link->revision ? "revision " + std::to_string(*link->revision)
+                             : "as deployed with the workflow"));
   arm_timeout();
   go_round();
 }
@@ -217,6 +223,10 @@ void step_processor::go_round() {
   }
   if (*goes_on)
     return;
+  if (mem_.definition().job_template) {
+    const auto taken = take_template_outputs(step_attempt{*this});
+    return taken ? succeed() : fail_at_once(taken.error().message, failure_reason::invalid_step);
+  }
   note(model::log_level::info, "while step is done at iteration ["
                                  + std::to_string(mem_.state.repeat->last)
                                  + "] because its next condition is false");
@@ -228,6 +238,8 @@ void step_processor::on_while_iteration(const iterations_ended& x) {
   auto too_many_before = too_many_leaves();
   if (!count_iteration(loop, x))
     return;
+  if (mem_.definition().job_template)
+    loop.values = x.values;
   loop.lacks_approval = lacks_approval(x.outcomes);
   loop.has_all_approvals = !approved_iterations(x.outcomes).empty();
   changed_ = true;
@@ -249,11 +261,15 @@ void step_processor::on_while_iteration(const iterations_ended& x) {
   }
   auto told = status == model::run_status::failed ? std::string_view{"FATAL_ERROR"}
                                                   : model::to_string(status);
-  note(model::log_level::info, "While step is in [" + std::string{told}
-                                 + "] status because its loop instance [" + loop.inline_id + "]["
-                                 + std::to_string(loop.last) + "]["
-                                 + std::to_string(loop.inline_run) + "] is in ["
-                                 + std::string{model::to_string(status)} + "] status");
+  if (const auto& link = mem_.definition().job_template)
+    note(model::log_level::info, "The jobs of the template [" + link->name + "] have ended as "
+                                   + std::string{model::to_string(status)});
+  else
+    note(model::log_level::info, "While step is in [" + std::string{told}
+                                   + "] status because its loop instance [" + loop.inline_id + "]["
+                                   + std::to_string(loop.last) + "]["
+                                   + std::to_string(loop.inline_run) + "] is in ["
+                                   + std::string{model::to_string(status)} + "] status");
   if (status == model::run_status::stopped)
     end(step_status::stopped);
   else if (status == model::run_status::timed_out)

@@ -4,6 +4,7 @@
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/state/step_failure.hpp"
+#include "runtime/engine/step/loops/template_call.hpp"
 #include "runtime/engine/step/processor.hpp"
 #include "runtime/engine/step/questions.hpp"
 #include "runtime/engine/step/scope.hpp"
@@ -38,8 +39,15 @@ bool step_processor::evaluate_params() {
   auto& questions = mem_.state.questions;
   auto in = scope();
   const auto has_template = definition.sub_type && definition.type != model::step_type::worker;
+  if (const auto ok = report_ignored_template_settings(step_attempt{*this},
+                                                       ignored_template_settings(in));
+      !ok) {
+    internal_failure(ok.error());
+    return false;
+  }
   if ((definition.params && !definition.params->empty()) || has_template || in.run_params
-      || in.restart_params || changes_steps(in.default_params, definition.type)) {
+      || definition.job_template || in.restart_params
+      || changes_steps(in.default_params, definition.type)) {
     step_functions host{mem_, ctx_, true};
     in.host = &host;
     auto params = evaluate_step_params(in);

@@ -2,9 +2,14 @@
 
 #include "runtime/engine/deployment/receiver.hpp"
 #include "runtime/engine/messages/precondition.hpp"
+#include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/rows/template_history.hpp"
+#include "runtime/engine/state/deployment.hpp"
 #include "runtime/engine/template/entity.hpp"
+#include "runtime/model/environments/names.hpp"
+#include "runtime/model/template_calls.hpp"
 
 #include <algorithm>
 
@@ -27,11 +32,16 @@ public:
     if (auto ok = check_expected(version, x.expected_version); !ok)
       return refuse(ok.error());
     auto next = x.what;
+    const auto old = mem_.versions.find(version);
+    const auto* present = old == mem_.versions.end() ? nullptr : &old->second;
+    next.revision = present ? present->revision : 0;
     // The time of a version is what preconditions compare, so each change must move it on.
-    if (const auto old = mem_.versions.find(version);
-        old != mem_.versions.end() && old->second != next && old->second.metadata && next.metadata)
+    if (present && *present != next && present->metadata && next.metadata)
       next.metadata->create_time = std::max(next.metadata->create_time,
-                                            old->second.metadata->create_time + 1);
+                                            present->metadata->create_time + 1);
+    if (!present || present->definition != next.definition
+        || present->bundle_project != next.bundle_project)
+      TUTTI_TRY(add_revision(next, present));
     write(version, next);
     tell_copies({version, next});
     out_.answer = template_stored{next};
@@ -48,6 +58,7 @@ public:
         ++i;
         continue;
       }
+      TUTTI_TRY(close_history(i->second));
       write(i->first, std::nullopt);
       tell_copies({i->first, std::nullopt});
       i = mem_.versions.erase(i);
@@ -63,6 +74,51 @@ public:
   }
 
 private:
+  status add_revision(model::job_template& next, const model::job_template* present) {
+    if (!all_speak(protocol_6, ctx_))
+      return unit{};
+    const auto history = TUTTI_TRY(history_of(next));
+    next.revision = history.empty() ? 1 : history.front().revision + 1;
+    if (present && present->revision == 0 && !history.empty())
+      change_history(history.front(), 1);
+    change_history(next, 1);
+    for (const auto& revision : history)
+      if (revision.revision <= next.revision - template_revisions_kept)
+        change_history(revision, -1);
+    return unit{};
+  }
+
+  /// A deleted version can be restored, except in an environment, which must leave no rows.
+  status close_history(const model::job_template& last) {
+    if (!all_speak(protocol_6, ctx_))
+      return unit{};
+    const auto is_kept = model::environment_of(mem_.id.workflow_id).empty();
+    const auto is_recorded = last.revision != 0;
+    if (is_kept == is_recorded)
+      return unit{};
+    const auto history = TUTTI_TRY(history_of(last));
+    for (const auto& revision : history)
+      change_history(revision, is_kept ? 1 : -1);
+    return unit{};
+  }
+
+  result<std::vector<model::job_template>> history_of(const model::job_template& stored) const {
+    return read_template_history(*ctx_.rows, mem_.id.workflow_id, stored.definition->version);
+  }
+
+  /// Adds (1) or erases (-1) a revision, which holds its bundles.
+  void change_history(const model::job_template& stored, std::int64_t change) {
+    auto key = template_revision_key(mem_.id.workflow_id, stored.definition->version,
+                                     stored.revision);
+    if (change > 0)
+      write_row(std::move(key), stored);
+    else
+      erase_row(std::move(key));
+    if (auto bundles = model::bundles_of_template(*stored.definition); !bundles.empty())
+      send(deployments_entity(stored.bundle_project),
+           count_bundle_uses{std::move(bundles), change});
+  }
+
   status check_expected(const std::string& version, std::optional<std::int64_t> expected) const {
     versioned_record present;
     if (const auto at = mem_.versions.find(version);

@@ -47,9 +47,16 @@ json::object loop_json(const foreach_state& loop) {
           {"counts", std::move(counts)}};
 }
 
+json::object step_identity_json(const model::step& definition) {
+  json::object out{{"step_id", text(definition.id)}, {"type", text(to_string(definition.type))}};
+  if (definition.job_template)
+    out["template"] = text(definition.job_template->name);
+  return out;
+}
+
 json::object step_json(const model::step& definition, const step_state& attempt) {
   auto& state = attempt.state;
-  json::object out{{"step_id", text(definition.id)}, {"type", text(to_string(definition.type))}};
+  auto out = step_identity_json(definition);
   auto status = attempt.attempt == 0 ? step_status::not_created : state.status;
   out["status"] = text(to_string(status));
   if (attempt.attempt == 0)
@@ -102,7 +109,7 @@ const carried_step* carried(const run_view& view, std::size_t at) {
 }
 
 json::object carried_json(const model::step& definition, const carried_step& x) {
-  json::object out{{"step_id", text(definition.id)}, {"type", text(to_string(definition.type))}};
+  auto out = step_identity_json(definition);
   out["status"] = text(to_string(x.status));
   if (x.run_id != 0)
     out["from_run_id"] = x.run_id;

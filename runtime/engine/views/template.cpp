@@ -20,7 +20,7 @@ template_reader templates_of(const shard_reader& from) {
 json_result job_template(const shard_reader& from, const std::string& job_type,
                          const std::string& version) {
   auto found = TUTTI_TRY(templates_of(from)(job_type, version));
-  if (!found)
+  if (!found || !found->definition)
     return with_reason({ec::not_found, "No job template found for job_type [" + job_type
                                          + "] and version [" + version + "]"},
                        error_reason::template_not_found,

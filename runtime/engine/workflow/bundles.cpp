@@ -70,7 +70,7 @@ void collect_bundles(const std::optional<model::param_map>& params, std::set<std
 void collect_bundles(const std::vector<model::step>& steps, std::set<std::string>& found) {
   for (const auto& step : steps) {
     collect_bundles(step.params, found);
-    if (step.steps)
+    if (step.steps && (!step.job_template || step.job_template->bundle_holder.empty()))
       collect_bundles(*step.steps, found);
   }
 }

@@ -96,6 +96,8 @@ struct environment_renamer {
       rename_callee(*definition.sub_type);
     if (definition.sub_type && step_types::runs_job(definition.type))
       rename_template(*definition.sub_type);
+    if (definition.job_template)
+      rename_template(definition.job_template->name);
     if (definition.steps)
       for (auto& inner : *definition.steps)
         rename_in_step(inner);

@@ -106,8 +106,12 @@ step_type type_of(step_kind kind) {
 constexpr std::string_view start_condition_members[] = {
   "if", "wait_timeout", "depends_on_past", "trigger_rule", "lifecycle", "requires_success"};
 
+/// The call of a template is stored as a while, and can be a hook.
+constexpr std::string_view template_call_members[] = {"job_template", "runs_on", "hook_for"};
+
 bool has_member(step_kind kind, std::string_view name) {
-  return contains(members_of(kind), name)
+  return contains(members_of(kind), name) || (kind == step_kind::step && name == "strict_template")
+         || (kind == step_kind::while_ && contains(template_call_members, name))
          || (kind != step_kind::template_
              && (name == "generated" || contains(start_condition_members, name)));
 }

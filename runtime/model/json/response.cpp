@@ -15,7 +15,15 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x,
 /// Templates are read in this file only.
 bool read_json(json_reader& in, const json_place& at, const json::value& x,
                job_template_definition& out) {
-  if (!read_members_freely(in, at, x, out))
+  auto known = x;
+  // A template of another step type ignores these, like any unknown field.
+  if (auto* fields = known.if_object()) {
+    const auto* type = fields->if_contains("step_type");
+    if (!type || !type->is_string() || parse_step_type(type->get_string()) != step_type::template_)
+      for (const auto* name : {"param_schema", "required", "outputs", "steps"})
+        fields->erase(name);
+  }
+  if (!read_members_freely(in, at, known, out))
     return false;
   const json_place params{at, "params"};
   return !out.params || std::all_of(out.params->begin(), out.params->end(), [&](const auto& item) {

@@ -2,6 +2,7 @@
 
 #include "tools/ctl/actions/planned_push.hpp"
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/actions/push_template.hpp"
 #include "tools/ctl/actions/send_definition.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/output/plan_pages.hpp"
@@ -68,6 +69,11 @@ result<bool> check_directory(const invocation& call, const std::vector<definitio
 
 result<boost::json::object> push_directory_file(const invocation& call,
                                                 const definition_file& file) {
+  if (const auto* kind = file.kind(); kind && kind->key == "template") {
+    const auto response = TUTTI_TRY(send_template(call, file));
+    return boost::json::object{{"file", file.name},
+                               {kind->key, member(member(response, "definition"), "job_type")}};
+  }
   if (const auto* kind = file.kind()) {
     const auto response = TUTTI_TRY(
       call.link().send("POST", std::string{kind->route}, file.text, file.content_type()));
@@ -87,7 +93,7 @@ result<boost::json::object> push_directory_file(const invocation& call,
 }
 
 std::string directory_push_line(const json_value& pushed) {
-  for (const std::string kind : {"connection", "signal", "source", "sink"})
+  for (const std::string kind : {"connection", "signal", "source", "sink", "template"})
     if (const auto name = text_of(pushed, kind); !name.empty())
       return "pushed " + kind + " " + one_line(name) + "\n";
   return (member(pushed, "unchanged") == true ? "unchanged " : "pushed ")

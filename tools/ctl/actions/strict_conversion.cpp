@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/strict_conversion.hpp"
 
+#include "actors/api/workflows/yaml_definition.hpp"
 #include "runtime/dsl/conversion/to_strict.hpp"
 #include "runtime/engine/job/file_checks.hpp"
 #include "tools/ctl/actions/push.hpp"
@@ -11,12 +12,6 @@ namespace tutti::ctl {
 
 namespace {
 
-/// Only a server can tell a job template from a type for workers.
-std::optional<model::step_type> template_unless_built_in(std::string_view name,
-                                                         std::string_view /*version*/) {
-  return model::parse_step_type(name) ? std::nullopt : std::optional{model::step_type::template_};
-}
-
 /// A conversion reads no script files and packs no bundles.
 definition_file without_files(definition_file file, const std::string& yaml) {
   const auto whole = dsl::with_placeholder_files(yaml);
@@ -26,7 +21,7 @@ definition_file without_files(definition_file file, const std::string& yaml) {
 
 /// What only the strict format rejects about `input_files` and `output_files`.
 status check_converted_files(const definition_file& converted) {
-  const auto request = dsl::read_workflow(converted.text, template_unless_built_in);
+  const auto request = dsl::read_workflow(converted.text, http::assume_template);
   const auto errors = request ? engine::check_file_params(request->workflow).strict_errors
                               : std::vector<std::string>{};
   return errors.empty() ? status{unit{}} : bad_request("cannot convert " + errors.front());
@@ -62,7 +57,7 @@ exit_code convert_to_strict(const invocation& call, const std::string& name, boo
   if (file->json || file->kind() != nullptr || name.ends_with(".py"))
     return report_usage(call, "--to strict requires a workflow in YAML");
   std::vector<dsl::mistake> warnings;
-  const auto converted = dsl::convert_to_strict(file->text, template_unless_built_in, &warnings);
+  const auto converted = dsl::convert_to_strict(file->text, http::assume_template, &warnings);
   if (!converted)
     return report_definition_error(call, *file, converted.error());
   const auto original = without_files(*file, file->text);

@@ -4,6 +4,7 @@
 #include "tools/ctl/actions/planned.hpp"
 #include "tools/ctl/actions/planned_push.hpp"
 #include "tools/ctl/actions/push_directory.hpp"
+#include "tools/ctl/actions/push_template.hpp"
 #include "tools/ctl/api/start_run.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
@@ -34,6 +35,8 @@ exit_code push_document(const invocation& call, const definition_file& file) {
   const std::string key{kind.key};
   if (call.given.has("dry-run") || call.given.has("plan"))
     return report_usage(call, "a " + key + " has no plan; check its file with 'tutti validate'");
+  if (key == "template")
+    return push_template_file(call, file);
   const auto link = call.link();
   const auto target = with_plan_options(link, std::string{kind.route}, plan_options_of(call.given));
   const auto response = target ? link.send("POST", *target, file.text, file.content_type())

@@ -1,5 +1,6 @@
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/actions/push.hpp"
+#include "tools/ctl/actions/push_template.hpp"
 #include "tools/ctl/actions/usages.hpp"
 #include "tools/ctl/api/paging.hpp"
 #include "tools/ctl/command.hpp"
@@ -24,20 +25,42 @@ std::string template_argument(const invocation& call, std::size_t index, const c
 
 exit_code push_template(const invocation& call) {
   const auto file = read_definition(call.given.words[0]);
-  if (!file)
-    return report_load_error(call, file.error());
-  const auto response = call.link().send("POST",
-                                         std::string{templates_route} + (file->json ? "" : "/yaml"),
-                                         file->text, file->content_type());
-  if (!response) {
-    auto failure = response.error();
-    failure.message = file->name + ": " + failure.message;
-    return report(call, failure);
+  return file ? push_template_file(call, *file) : report_load_error(call, file.error());
+}
+
+std::string route_below_template(const invocation& call, const std::string& part) {
+  return std::string{templates_route} + "/" + client::percent_encode(call.given.words[0]) + part
+         + "?version=" + client::percent_encode(template_argument(call, 1, "default"));
+}
+
+exit_code show_template_history(const invocation& call) {
+  const auto response = call.link().get(route_below_template(call, "/revisions"));
+  if (!response)
+    return report(call, response.error(), "tutti template list");
+  table shown{{"REVISION", "PUSHED", "AUTHOR", "COMMIT"}, {}};
+  for (const auto& revision : elements_of(*response, "elements")) {
+    const auto& metadata = member(revision, "metadata");
+    shown.rows.push_back(
+      {text_of(revision, "revision") + (member(revision, "is_current") == true ? " (current)" : ""),
+       time_text(number_of(metadata, "create_time")), one_line(text_of(metadata, "version_author")),
+       one_line(text_of(member(metadata, "git_info"), "sha"))});
   }
-  const auto& definition = member(*response, "definition");
-  print(call, *response,
-        "pushed template " + one_line(text_of(definition, "job_type")) + " version "
-          + one_line(text_of(definition, "version")) + "\n");
+  print(call, *response, render(shown, call.how));
+  return exit_code::ok;
+}
+
+exit_code roll_back_template(const invocation& call) {
+  auto target = route_below_template(call, "/actions/rollback");
+  if (call.given.has("to"))
+    target += "&revision=" + client::percent_encode(call.given.text("to"));
+  if (call.given.has("allow-breaking"))
+    target += "&allow_breaking=true";
+  const auto name = one_line(call.given.words[0]);
+  const auto response = call.link().send("POST", target);
+  if (!response)
+    return report(call, response.error(), "tutti template history " + name);
+  print_diagnostics(call, name, "warning", diagnostics_of(strings_of(*response, "warnings")));
+  print(call, *response, "rolled back template " + name + "\n");
   return exit_code::ok;
 }
 
@@ -85,6 +108,28 @@ void add_template_params(table& shown, const std::string& prefix,
   }
 }
 
+/// Adds what only a template with jobs has to the rows of its params, and returns further lines.
+std::string describe_template_jobs(const json_value& definition, table& shown) {
+  for (const auto& entry : object_of(definition, "params")) {
+    const std::string name{entry.key()};
+    const auto& param = entry.value();
+    const auto is_required = std::ranges::count(strings_of(definition, "required"), name) > 0;
+    shown.rows.push_back(
+      {one_line(name), text_of(param, "type"), is_required ? "yes" : "no",
+       one_line(text_of(member(definition, "param_schema"), name) + text_of(param, "validator")),
+       is_required ? "" : one_line(text_of(param, "value") + text_of(param, "expression"))});
+  }
+  std::string lines = "Jobs:";
+  for (const auto& step : elements_of(definition, "steps"))
+    for (const auto* kind : {"step", "foreach", "while", "subworkflow"})
+      if (const auto id = text_of(member(step, kind), "id"); !id.empty())
+        lines += " " + one_line(id);
+  lines += object_of(definition, "outputs").empty() ? "" : "\nOutputs:";
+  for (const auto& output : object_of(definition, "outputs"))
+    lines += " " + one_line(std::string{output.key()});
+  return lines + "\n";
+}
+
 exit_code show_template(const invocation& call) {
   const auto response
     = call.link().get(template_route(call.given.words[0], template_argument(call, 1, "default")));
@@ -97,13 +142,17 @@ exit_code show_template(const invocation& call) {
               + one_line(text_of(definition, "step_type")) + "\n";
   if (const auto description = text_of(definition, "description"); !description.empty())
     page += one_line(description) + "\n";
-  page += "Status: " + one_line(text_of(metadata, "status"))
-          + ". Support: " + one_line(text_of(metadata, "support")) + "\n";
+  if (!text_of(metadata, "status").empty() || !text_of(metadata, "support").empty())
+    page += "Status: " + one_line(text_of(metadata, "status"))
+            + ". Support: " + one_line(text_of(metadata, "support")) + "\n";
   for (const auto& parent : object_of(definition, "inherit_from"))
     page += "Inherits from " + one_line(std::string{parent.key()}) + ", version "
             + one_line(text_of(member(definition, "inherit_from"), parent.key())) + "\n";
   table shown{{"PARAMETER", "TYPE", "REQUIRED", "VALIDATOR", "DEFAULT"}, {}};
-  add_template_params(shown, "", object_of(definition, "params"));
+  if (member(definition, "steps").is_null())
+    add_template_params(shown, "", object_of(definition, "params"));
+  else
+    page += describe_template_jobs(definition, shown);
   print(call, *response, shown.rows.empty() ? page : page + "\n" + render(shown, call.how));
   return exit_code::ok;
 }
@@ -191,7 +240,7 @@ command template_command() {
     .name = "template",
     .group = command_group::define,
     .summary = "manage job templates",
-    .help = "  A job template holds parameters that many steps share. A step uses it by naming it\n"
+    .help = "  A job template holds jobs that many workflows share. A job uses it by naming it\n"
             "  as its type.\n",
     .examples = "  tutti template push examples/templates/delete_old_rows.yaml\n"
                 "  tutti template show delete_old_rows\n"
@@ -200,7 +249,18 @@ command template_command() {
     = {{.name = "push",
         .summary = "store a version of a job template",
         .arguments = {"FILE", 1, 1},
+        .flags = {{"allow-breaking", 0, "", "store it even if that breaks workflows that use it"}},
         .run = push_template},
+       {.name = "history",
+        .summary = "list the revisions of a job template",
+        .arguments = {"NAME [VERSION]", 1, 2},
+        .run = show_template_history},
+       {.name = "rollback",
+        .summary = "restore an earlier revision of a job template, also after its deletion",
+        .arguments = {"NAME [VERSION]", 1, 2},
+        .flags = {{"to", 0, "N", "restore this revision instead of the previous one"},
+                  {"allow-breaking", 0, "", "store it even if that breaks workflows that use it"}},
+        .run = roll_back_template},
        {.name = "list",
         .summary = "list the job templates that have a version, by default the version default",
         .arguments = {"[VERSION]", 0, 1},

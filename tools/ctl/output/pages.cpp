@@ -140,7 +140,7 @@ std::string wrapped_step_text(const json_value& wrapped) {
   if (!object || object->empty())
     return "?";
   const auto& [kind, step] = *object->begin();
-  const auto type = text_of(step, "type");
+  const auto type = text_of(step, "type") + text_of(member(step, "job_template"), "name");
   return one_line(text_of(step, "id")) + "  "
          + (type.empty() || std::string_view{kind} == "foreach" ? std::string{kind} : type);
 }

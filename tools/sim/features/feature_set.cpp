@@ -56,6 +56,7 @@ constexpr std::array feature_entries{
   feature_entry{{"renames", ""}, make_renames, true},
   feature_entry{{"typed-params", ""}, make_typed_params, true},
   feature_entry{{"generated-steps", "kept-expressions"}, make_generated_steps, true},
+  feature_entry{{"templates", ""}, make_templates, true},
   feature_entry{{"environment-values", "production-values"}, make_environment_values, true},
   feature_entry{{"uses", "forgotten-uses"}, make_uses, true},
 };

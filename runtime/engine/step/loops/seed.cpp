@@ -78,6 +78,12 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.properties.inherits_fail_on_warning = fails_on_warning(run);
   spec.properties.alerting_owner = alerting_owner_of(run);
   spec.properties.run_as = run_as_of(mem);
+  if (const auto& link = definition.job_template) {
+    spec.template_outputs = link->outputs;
+    spec.body.param_schema = link->param_schema;
+    if (!link->bundle_holder.empty())
+      spec.properties.bundle_workflow_id = link->bundle_holder;
+  }
   auto below = restart_below_step(run, mem.state.again, mem.id.step_id);
   // An iteration that the path names has a policy of its own.
   auto named = target_of(below) != 0;

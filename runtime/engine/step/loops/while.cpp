@@ -5,6 +5,7 @@
 #include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/step/loops/seed.hpp"
 #include "runtime/model/ids.hpp"
+#include "runtime/model/template_calls.hpp"
 
 #include <algorithm>
 
@@ -76,7 +77,9 @@ result<while_state> begin_repeat(const step_memory& mem, const surroundings& aro
                                     + std::to_string(depth) + " levels deep; the limit is "
                                     + std::to_string(around.options->depth_max)};
   static const model::param_map none;
-  auto values = while_values_of(mem.params ? *mem.params : none, mem.id.step_id);
+  auto values = mem.definition().job_template
+                  ? model::value_map{}
+                  : while_values_of(mem.params ? *mem.params : none, mem.id.step_id);
   if (!values)
     return values.error();
   while_state loop;
@@ -86,6 +89,8 @@ result<while_state> begin_repeat(const step_memory& mem, const surroundings& aro
     return number.error();
   loop.inline_run = *number;
   loop.values = std::move(*values);
+  if (const auto& link = mem.definition().job_template)
+    loop.template_name = link->name;
   auto before = loop_before(mem, *around.rows, [](auto& x) { return x.repeat.has_value(); });
   if (!before)
     return before.error();
@@ -122,8 +127,13 @@ result<bool> launch_next(step_memory& mem, const step_scope& scope, const surrou
                          outcome& out) {
   auto& loop = *mem.state.repeat;
   static const model::param_map none;
+  const auto is_call = mem.definition().job_template.has_value();
+  if (is_call && loop.last > 0)
+    return false;
+  if (is_call)
+    loop.values.clear();
   // Its values are with the iteration; when it was begun, the condition held for them.
-  if (loop.target != loop.last + 1 || loop.first != loop.last + 1) {
+  if (!is_call && (loop.target != loop.last + 1 || loop.first != loop.last + 1)) {
     auto goes_on = evaluate_while(mem.definition().condition.value_or("false"), scope,
                                   mem.params ? *mem.params : none, loop.values);
     if (!goes_on || !*goes_on)
@@ -231,9 +241,25 @@ bool has_skipped_itself(const instance_memory& mem, std::size_t at) {
   return kept != nullptr && by_job(*kept);
 }
 
+/// An output that its job has not set is absent.
+result<next_loop_values> outputs_of_template(const instance_memory& mem, const row_reader& reader) {
+  next_loop_values out;
+  for (const auto& [name, reference] : *mem.run->loop->spec.template_outputs) {
+    const auto source = model::parse_output_source(reference).value_or(model::output_source{});
+    if (mem.run->workflow->position(source.step_id) == compiled_workflow::npos)
+      continue;
+    const auto params = TUTTI_TRY(params_of_step(mem, source.step_id, reader));
+    if (const auto* found = params.find(source.param); found && found->evaluated_result)
+      out.values.set(name, *found->evaluated_result);
+  }
+  return out;
+}
+
 } // namespace
 
 result<next_loop_values> values_after(const instance_memory& mem, const row_reader& reader) {
+  if (mem.run->loop->spec.template_outputs)
+    return outputs_of_template(mem, reader);
   auto values = mem.run->spec.loop_values;
   if (values.empty())
     return next_loop_values{};

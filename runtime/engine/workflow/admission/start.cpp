@@ -1,5 +1,6 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/engine/params/template_link.hpp"
 #include "runtime/engine/restart/approvals/older_version.hpp"
 #include "runtime/engine/restart/restart_spec.hpp"
 #include "runtime/engine/schedule/catch_up.hpp"
@@ -170,6 +171,7 @@ status run_admission::create_instance(const start_run& x, std::int64_t version,
   if (!good && !x.request.persist_failed_run)
     return refuse(good.error());
   spec->version_id = version;
+  spec->relinked_calls = TUTTI_TRY(relink_for_run(definition->workflow, ctx_));
   spec->workflow_id = state_.workflow_id;
   spec->instance_id = state_.latest_instance_id + 1;
   spec->run_id = 1;

@@ -1,0 +1,16 @@
+#pragma once
+
+#include "runtime/engine/definition/dag.hpp"
+#include "runtime/model/environments/definitions.hpp"
+
+/// The calls of templates that a run has linked again.
+namespace tutti::engine {
+
+/// The definition with the jobs and links of `calls`. It is unchanged if it has them already.
+workflow_ptr with_relinked_calls(workflow_ptr definition, const std::vector<model::step>& calls);
+
+/// Does to new jobs what the push of `user` to an environment or as a trial did to the old ones.
+status adapt_linked_steps(const model::workflow& user, std::vector<model::step>& steps,
+                          const model::own_template_test& has_template);
+
+} // namespace tutti::engine
