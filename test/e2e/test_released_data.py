@@ -137,6 +137,11 @@ def start_new_runs(node, recording):
     assert node.get("/workflows/restarted/instances/1/runs/3/status?wait_ms=60000")["status"] == "SUCCEEDED"
 
 
+def check_usages(node):
+    eventually(lambda: not node.get("/lineage?focus=workflow:child&datasets=true")["incomplete"])
+    assert [usage["workflow_id"] for usage in node.get("/usages?kind=template&name=export")["elements"]] == ["templated"]
+
+
 @pytest.mark.parametrize(("release", "source"), SOURCES)
 def test_responses_stay_the_same_and_unfinished_work_continues(release, source, tmp_path, clock):
     recording = Recording(release, tmp_path, clock)
@@ -152,6 +157,7 @@ def test_responses_stay_the_same_and_unfinished_work_continues(release, source, 
     with recording.serve(3 * HOUR) as node:
         finish_open_runs(node, recording)
         start_new_runs(node, recording)
+        check_usages(node)
     if recording.version >= (0, 2):
         # The stored token has a role on only one of the workflows.
         with recording.serve(4 * HOUR, ("--login", "required", "--sandbox", "off")) as node:
