@@ -70,7 +70,7 @@ def test_a_waiting_run_is_not_surprised_by_a_renamed_argument(node, of_project, 
     assert kinds(project.deploy(files("market"))) == ["UNFINISHED_RUNS"]
     assert resume(project, "nightly") == "SUCCEEDED"
     assert log(project, "load") == region
-    assert ("[region] is not declared" in node.tutti("show", f"{project.name}.nightly", 1, "-o", "text")) == (region == "eu")
+    assert ("[region] is not declared" in node.tutti("show", f"{project.name}.nightly", 1, "-o", "text").stdout) == (region == "eu")
 
 
 def test_a_run_keeps_a_changed_and_then_retired_template(project):
@@ -141,8 +141,8 @@ def test_misspelled_names_fail_a_strict_validation_of_edition_2(node, tmp_path, 
     (tmp_path / "tutti.yaml").write_text(f"project: {{name: {name}, edition: {edition}}}")
     text = f"tutti: {edition}\n" + flow("a", "dag: sequential", f"{query('PROJECT/dbb')}, subworkflow: {{id: b, workflow_id: PROJECT.absent}}")
     (tmp_path / "a.yaml").write_text(text.replace("PROJECT", name))
-    assert kinds(json.loads(node.tutti("push", tmp_path))) == ["DANGLING_NAME"] * 2
-    output = node.tutti("validate", "--strict", "--remote", tmp_path, code=code)
+    assert kinds(json.loads(node.tutti("push", tmp_path).stdout)) == ["DANGLING_NAME"] * 2
+    output = node.tutti("validate", "--strict", "--remote", tmp_path, code=code).stdout
     assert f"{name}/dbb" in output
     assert f"{name}.absent" in output
 

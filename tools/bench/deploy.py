@@ -52,6 +52,8 @@ def push(program: str, cluster: list[nodes.Node], project: pathlib.Path) -> dict
     output = subprocess.check_output([program, "push", project, "--prune", "--server", cluster[0].address, "-o", "json"],
                                      env=os.environ | {"TUTTI_PYTHON": sys.executable, "PYTHONPATH": str(SDK)})
     spent = {name: round(value - before[name], 2) for name, value in clocks().items()}
+    statuses = [pathlib.Path(f"/proc/{node.process.pid}/status").read_text() for node in cluster]
+    spent["server_peak_mb"] = max(int(status.partition("VmHWM:")[2].split()[0]) for status in statuses) * 1024 // 10**6
     return {**spent, "counts": {name: count for name, count in json.loads(output)["counts"].items() if count}}
 
 

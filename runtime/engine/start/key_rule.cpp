@@ -461,4 +461,9 @@ bool uses_start_on(const model::workflow& definition) {
                                 [](const auto& trigger) { return trigger.key_params.has_value(); });
 }
 
+bool has_past_step(const model::workflow& definition) {
+  return std::ranges::any_of(definition.steps,
+                             [](const model::step& step) { return step.depends_on_past == true; });
+}
+
 } // namespace tutti::engine

@@ -86,4 +86,6 @@ bool has_requested_date(const model::param_map& params);
 
 bool uses_start_on(const model::workflow& definition);
 
+bool has_past_step(const model::workflow& definition);
+
 } // namespace tutti::engine

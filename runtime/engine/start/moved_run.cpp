@@ -6,7 +6,7 @@
 #include "runtime/engine/params/supplied_params.hpp"
 #include "runtime/engine/start/build.hpp"
 #include "runtime/engine/start/key_params.hpp"
-#include "runtime/engine/workflow/keys/tracker.hpp"
+#include "runtime/engine/start/key_rule.hpp"
 
 #include <fmt/format.h>
 

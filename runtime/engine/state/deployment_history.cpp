@@ -1,10 +1,13 @@
 #include "runtime/engine/state/deployment_history.hpp"
 
+#include "runtime/access/step_rights.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
 #include "runtime/engine/rows/tables.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/step_types/descriptor.hpp"
 
+#include <algorithm>
 #include <limits>
 
 namespace tutti::engine {
@@ -121,6 +124,14 @@ result<std::optional<std::string>> template_row_as_of(const row_reader& reader,
   if (!row)
     return present;
   return row->empty() ? std::nullopt : row;
+}
+
+bool depends_on_deployment(const model::workflow& definition) {
+  return std::ranges::any_of(access::all_steps(definition.steps), [](const model::step* step) {
+    return step->type == model::step_type::subworkflow || step->type == model::step_type::template_
+           || (step->sub_type && model::step_types::runs_job(step->type))
+           || (step->params && step->params->contains("tutti_subworkflows"));
+  });
 }
 
 } // namespace tutti::engine

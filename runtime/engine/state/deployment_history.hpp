@@ -56,4 +56,7 @@ result<std::optional<std::string>> template_row_as_of(const row_reader& reader,
                                                       const std::string& template_key,
                                                       const std::optional<deployment_pin>& pin);
 
+/// Whether a step may look up a subworkflow or a job template.
+bool depends_on_deployment(const model::workflow& definition);
+
 } // namespace tutti::engine

@@ -1,4 +1,5 @@
 #include "runtime/engine/graph/run_graph.hpp"
+#include "runtime/engine/state/deployment_history.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/json.hpp"
 
@@ -131,6 +132,19 @@ void put_names(json::object& out, const run_view& view) {
     out["execution_id"] = text(run.spec.uuid);
 }
 
+status put_deployment(json::object& out, const shard_reader& from, const run_view& view) {
+  const auto& pin = view.run->properties().deployment;
+  if (!pin)
+    return unit{};
+  out["deployment_number"] = pin->number;
+  const auto& name = view.name;
+  const auto published = TUTTI_TRY(read_publication(
+    from.of(instance_entity(name.workflow_id, name.instance_id, name.run_id)), pin->target));
+  if (published.latest.number > pin->number && depends_on_deployment(view.run->workflow->workflow))
+    out["newer_deployment_number"] = published.latest.number;
+  return unit{};
+}
+
 void put_content(json::object& out, const run_view& view) {
   auto& run = *view.run;
   // The evaluated params matter most, so they are the first to draw on the budget.
@@ -139,8 +153,6 @@ void put_content(json::object& out, const run_view& view) {
   out["run_config"] = run_config(view);
   out["run_params"] = run_params_json(view, budget);
   out["run_properties"] = run_properties_json(run.spec.shown_properties.value_or(run.properties()));
-  if (const auto& pin = run.properties().deployment)
-    out["deployment_number"] = pin->number;
   out["runtime_workflow"] = runtime_workflow(view);
   out["runtime_dag"] = runtime_dag(view);
   if (run.spec.explicit_timeout)
@@ -158,6 +170,7 @@ result<json::object> instance_json(const shard_reader& from, const run_view& vie
   json::object out;
   put_names(out, view);
   put_content(out, view);
+  TUTTI_TRY(put_deployment(out, from, view));
   auto& spec = view.run->spec;
   out["status"] = text(model::to_string(view.state.status));
   // Iterations are asked for when they are made.

@@ -25,6 +25,20 @@ result<boost::json::object> read_restart_params(const invocation& call, const ad
   return params;
 }
 
+void report_newer_deployment(const invocation& call, const json_value& restarted) {
+  const auto id = text_of(restarted, "workflow_id");
+  const auto instance = number_of(restarted, "workflow_instance_id");
+  // A new run may not have reached its shard yet, and has the deployment of the one before.
+  const auto number = number_of(restarted, "workflow_run_id");
+  auto run = call.link().get(instance_path(id, instance) + "/runs/" + std::to_string(number));
+  if (run && number > 1 && number_of(*run, "deployment_number") == 0)
+    run = call.link().get(instance_path(id, instance) + "/runs/" + std::to_string(number - 1));
+  if (const auto newer = run ? number_of(*run, "newer_deployment_number") : 0; newer != 0)
+    call.err() << "The restart keeps the subworkflows and job templates of deployment "
+               << number_of(*run, "deployment_number") << ". To use deployment " << newer
+               << ", restart with --version active\n";
+}
+
 } // namespace
 
 void tell_newer_version(const invocation& call, const json_value& restarted) {
@@ -32,6 +46,8 @@ void tell_newer_version(const invocation& call, const json_value& restarted) {
   const auto latest = call.link().get(workflow_path(id) + "/versions/latest");
   const auto runs = number_of(restarted, "workflow_version_id");
   const auto newest = latest ? number_of(member(*latest, "metadata"), "workflow_version_id") : 0;
+  if (runs == newest && latest && !member(*latest, "deployment").is_null())
+    return report_newer_deployment(call, restarted);
   if (runs == 0 || newest <= runs)
     return;
   call.err() << "The restart runs version " << runs << "; version " << newest << " is newer"

@@ -233,9 +233,4 @@ void key_tracker::join_chain(const run_summary& summary, const model::workflow& 
   records_.put(rows::key_chain(state_.workflow_id, *record), record->key.id());
 }
 
-bool has_past_step(const model::workflow& definition) {
-  return std::ranges::any_of(definition.steps,
-                             [](const model::step& step) { return step.depends_on_past == true; });
-}
-
 } // namespace tutti::engine

@@ -21,8 +21,6 @@ enum class run_age : std::uint8_t {
   migrated
 };
 
-bool has_past_step(const model::workflow& definition);
-
 inline const std::string& past_key_of(const run_summary& summary) {
   return summary.past_key.empty() ? summary.key : summary.past_key;
 }

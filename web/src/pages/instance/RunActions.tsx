@@ -106,7 +106,11 @@ function Restarts(view: RunView) {
       {version && (
         <ActionButton
           requires={['run', `workflow:${place.workflow}`]}
-          label={`${label} with version ${version}`}
+          label={
+            version === details?.workflow_version_id
+              ? `${label} with the latest deployment`
+              : `${label} with version ${version}`
+          }
           className="primary"
           shortcut="r"
           cli={cli(...words, ...newer)}

@@ -61,8 +61,8 @@ function useNewerVersion({ place }: StepView, wanted: boolean) {
   const inForce =
     useApi(wanted && versionPath(place.workflow, 'default')).data?.metadata.workflow_version_id ??
     0;
-  const instance = useApi(inForce > 1 && instancePath(runAt(place))).data;
-  return instance && hasEnded(instance.status) && inForce > instance.workflow_version_id
+  const instance = useApi(inForce > 0 && instancePath(runAt(place))).data;
+  return instance && hasEnded(instance.status) && isOutdated(instance, inForce)
     ? inForce
     : undefined;
 }

@@ -41,11 +41,19 @@ export const lastAttemptPath = (run: RunRef, step: StepProgress) =>
 
 export const useDetails = ({ run }: RunView) => useAtState(runPath(run), run.status);
 
-/** The version that new runs get, if it is newer than this run's and a restart can change to it. */
+/** A restart that names the same version also changes to the latest deployment. */
+export const isOutdated = (
+  run: { workflow_version_id: number; newer_deployment_number?: number },
+  version: number,
+) =>
+  version > run.workflow_version_id ||
+  (version === run.workflow_version_id && run.newer_deployment_number !== undefined);
+
+/** The version that new runs get, if it or its deployment is newer and a restart can change to it. */
 export function useNewerVersion(view: RunView) {
-  const own = useDetails(view).data?.workflow_version_id;
+  const own = useDetails(view).data;
   const current = useApi(`${workflowPath(view.place.workflow)}/overview`).data?.default_version_id;
-  return own && current && current > own && hasEnded((view.loop ?? view).run.status)
+  return own && current && isOutdated(own, current) && hasEnded((view.loop ?? view).run.status)
     ? current
     : undefined;
 }
