@@ -55,6 +55,7 @@ export function Origin({ place, run, loop, details }: RunView & { details: Workf
       <a className="link" href={workflowHref(place.workflow, { tab: 'definition', version })}>
         version {version}
       </a>
+      {details.deployment_number !== undefined && ` of deployment ${details.deployment_number}`}
       {!loop && number > 1 && (
         <>
           {' '}

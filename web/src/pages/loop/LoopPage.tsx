@@ -16,6 +16,7 @@ import { Status } from '../../ui/status';
 import { Time } from '../../ui/Time';
 import { endStepAction } from '../run/actions';
 import { LatestRun } from '../run/LatestRun';
+import { isOutdated } from '../run/queries';
 import type { StepView } from '../run/resolve';
 import { RunWarnings } from '../run/RunWarnings';
 import { Causes, RetryButton, type RetryTarget } from './Causes';
