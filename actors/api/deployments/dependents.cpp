@@ -4,6 +4,7 @@
 #include "actors/api/uses/dangling_names.hpp"
 #include "runtime/engine/definition/uses.hpp"
 #include "runtime/engine/params/call_arguments.hpp"
+#include "runtime/engine/params/template_link.hpp"
 #include "runtime/engine/signal/source/state.hpp"
 #include "runtime/engine/state/deployment_history.hpp"
 #include "runtime/engine/views/rows.hpp"
@@ -209,7 +210,12 @@ private:
     const engine::views::dependents_query query{.kind = engine::use_kind::job_template,
                                                 .name = name.substr(0, colon),
                                                 .version = name.substr(colon + 1)};
-    return draft_.objects[index].is_written() ? unit{} : check_users(index, query, {});
+    if (!draft_.objects[index].is_written())
+      return check_users(index, query, {});
+    return check_users(index, query, [&](const auto& user, const auto& /*uses*/) {
+      return engine::broken_by(user, draft_.stored_templates, draft_.template_reader(),
+                               deps_.language.get());
+    });
   }
 
   static std::set<std::string> announced_by(const model::workflow& definition) {

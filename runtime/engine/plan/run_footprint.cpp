@@ -102,6 +102,12 @@ result<footprint_finder::version_facts> footprint_finder::read_facts(const workf
   if (!stored)
     return version_facts{};
   version_facts facts{.uses = uses_of(stored->workflow)};
+  // The jobs of such a template are part of the version.
+  for (const auto* step : access::all_steps(stored->workflow.steps))
+    if (step->job_template)
+      std::erase_if(facts.uses, [&](const use& used) {
+        return used.kind == use_kind::job_template && used.step_id == step->id;
+      });
   facts.is_replaced = TUTTI_TRY(is_replaced(workflow, stored->workflow));
   facts.has_computed_calls
     = std::ranges::any_of(access::all_steps(stored->workflow.steps), [](const auto* step) {

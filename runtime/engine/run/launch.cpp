@@ -1,4 +1,5 @@
 #include "runtime/engine/keys/merged_events.hpp"
+#include "runtime/engine/params/template_link.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/engine/run/processor.hpp"
@@ -77,6 +78,7 @@ status run_processor::on(const move_run& request) {
   create_run moved;
   moved.spec = mem_.run->spec;
   moved.spec.version_id = request.version;
+  moved.spec.relinked_calls.clear();
   moved.definition = request.definition;
   auto& spec = moved.spec;
   // Other runs of this shard rely on the copy.
@@ -88,6 +90,7 @@ status run_processor::on(const move_run& request) {
     return unit{};
   invariant(!mem_.state.launched, "a launch waits for the moves before it");
   const auto workflow = TUTTI_TRY(context_of(moved))->workflow;
+  spec.relinked_calls = TUTTI_TRY(relink_for_run(workflow->workflow, ctx_));
   const auto evaluated = rebuild_moved_run(spec, request, mem_.run->workflow->workflow,
                                            workflow->workflow, ctx_);
   note(model::log_level::info,
