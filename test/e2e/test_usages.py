@@ -4,6 +4,7 @@ import json
 import types
 
 import pytest
+from driver_harness import Driver, call_of
 from harness import eventually
 from login_harness import LoginNode
 from manifest_harness import Project, flow
@@ -89,6 +90,30 @@ def test_lineage_has_the_names_that_runs_compute(node):
                 ("signal:eu/orders", "awaited", "workflow:waiter")}
     for focus in ("waiter", "load_eu"):
         eventually(lambda focus=focus: links(node.get(f"/lineage?focus={focus}&datasets=true")) == expected)
+
+
+def steps_using(node, kind, name):
+    return [(one["workflow_id"], use["step_id"]) for one in node.get(f"/usages?kind={kind}&name={name}")["elements"] for use in one["uses"]]
+
+
+def test_a_workflow_uses_what_its_template_has_gained_since_the_push(node):
+    def push_template(name, jobs):
+        node.tutti("template", "push", node.file(f"tutti: 2\ntemplate: {{id: {name}, jobs: [{jobs}]}}"))
+
+    push_template("publish", "job: {id: send, type: noop}")
+    node.push(strict("publisher", "job: {id: a, type: publish}"))
+    push_template("inner", "subworkflow: {id: audit}")
+    push_template("publish", "job: {id: check, type: inner}")
+    assert steps_using(node, "template", "inner") == [("publisher", "a/check")]
+    assert steps_using(node, "workflow", "audit") == [("publisher", "a/check/audit")]
+
+
+def test_the_calls_of_a_dynamic_workflow_count_for_its_step(start_node):
+    node = start_node("--shards", 2)
+    driver = Driver(node).start("dynamic")
+    driver.run(call_of("send", signal_outputs=[{"name": "sent"}]))
+    driver.finish()
+    assert eventually(lambda: steps_using(node, "signal", "sent")) == [("dynamic", "main")]
 
 
 def test_remote_validation_warns_about_dangling_names(node):

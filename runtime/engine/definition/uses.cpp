@@ -57,7 +57,7 @@ void add_template_use(const model::step& step, const model::workflow& definition
                     .name = step.job_template->name,
                     .version = step.job_template->version,
                     .arguments = argument_names_in(step.params)});
-  if (step.sub_type && model::step_types::runs_job(step.type))
+  if (step.sub_type && (model::step_types::runs_job(step.type) || model::is_unlinked_call(step)))
     uses.push_back(
       {.kind = use_kind::job_template,
        .name = *step.sub_type,

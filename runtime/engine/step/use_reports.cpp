@@ -75,8 +75,8 @@ void report_called_workflow(const step_memory& mem, const surroundings& ctx, out
     return;
   auto computed = uses_of_step(mem.definition(), mem.run->workflow->workflow);
   std::erase_if(computed, [](const use& used) { return used.kind != use_kind::workflow; });
-  invariant(computed.size() == 1, "a step with a child calls one workflow");
-  computed.front().name = mem.state.child->workflow_id;
+  for (auto& used : computed)
+    used.name = mem.state.child->workflow_id;
   send_computed_uses(std::move(computed), mem, ctx, out);
 }
 

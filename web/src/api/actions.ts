@@ -6,7 +6,7 @@ export interface Action {
   /** Makes the change and returns what the toast says, or only opens a dialog. */
   run: () => Promise<string | undefined> | undefined;
   /** Asked first, where something would be lost. */
-  confirm?: Question;
+  confirm?: Question | (() => Promise<Question>);
   /** Shows a refusal in place; by default it appears at the foot of the window. */
   onError?: (error: unknown) => void;
 }
@@ -14,7 +14,8 @@ export interface Action {
 /** Makes a change in the user's name and renews the page. Returns whether it was made. */
 export async function perform(action: Action): Promise<boolean> {
   if (!userName.get() && !(await askUserName())) return false;
-  if (action.confirm && !(await confirm(action.confirm))) return false;
+  const question = typeof action.confirm === 'function' ? await action.confirm() : action.confirm;
+  if (question && !(await confirm(question))) return false;
   failure.set(undefined);
   warnings.set([]);
   try {

@@ -42,8 +42,11 @@ bool has_own_connection(const workflow_uses& all, const use& step, const std::st
   });
 }
 
-bool is_reached_through_templates(use_kind kind) {
-  return kind == use_kind::job_template || kind == use_kind::connection;
+/// The use of a template's job, with the name that it has in the environment of `user`.
+use use_in_environment_of(const std::string& user, use used) {
+  if (used.kind != use_kind::job_template)
+    used.name = model::name_used_by(user, used.name);
+  return used;
 }
 
 bool includes_secret(std::string_view reference, std::string_view secret) {
@@ -95,15 +98,16 @@ void dependents_reader::add_ranges(survey::merged_scan& scan, const dependents_q
   if (query.event != 0)
     return scan.add(shard_of(signal_entity(query.name), all_.shards),
                     rows::unblocked_prefix(query.name, query.event), after);
-  const auto indexed = prefixes(query);
-  for (shard_no shard = 0; shard < all_.shards; ++shard)
+  auto indexed = prefixes(query);
+  for (shard_no shard = 0; shard < all_.shards; ++shard) {
+    if (query.side == use_side::producers)
+      indexed.front() = read_.producer_prefix(shard, query.name);
     if (!query.index_only && !read_.has_use_index(shard))
       scan.add(shard, rows::table('W').first, after);
-    else if (query.side == use_side::producers)
-      scan.add(shard, read_.producer_prefix(shard, query.name), after);
     else
       for (const auto& prefix : indexed)
         scan.add(shard, prefix, after);
+  }
 }
 
 std::vector<std::string> dependents_reader::prefixes(const dependents_query& query) {
@@ -112,10 +116,12 @@ std::vector<std::string> dependents_reader::prefixes(const dependents_query& que
   if (query.kind == use_kind::secret)
     for (auto at = name.find('/'); at != std::string::npos; at = name.find('/', at + 1))
       found.push_back(rows::use_prefix(query.kind, name.substr(0, at) + "/*"));
-  if (!is_reached_through_templates(query.kind))
-    return found;
+  const auto is_target = [&](const use& used) {
+    return matches(use_in_environment_of(name, used), {}, name, query);
+  };
   const auto leads_to_target = [&](const template_reach& reach) {
-    return inherits_from_target(reach, query) || !variables_with_target(reach, name, query).empty();
+    return inherits_from_target(reach, query) || !variables_with_target(reach, name, query).empty()
+           || std::ranges::any_of(reach.uses, is_target);
   };
   for (const auto& other : templates_.used_names())
     if (auto prefix = rows::use_prefix(use_kind::job_template, other);
@@ -132,7 +138,7 @@ bool dependents_reader::matches(const use& used, const workflow_uses& all,
       && (used.kind == use_kind::secret ? includes_secret(used.name, query.name)
                                         : used.name == query.name))
     return true;
-  if (used.kind != use_kind::job_template || !is_reached_through_templates(query.kind))
+  if (used.kind != use_kind::job_template)
     return false;
   const auto is_inherited = [&](const std::string& variable) {
     return !has_own_connection(all, used, variable);
@@ -155,7 +161,27 @@ dependent dependents_reader::read_dependent(const std::string& workflow_id,
   for (const auto& used : all.uses)
     if (matches(used, all, workflow_id, query))
       found.uses.push_back(used);
+  if (found.uses.empty())
+    add_uses_of_templates(found, all, query);
   return found;
+}
+
+void dependents_reader::add_uses_of_templates(dependent& found, const workflow_uses& all,
+                                              const dependents_query& query) {
+  const auto add = [&](const use& call, const template_reach& reach) {
+    uses_read_ += reach.uses.size();
+    for (const auto& inner : reach.uses) {
+      auto used = use_in_environment_of(found.workflow_id, inner);
+      used.loops.insert(0, call.step_path() + "/");
+      if (matches(used, all, found.workflow_id, query) && std::ranges::count(found.uses, used) == 0)
+        found.uses.push_back(std::move(used));
+    }
+  };
+  for (const auto& call : all.uses)
+    if (call.kind == use_kind::job_template)
+      for (const auto& reach : templates_.versions(call.name))
+        if (may_be_same_version(call.version, reach.version))
+          add(call, reach);
 }
 
 dependent dependents_reader::read_unblocked(std::string_view row, const std::string& signal) {

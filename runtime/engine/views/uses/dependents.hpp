@@ -70,6 +70,9 @@ private:
   std::vector<std::string> prefixes(const dependents_query& query);
   bool matches(const use& used, const workflow_uses& all, const std::string& workflow_id,
                const dependents_query& query);
+  /// Adds what the templates have gained since the push.
+  void add_uses_of_templates(dependent& found, const workflow_uses& all,
+                             const dependents_query& query);
   dependent read_dependent(const std::string& workflow_id, const dependents_query& query);
   dependent read_unblocked(std::string_view row, const std::string& signal);
   bool has_truncated_names(use_kind kind);

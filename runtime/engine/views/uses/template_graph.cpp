@@ -1,7 +1,9 @@
 #include "runtime/engine/views/uses/template_graph.hpp"
 
+#include "runtime/engine/definition/uses.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
 #include "runtime/model/step_types/connections.hpp"
+#include "runtime/model/template_calls.hpp"
 
 namespace tutti::engine::views {
 
@@ -35,8 +37,28 @@ const std::vector<template_reach>& template_graph::versions(const std::string& n
   return entry->second;
 }
 
+std::vector<use> template_graph::uses_of_jobs(const model::job_template_definition& definition) {
+  constexpr std::size_t nested_max = 100;
+  auto uses = uses_of(model::as_workflow(definition));
+  std::set<std::pair<std::string, std::string>> seen;
+  for (std::size_t i = 0; i < uses.size() && seen.size() < nested_max; ++i) {
+    const auto call = uses[i];
+    if (call.kind != use_kind::job_template || !seen.emplace(call.name, call.version).second)
+      continue;
+    const auto nested
+      = read_.take(templates_of(read_.from)(call.name, call.version)).value_or(std::nullopt);
+    if (nested && nested->definition)
+      for (auto& used : uses_of(model::as_workflow(*nested->definition)))
+        uses.emplace_back(std::move(used)).loops.insert(0, call.step_path() + "/");
+  }
+  std::erase_if(uses, [](const use& used) {
+    return used.kind == use_kind::connection || used.kind == use_kind::secret;
+  });
+  return uses;
+}
+
 template_reach template_graph::reach_of(const model::job_template_definition& definition) {
-  template_reach reach{.version = definition.version};
+  template_reach reach{.version = definition.version, .uses = uses_of_jobs(definition)};
   model::step step;
   step.type = definition.step_type.value_or(model::step_type::noop);
   step.sub_type = definition.job_type;

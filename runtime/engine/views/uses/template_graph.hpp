@@ -15,6 +15,8 @@ struct template_reach {
   std::string version{};
   std::set<std::pair<std::string, std::string>> ancestors{}; ///< names and versions
   model::string_map connections{};                           ///< by variable
+  /// Of its jobs, also in nested templates. No credentials: a workflow gains those only by a push.
+  std::vector<use> uses{};
 };
 
 /// Reads each template once.
@@ -31,6 +33,7 @@ public:
   bool is_truncated() const { return is_truncated_; }
 
 private:
+  std::vector<use> uses_of_jobs(const model::job_template_definition& definition);
   template_reach reach_of(const model::job_template_definition& definition);
 
   survey::reader& read_;

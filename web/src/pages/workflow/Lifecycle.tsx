@@ -1,4 +1,4 @@
-import { account, request } from '../../api/client';
+import { account, get, request } from '../../api/client';
 import { ifWorkflowUnchanged } from '../../api/records';
 import { versionPath, workflowPath } from '../../api/routes';
 import type { WorkflowOverviewResponse } from '../../api/types';
@@ -6,6 +6,15 @@ import { navigate } from '../../lib/url';
 import { nameOf } from '../../lib/users';
 import { ActionButton } from '../../ui/actions';
 import { Menu } from '../../ui/Menu';
+
+/** A sentence about the workflows that call this one; empty if there are none. */
+async function callersOf(name: string) {
+  const page = await get('/usages', { kind: 'workflow', name, first: 10 }).catch(() => undefined);
+  if (!page) return 'Its callers could not be checked. ';
+  const callers = page.elements.map(({ workflow_id, owner }) => `${workflow_id} (${owner})`);
+  if (page.page_info.has_next_page) callers.push('possibly others');
+  return callers.length ? `Called by: ${callers.join(', ')}. ` : '';
+}
 
 /** The buttons that deactivate, reactivate and delete a workflow. */
 export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) {
@@ -30,11 +39,11 @@ export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) 
           <ActionButton
             label="Deactivate…"
             requires={['edit', `workflow:${id}`]}
-            confirm={{
+            confirm={async () => ({
               title: `Deactivate ${id}?`,
-              text: 'Its schedules and signals start no runs until you activate or push a version. Missed times are skipped, not queued.',
+              text: `${await callersOf(id)}Its schedules and signals start no runs until you activate or push a version. Missed times are skipped, not queued.`,
               verb: 'Deactivate',
-            }}
+            })}
             run={() =>
               request('PUT', `${route}/actions/deactivate`, ifSameActive).then(
                 () => `Deactivated ${id}`,
@@ -46,11 +55,11 @@ export function Lifecycle({ overview }: { overview: WorkflowOverviewResponse }) 
           className="danger"
           label="Delete…"
           requires={isOwner ? undefined : ['admin', `workflow:${id}`]}
-          confirm={{
+          confirm={async () => ({
             title: `Delete ${id}?`,
-            text: 'All its versions, runs and logs are deleted permanently. Stop any queued or running runs first.',
+            text: `${await callersOf(id)}All its versions, runs and logs are deleted permanently. Stop any queued or running runs first.`,
             verb: 'Delete workflow',
-          }}
+          })}
           run={async () => {
             await request('DELETE', route, { query: ifWorkflowUnchanged(overview, latest) });
             navigate('/w');
