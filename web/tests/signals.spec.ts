@@ -28,8 +28,14 @@ test('a signal shows which event is missing, and what announcing it starts', asy
 
 test('the usages of a signal have pages', async ({ page, node }) => {
   const steps = [{ step: { id: 'a', type: 'NoOp', signal_dependencies: [{ name: 'use/d' }] } }];
-  await Promise.all(Array.from({ length: 51 }, (_, i) =>
-    node.call('POST', '/workflows', { properties: { owner: 'use' }, workflow: { id: `use_${i + 10}`, steps } })));
+  await Promise.all(
+    Array.from({ length: 51 }, (_, i) =>
+      node.call('POST', '/workflows', {
+        properties: { owner: 'use' },
+        workflow: { id: `use_${i + 10}`, steps },
+      }),
+    ),
+  );
   await page.goto('/s/use/d');
   await page.getByRole('link', { name: 'Usages' }).click();
   await expect(page.getByRole('row', { name: /waits for use\/d/ })).toHaveCount(50);

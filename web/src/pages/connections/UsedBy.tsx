@@ -12,7 +12,11 @@ const HREFS = {
   workflow: workflowHref,
 };
 
-export function UsedBy({ users = [], incomplete, allHref }: Partial<CredentialUsers> & { allHref: string }) {
+export function UsedBy({
+  users = [],
+  incomplete,
+  allHref,
+}: Partial<CredentialUsers> & { allHref: string }) {
   const lines = users.map(({ kind, name }) => (
     <p key={`${kind} ${name}`}>
       <a href={HREFS[kind](name)}>
@@ -29,7 +33,13 @@ export function UsedBy({ users = [], incomplete, allHref }: Partial<CredentialUs
           {lines.slice(SHOWN_MAX)}
         </details>
       )}
-      {incomplete ? <p><a href={allHref}>Not all users are listed</a></p> : !users.length && 'None found'}
+      {incomplete ? (
+        <p>
+          <a href={allHref}>Not all users are listed</a>
+        </p>
+      ) : (
+        !users.length && 'None found'
+      )}
     </td>
   );
 }

@@ -27,9 +27,11 @@ export function Dependants({ lineage }: { lineage: Lineage }) {
       aside={`${plural(affected.length, 'workflow')}, ${plural(owners.length, 'owner')}`}
     >
       <div className="who">
-        {next_cursors && <p className="soft">Only the nearest are listed. Usages lists all direct ones.</p>}
-{restricted_count && <p className="soft">You cannot view some linked workflows.</p>}
-{!affected.length && !restricted_count && (
+        {next_cursors && (
+          <p className="soft">Only the nearest are listed. Usages lists all direct ones.</p>
+        )}
+        {restricted_count && <p className="soft">You cannot view some linked workflows.</p>}
+        {!affected.length && !restricted_count && (
           <Empty title="No consumers">
             Workflows that it starts, or that wait for it or read it, appear here.
           </Empty>

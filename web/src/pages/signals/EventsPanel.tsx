@@ -97,7 +97,7 @@ export function EventsPanel({ signal, events }: { signal: SignalName; events: Si
                 </td>
                 <td>
                   <Started runs={row.started} />
-<Unblocked signal={signal.name} event={row} />
+                  <Unblocked signal={signal.name} event={row} />
                 </td>
               </tr>
             ))}

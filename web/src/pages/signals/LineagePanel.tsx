@@ -30,7 +30,9 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
         ? Object.values(last_event.params ?? {})
             .map(valueText)
             .join(', ')
-        : node.restricted ? 'restricted' : 'no events yet',
+        : node.restricted
+          ? 'restricted'
+          : 'no events yet',
     };
   if (node.kind !== 'workflow')
     return {

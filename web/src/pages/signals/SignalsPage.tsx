@@ -62,8 +62,12 @@ function LineagePage({ focus }: { focus: string }) {
           </span>
         )}
         <div className="acts">
-{own && ['signal', 'workflow'].includes(own.kind) && <a className="btn" href={usagesHref(own.kind, name)}>Usages</a>}
-{isSignal && <Announce name={name} like={own?.last_event} className="" />}
+          {own && ['signal', 'workflow'].includes(own.kind) && (
+            <a className="btn" href={usagesHref(own.kind, name)}>
+              Usages
+            </a>
+          )}
+          {isSignal && <Announce name={name} like={own?.last_event} className="" />}
         </div>
       </div>
       {entry && <Overview entry={entry} />}

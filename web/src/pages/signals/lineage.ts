@@ -13,7 +13,10 @@ export const shortTime = (time: number) =>
   date(time) === date(Date.now()) ? clock(time) : date(time).replace(/ \d+$/, '');
 
 /** How a workflow stands, as a status and a few words. */
-export function standing({ id, paused, restricted, last_run: run }: LineageNode, edges: LineageEdge[]) {
+export function standing(
+  { id, paused, restricted, last_run: run }: LineageNode,
+  edges: LineageEdge[],
+) {
   const inputs = edges.filter(({ to }) => to === id);
   if (restricted) return { status: 'NOT_CREATED', words: 'restricted' };
   if (paused) return { status: 'PAUSED', words: 'paused' };

@@ -8,16 +8,35 @@ import { SearchField } from '../../ui/SearchField';
 import { SelectFilter } from '../../ui/SelectFilter';
 import { Empty, Loaded } from '../../ui/states';
 
-const KINDS = { '': 'Choose a kind', template: 'Template', workflow: 'Workflow', signal: 'Signal', connection: 'Connection', secret: 'Secret' };
+const KINDS = {
+  '': 'Choose a kind',
+  template: 'Template',
+  workflow: 'Workflow',
+  signal: 'Signal',
+  connection: 'Connection',
+  secret: 'Secret',
+};
 
-const VERBS = { announces: 'announces', triggers: 'starts on', awaited: 'waits for', calls: 'calls', uses: 'uses' };
+const VERBS = {
+  announces: 'announces',
+  triggers: 'starts on',
+  awaited: 'waits for',
+  calls: 'calls',
+  uses: 'uses',
+};
 
 function UsageRow({ usage }: { usage: Usage }) {
   const { workflow_id, owner, restricted, inactive, uses } = usage;
   return (
     <tr>
       <td>
-        {restricted ? workflow_id : <a data-row href={workflowHref(workflow_id)}>{workflow_id}</a>}
+        {restricted ? (
+          workflow_id
+        ) : (
+          <a data-row href={workflowHref(workflow_id)}>
+            {workflow_id}
+          </a>
+        )}
         {inactive && <span className="dim"> (inactive)</span>}
       </td>
       <td>{owner}</td>
@@ -45,19 +64,40 @@ function UsageList({ page }: { page: Usages }) {
     <>
       {elements.length + others.length ? (
         <table>
-          <thead><tr><th>Used by</th><th>Owner</th><th>Use</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Used by</th>
+              <th>Owner</th>
+              <th>Use</th>
+            </tr>
+          </thead>
           <tbody>
             {others.map(({ kind, name, owner }) => (
-              <tr key={`${kind} ${name}`}><td>{kind} {name}</td><td>{owner}</td><td /></tr>
+              <tr key={`${kind} ${name}`}>
+                <td>
+                  {kind} {name}
+                </td>
+                <td>{owner}</td>
+                <td />
+              </tr>
             ))}
-            {elements.map((usage, i) => <UsageRow key={i} usage={usage} />)}
+            {elements.map((usage, i) => (
+              <UsageRow key={i} usage={usage} />
+            ))}
           </tbody>
         </table>
       ) : (
-        !restricted_count && !page_info.has_next_page && <Empty title="No usages">A computed name appears once a run has evaluated it.</Empty>
+        !restricted_count &&
+        !page_info.has_next_page && (
+          <Empty title="No usages">A computed name appears once a run has evaluated it.</Empty>
+        )
       )}
       {restricted_count && <p className="pad soft">You cannot view some dependents.</p>}
-      {incomplete && <p className="pad soft">The list may be incomplete: a run has computed more names than the server keeps.</p>}
+      {incomplete && (
+        <p className="pad soft">
+          The list may be incomplete: a run has computed more names than the server keeps.
+        </p>
+      )}
       <Pager page={page} />
     </>
   );
@@ -66,10 +106,16 @@ function UsageList({ page }: { page: Usages }) {
 export default function UsagesPage() {
   const { kind = '', name = '', event, after } = useUrlQuery();
   const isChosen = !!kind && !!name;
-  const query = useSearchPage('/usages', { kind: kind as Use['kind'], name, event, cursor: after }, isChosen);
+  const query = useSearchPage(
+    '/usages',
+    { kind: kind as Use['kind'], name, event, cursor: after },
+    isChosen,
+  );
   return (
-    <Page crumbs={[{ label: 'Catalog', href: '/s' }, { label: 'Usages' }]}
-      cli={isChosen ? cli('usages', event && '--event', event, kind, ...operand(name)) : undefined}>
+    <Page
+      crumbs={[{ label: 'Catalog', href: '/s' }, { label: 'Usages' }]}
+      cli={isChosen ? cli('usages', event && '--event', event, kind, ...operand(name)) : undefined}
+    >
       <div className="title">
         <h1>{event ? `Steps unblocked by event ${event} of ${name}` : 'Usages'}</h1>
         {!event && (
@@ -80,8 +126,11 @@ export default function UsagesPage() {
         )}
       </div>
       <section className="panel" aria-label="Usages">
-        {isChosen ? <Loaded query={query}>{(page) => <UsageList page={page} />}</Loaded>
-          : <Empty title="Find what uses a shared object">Choose its kind, and enter its name.</Empty>}
+        {isChosen ? (
+          <Loaded query={query}>{(page) => <UsageList page={page} />}</Loaded>
+        ) : (
+          <Empty title="Find what uses a shared object">Choose its kind, and enter its name.</Empty>
+        )}
       </section>
     </Page>
   );
