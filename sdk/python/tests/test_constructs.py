@@ -80,7 +80,7 @@ ACCEPTED = [
     "    say(T, 'done')\nclass Closing:\n    def __enter__(self): pass\n    def __exit__(self, kind, *_): return self.close()\n"
     "    def close(self): pass\nwith logged(), Closing():\n    say(T, n)",
     # Reads that fail.
-    "return untyped(T, {'a': 1})[0].a",
+    "return untyped(T, {'a': 1})[0].b",
     # Steps that change their variables without consequence.
     "seen, memo, state = [], {}, {'limit': 2}\n@tutti.step\ndef double(x) -> int:\n    seen.append(x)\n    state['last'] = x\n"
     "    if x not in memo:\n        memo[x] = 2 * x\n    return memo[x]\nreturn double(n), [double(x) for x in tutti.each(xs)], state['limit']",
@@ -156,7 +156,7 @@ REJECTED = [
     ("import subprocess\nif n:\n    code = subprocess.call(['true'])  # !", "Move it into a step"),
     ("import sqlite3\ndb = sqlite3.connect(':memory:')\nif n:\n    db.execute('create table t(x)')  # !", "changes a database"),
     ("import joblib\njoblib.Parallel(n_jobs=2)(joblib.delayed(inc)(T, k) for k in (1, 2))  # !", "Call it directly"),
-    ("@tutti.step\ndef row() -> dict[str, int]:\n    return {}\nsay(T, row().a)  # !", "write ['a']"),
+    ("@tutti.step\ndef row() -> dict[str, int]:\n    return {}\nsay(T, row().a())  # !", "has no attribute a"),
     ("a = [n]\na.append({'a': a})\nsay(T, a)  # !", "contains itself"),
     ("a = []\nfor _ in range(2000):\n    a = [a]\nsay(T, a)  # !", "levels"),
 ]

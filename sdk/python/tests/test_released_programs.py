@@ -47,11 +47,6 @@ def test_the_key_of_a_dict_can_be_read_as_an_attribute(node, project):
         assert node.start(flow).result() == [2, 3, 2]
 
 
-def test_a_misspelled_method_of_a_dict_does_not_fall_back(project):
-    with pytest.raises(tutti.DefinitionError, match="no attribute itmes"):
-        project("def main(row: dict[str, int]): return row.itmes()").definition()
-
-
 def test_a_fractional_backoff_factor_is_rounded_down(project):
     with pytest.warns(DefinitionWarning, match="rounded down"):
         steps = steps_of(project(ONE + "def main(): one.options(backoff_factor=1.5)()"))
