@@ -11,7 +11,7 @@ from markdown_pages import all_pages, code_blocks, comment_before
 MARKER = "not run: "
 SAME_IN_YAML = "The same in YAML:"
 # The root key that identifies each kind of document.
-DOCUMENT_KINDS = {"by_type": "default_params", "definition": "template", "connection": "connection", "source": "source", "sink": "sink",
+DOCUMENT_KINDS = {"by_type": "default_params", "template": "template", "connection": "connection", "source": "source", "sink": "sink",
                   "signal": "signal", "workflow": "workflow"}
 # Prometheus, Kubernetes and the Helm chart.
 FOREIGN_KEYS = {"scrape_configs", "rules", "spec", "bootstrap", "executors"}
@@ -39,7 +39,7 @@ def name_of(value):
     if isinstance(value, list):
         return next(iter(value[0].values()))["id"]
     for key, field in (("workflow", "id"), ("connection", "name"), ("source", "signal"), ("sink", "name"), ("signal", "name"),
-                       ("definition", "job_type")):
+                       ("template", "id")):
         if field in value.get(key, ()):
             return value[key][field]
     return next(iter(value))

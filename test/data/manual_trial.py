@@ -100,7 +100,7 @@ class Trial:
         for name in set(re.findall(r"\bsecret: ([\w/-]+)", text)):
             value = self.localize(f"https://chat.example.com/{name}") if name.startswith("chat/") else SECRET
             self.node.tutti("secret", "set", self.prefix + name, "--file", write_file(self.directory / "secret", value))
-        for name in set(re.findall(r"\bconnection: (?:\{type: STRING, value: )?(\w+)", text)) - self._connections:
+        for name in set(re.findall(r"\bconnection: (\w+)", text)) - self._connections:
             self.connect(name, **self.world.connection(name, self.directory))
 
     def _push(self, file):
@@ -145,7 +145,6 @@ class Trial:
         return status
 
     def _run_template(self, file):
-        file.write_text(re.sub(r"connection: \{type: STRING, value: ", rf"\g<0>{self.prefix}", file.read_text()))
         self.node.tutti("template", "push", file)
         return self._run_workflow(self.save(complete_workflow(self.case.context, (), "")))
 

@@ -92,7 +92,7 @@ class World:
         stack.callback(aws.stop)
         self.aws_url = f"http://127.0.0.1:{aws.get_host_and_port()[1]}"
         self.node = self._start_node()
-        for template in (ROOT / "examples/templates").iterdir():
+        for template in (ROOT / "examples/templates").glob("*.yaml"):
             self.node.tutti("template", "push", template)
         self.workflow_keys = json.loads(self.node.tutti("schema", "--strict").stdout)["definitions"]["workflow"]["properties"].keys()
 

@@ -46,6 +46,19 @@ def test_delete_old_rows_keeps_the_recent_days(node, database):
     assert database.execute("select day from events").fetchall() == [("2026-01-03",), ("2026-01-05",)]
 
 
+def test_write_audit_publish_publishes_only_rows_that_pass(node, database):
+    node.push(workflow("audited", "id: a, type: write_audit_publish, connection: events, source: raw, table: clean, min_rows: 2"))
+    database.execute("create table raw (id integer)")
+    for rows, failed_job in (("(1), (2)", ""), ("(3)", "audit_volume"), ("(3), (3)", "audit_key"), ("(3), (null)", "audit_key")):
+        database.executescript(f"delete from raw; insert into raw values {rows}")
+        assert failed_job in node.tutti("run", "audited", "-o", "text", code=1 if failed_job else 0).stdout
+        assert database.execute("select id from clean").fetchall() == [(1,), (2,)]
+    database.execute("update raw set id = 4 where id is null")
+    node.tutti("restart", "audited", 4, "--from-beginning")
+    assert node.get("/workflows/audited/instances/4/runs/2/status?wait_ms=60000")["status"] == "SUCCEEDED"
+    assert database.execute("select id from clean").fetchall() == [(3,), (4,)]
+
+
 def test_export_table_stores_a_file_of_the_run(node, database):
     database.execute("insert into events values ('2026-01-06')")
     node.run(workflow("exported", "id: a, type: export_table, copy: {from: {connection: events}}, table: events, format: csv"),

@@ -5,9 +5,29 @@
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
+#include <algorithm>
+
 namespace tutti::ctl {
 
 namespace {
+
+/// The call of a template has no log of its own, so those of its jobs are printed.
+status print_log_of_step(const invocation& call, const server_link& link, const run_name& run,
+                         const std::string& step_id) {
+  auto printed = print_step_log(call, link, run, step_id);
+  if (printed || printed.error().code != ec::not_found || call.given.has("follow")
+      || call.given.has("attempt"))
+    return printed;
+  const auto progress = link.get(run.path() + "/progress");
+  if (!progress || std::ranges::none_of(elements_of(*progress, "steps"), [&](const auto& step) {
+        return text_of(step, "step_id") == step_id && !text_of(step, "template").empty()
+               && !member(step, "while").is_null();
+      }))
+    return printed;
+  auto of_jobs = call;
+  of_jobs.given.flags["step"] = {step_id};
+  return print_run_log(of_jobs, link, run);
+}
 
 exit_code handle_logs(const invocation& call) {
   auto asked = read_address(call.given.words);
@@ -39,7 +59,7 @@ exit_code handle_logs(const invocation& call) {
                  << "' has not started yet; waiting\n";
     });
   if (const auto end = whole_run ? print_run_log(call, link, *run)
-                                 : print_step_log(call, link, *run, asked->step_id);
+                                 : print_log_of_step(call, link, *run, asked->step_id);
       !end)
     return report(call, end.error(),
                   "tutti get " + run->workflow_id + " " + std::to_string(run->instance_id));

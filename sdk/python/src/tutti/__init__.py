@@ -72,6 +72,7 @@ _EXPORTS = {
     "sql": "steps.sql",
     "spark": "steps.spark",
     "step": "_api.step",
+    "template": "steps.generic",
     "uuid": "_api.recorded",
     "wait": "_api.futures",
     "wait_for": "_api.signals",
@@ -141,6 +142,7 @@ if TYPE_CHECKING:
     from tutti.steps.dbt import DbtResult as DbtResult
     from tutti.steps.dbt import dbt as dbt
     from tutti.steps.generic import job as job
+    from tutti.steps.generic import template as template
     from tutti.steps.http import HttpResponse as HttpResponse
     from tutti.steps.http import http as http
     from tutti.steps.jar import jar as jar

@@ -4,24 +4,23 @@ import { useApi } from '../../api/queries';
 import type { RecordPrecondition } from '../../api/records';
 import { segment } from '../../api/routes';
 import type { JobTemplate } from '../../api/types';
+import { plural } from '../../lib/format';
 import { useUrlQuery } from '../../lib/url';
 import { nameOf } from '../../lib/users';
 import { Button } from '../../ui/actions';
 import { SearchField } from '../../ui/SearchField';
 import { toYaml } from '../editor/documents';
 import { Intro, RecordList, RemoveButton } from './parts';
+import { TemplateHistory } from './TemplateHistory';
 import { YamlForm, type YamlDraft } from './YamlForm';
 
-const EXAMPLE = `owner: data-platform
-status: stable
-support: "#data-platform"
-definition:
-  job_type: greet
-  step_type: Shell
+const EXAMPLE = `tutti: 2
+template:
+  id: greet
   description: Prints a greeting
-  params:
-    name: {type: STRING, internal_mode: REQUIRED}
-    script: {type: STRING, value: 'echo "Hello, $$name"'}
+  params: {name: world}
+  jobs:
+    - job: {id: say, type: shell, script: 'echo "Hello, $name"'}
 `;
 
 function yamlOf({ metadata, definition }: JobTemplate) {
@@ -30,11 +29,11 @@ function yamlOf({ metadata, definition }: JobTemplate) {
 }
 
 async function save(body: string, { expected_version }: RecordPrecondition) {
-  const { definition } = await request('POST', '/job-templates/yaml', {
+  const { definition, warnings = [] } = await request('POST', '/job-templates/yaml', {
     query: { expected_version },
     body,
   });
-  return `Saved the template ${definition.job_type}`;
+  return [`Saved the template ${definition.job_type}`, ...warnings].join('; ');
 }
 
 export function Templates() {
@@ -44,10 +43,11 @@ export function Templates() {
     live: false,
   });
   const [form, setForm] = useState<YamlDraft>();
+  const [history, setHistory] = useState<JobTemplate>();
   const create = () => setForm({ title: 'New template', initial: EXAMPLE });
   return (
     <>
-      <Intro text="A job template is a step type with preset parameters, which all workflows can use.">
+      <Intro text="A job template is one or more jobs with parameters, which all workflows can use.">
         <Button className="primary" requires={['admin', 'cluster']} onClick={create}>
           New template
         </Button>
@@ -66,7 +66,7 @@ export function Templates() {
             </>
           ),
           Version: ({ definition }) => definition.version,
-          'Step type': ({ definition }) => definition.step_type,
+          'Step type': ({ definition }) => definition.steps ? plural(definition.steps.length, 'job') : definition.step_type,
           Owner: ({ metadata }) => nameOf(metadata.owner),
           Status: ({ metadata }) => metadata.status,
         }}
@@ -88,10 +88,11 @@ export function Templates() {
               >
                 Edit
               </Button>
+<Button className="small" onClick={() => setHistory(template)}>History</Button>
               <RemoveButton
                 verb="Delete"
                 subject={`the template ${name}`}
-                effect={`Steps that use its version "${version}" may fail. This cannot be undone.`}
+                effect={`Steps that use its version "${version}" may fail.`}
                 requires={['admin', 'cluster']}
                 remove={() =>
                   request('DELETE', `/job-templates/${segment(name)}`, {
@@ -103,6 +104,7 @@ export function Templates() {
           );
         }}
       />
+{history && <TemplateHistory of={history} onClose={() => setHistory(undefined)} />}
       {form && (
         <YamlForm
           {...form}

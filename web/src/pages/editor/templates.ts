@@ -50,6 +50,9 @@ async function readTemplate(
   for (const parent of Object.entries(definition.inherit_from ?? {}))
     Object.assign(params, (await readTemplate(...parent, known)).params);
   Object.assign(params, definition.params);
+  // The stored value of a required param only shows its type.
+  for (const [key, { type }] of Object.entries(params))
+    if (definition.required?.includes(key)) params[key] = { type, internal_mode: 'REQUIRED' };
   return merged;
 }
 

@@ -20,7 +20,7 @@ function factOf(step: StepProgress) {
     if (kind === 'run') return `${count(endedOf(shares))} of ${count(foreach.total)} done`;
     if (kind === 'ok') return plural(foreach.total, 'iteration');
   }
-  if (step.while && (kind === 'ok' || kind === 'run'))
+  if (step.while && !step.template && (kind === 'ok' || kind === 'run'))
     return plural(step.while.launched, 'iteration');
   if (step.status === 'FATALLY_FAILED') return failureOf(step).cause || word;
   if (kind !== 'ok' || !start_time || !end_time) return word;

@@ -68,8 +68,8 @@ export function Timeline({
           {step.title}
         </b>
         <span className="soft wide row">
-          <TypeIcon type={type} />
-          <span className="cut">{typeWord(type)}</span>
+          <TypeIcon type={step.template ? 'template' : type} />
+          <span className="cut">{step.template ?? typeWord(type)}</span>
         </span>
         <Status status={status} of="step">
           {word}

@@ -36,7 +36,7 @@ const placeQuery = (place: Place) =>
 
 function showsLoop({ step }: StepView, view?: string) {
   const begun = step.foreach ?? step.while ?? (!step.attempt && step.start_time);
-  return isLoop(step.type) && !!begun && view !== 'step';
+  return isLoop(step.type) && !step.template && !!begun && view !== 'step';
 }
 
 /** False for what is known to be no loop, as after a click on the page of its run. */

@@ -2,7 +2,7 @@ import './step.css';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
-import { placeCrumbs, placeHref, placeWords } from '../../lib/links';
+import { below, placeCrumbs, placeHref, placeWords } from '../../lib/links';
 import { shownStepStatus } from '../../lib/status';
 import { typeWord } from '../../lib/steps';
 import { useUrlQuery } from '../../lib/url';
@@ -45,7 +45,7 @@ export default function StepPage(view: StepView) {
         <h1>{title}</h1>
         <Status badge status={shownStepStatus(step)} of="step" />
         <span className="soft cut">
-          {typeWord(step.type)}
+          {step.template ?? typeWord(step.type)}
           {loop?.step.foreach &&
             `, one of ${plural(loop.step.foreach.total, 'iteration')} of ${loop.step.step_id}`}
           {last && !step.attempt && `, from run ${last.workflow_run_id}`}
@@ -66,6 +66,7 @@ export default function StepPage(view: StepView) {
             </>
           )}
         </span>
+{step.template && step.while && (<a className="btn" href={placeHref(below(place, '1'))}>Open the jobs</a>)}
         <StepActions {...view} params={params} />
       </div>
       {description && <Description text={description} />}

@@ -98,7 +98,7 @@ export function StepPanel({ view, isExplained, canClose }: Props) {
         <div className="grow">
           <h2>{title}</h2>
           <p className="note">
-            {typeWord(step.type)}
+            {step.template ?? typeWord(step.type)}
             {earlier && ` · attempt ${earlier.step_attempt_id} of ${last?.step_attempt_id}`}
             {start_time && end_time && ` · ${duration(end_time - start_time)}`}
             {last && !step.attempt && ` · from run ${last.workflow_run_id}`}

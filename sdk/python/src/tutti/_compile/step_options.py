@@ -80,7 +80,8 @@ _PROCESS_PARAMS: dict[str, Callable[[Any], dict[str, Any]]] = {
     "output_files": lambda paths: {"output_files": [paths] if isinstance(paths, str) else [PurePath(path).as_posix() for path in paths]},
     "sandbox": lambda limits: {"sandbox": limits},
 }
-_WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "Approval", "subworkflow"})
+CALLER_TYPES = ("subworkflow", "template")  # They run other steps, which have their own retries and defaults.
+_WITHOUT_PROCESS = frozenset({"Http", "Worker", "Sleep", "NoOp", "Kubernetes", "Approval", *CALLER_TYPES})
 
 
 def _retry(options: Mapping[str, Any]) -> dict[str, Any]:
@@ -114,7 +115,7 @@ def applies(option: str, step_type: str) -> bool:
         return False
     if option in _PROCESS_PARAMS or option in RESOURCE_OPTIONS or option == "kubernetes":
         return step_type not in _WITHOUT_PROCESS or (option, step_type) == ("labels", "Worker")
-    return step_type != "subworkflow" or option not in (*_RETRY_OPTIONS, "secrets")
+    return step_type not in CALLER_TYPES or option not in (*_RETRY_OPTIONS, "secrets")
 
 
 def reuses_interpreter(options: Mapping[str, Any], is_default: bool) -> bool:
@@ -137,7 +138,7 @@ def _add_settings(params: dict[str, Any], option: str, settings: Mapping[str, An
 
 def apply_step_options(step: dict[str, Any], step_type: str, options: Mapping[str, Any]) -> None:
     """Raises ValueError for an option that is invalid, or has no meaning for the type."""
-    if step_type != "subworkflow" and "retry_policy" not in options.get("extra", {}):
+    if step_type not in CALLER_TYPES and "retry_policy" not in options.get("extra", {}):
         step["retry"] = _retry(options)
     params = step.setdefault("params", {})
     resources = resource_settings(options)

@@ -19,7 +19,7 @@ from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, may_be_nan, state_code
 from tutti._compile.resources import RESOURCE_OPTIONS, compatible_defaults
 from tutti._compile.sel import render
-from tutti._compile.step_options import applies, apply_step_options, duration_json, reuses_interpreter
+from tutti._compile.step_options import CALLER_TYPES, applies, apply_step_options, duration_json, reuses_interpreter
 from tutti._files.wiring import Wiring
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._runtime.retries import exception_names
@@ -136,7 +136,7 @@ class StepWriter:
         return {name: self._param(expr, node) for name, expr in node.args.items()}
 
     def _with_options(self, step: Json, step_type: str, node: Node) -> Json:
-        defaults = {name: value for name, value in self._defaults.items() if step_type != "subworkflow" and applies(name, step_type)}
+        defaults = {name: value for name, value in self._defaults.items() if step_type not in CALLER_TYPES and applies(name, step_type)}
         if node.kind in ("evaluate", "split"):
             defaults = {name: value for name, value in defaults.items() if name not in ("tags", "failure_mode", *RESOURCE_OPTIONS)}
         defaults = compatible_defaults(defaults, node.options)

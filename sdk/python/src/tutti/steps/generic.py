@@ -1,4 +1,4 @@
-"""`tutti.job`."""
+"""`tutti.job` and `tutti.template`."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def job(step_type: str, *, outputs: type[Any] | None = None, template: str | Non
     Args:
         step_type: A built-in type, such as "Kubernetes" or "Sleep", or a worker type, whose name starts with a lowercase letter.
         outputs: A dataclass, NamedTuple or TypedDict whose fields are the step's outputs. Default: the call returns None.
-        template: The name of a job template of that type. Default: none.
+        template: The name of a template of that type in Maestro's form. Default: none.
         bundle: Ship the project with the step. Default: False.
         options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
@@ -33,3 +33,20 @@ def job(step_type: str, *, outputs: type[Any] | None = None, template: str | Non
         return Job(type="Worker", name=step_type, params={}, outputs=outputs, options=options, fields={"sub_type": step_type})
     return Job(type=step_type, name=template or step_type.lower(), params={}, outputs=outputs, options=options,
                fields={"sub_type": template} if template else {}, bundle=bundle)
+
+
+@overload
+def template(name: str, *, version: str = "default", **options: Unpack[StepOptions]) -> Job[None]: ...
+@overload
+def template(name: str, *, outputs: type[R], version: str = "default", **options: Unpack[StepOptions]) -> Job[R]: ...
+def template(name: str, *, outputs: type[Any] | None = None, version: str = "default", **options: Unpack[StepOptions]) -> Job[Any]:
+    """Describes a step that runs the jobs of a template. Call the result in a workflow, with the template's arguments.
+
+    Args:
+        name: The ID of the template.
+        outputs: A dataclass, NamedTuple or TypedDict with some of the template's outputs. Default: the call returns None.
+        version: The version of the template. Default: "default".
+        options: Those of `tutti.step` that a subworkflow accepts, such as `timeout`.
+    """
+    return Job(type="template", name=name.rpartition(".")[2], params={}, outputs=outputs, options=options,
+               fields={"sub_type": name, "sub_type_version": version}, ordered=True)

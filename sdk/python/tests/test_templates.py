@@ -1,0 +1,51 @@
+"""`tutti.template`."""
+
+import subprocess
+from typing import NamedTuple
+
+import pytest
+from harness import BIN, PATIENCE
+
+import tutti
+
+TEMPLATE = """
+tutti: 2
+template:
+  id: scale
+  version: v2
+  param_schema: {items: {type: array, items: {type: integer}}, unit: {type: string}}
+  outputs: {total: "${sum@add}", label: "${text@add}"}
+  jobs: [job: {id: add, type: noop, params: {"!sum<long>": "items[0] + items[1]", text: in $unit}}]
+"""
+
+
+class Scaled(NamedTuple):
+    total: int
+    label: str
+
+
+scale = tutti.template("scale", version="v2", outputs=Scaled)
+
+
+@tutti.step
+def numbers() -> list[int]:
+    return [20, 22]
+
+
+@tutti.workflow(step_defaults={"retries": 1})
+def traced_call() -> str:
+    scaled = scale(items=numbers(), unit="$US")
+    return f"{scaled.total} {scaled.label}"
+
+
+@tutti.workflow(dynamic=True)
+def dynamic_call() -> str:
+    scaled = scale(items=numbers(), unit="$US")
+    return f"{scaled.total} {scaled.label}"
+
+
+@pytest.mark.parametrize("workflow", [traced_call, dynamic_call])
+def test_a_template_takes_results_and_returns_outputs(node, workflow):
+    subprocess.run([BIN / "tutti", "push", "-", "--server", node.url], input=TEMPLATE, text=True, timeout=PATIENCE, check=True)
+    node.client.push(workflow)
+    assert node.client.start(workflow).result(PATIENCE) == "42 in $US"

@@ -1,0 +1,166 @@
+"""Templates with jobs between two projects, and the checks of templates in Maestro's form."""
+
+import itertools
+import json
+
+import pytest
+from login_harness import LoginNode
+from role_harness import User, grant
+
+NUMBERS = itertools.count(1)
+NO_RETRY = "retry: {errors: 0}"
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    started = LoginNode(tmp_path_factory.mktemp("node"), "--shards", 2)
+    yield started
+    started.stop()
+
+
+def document(kind, name, jobs, keys="", edition=2):
+    return f"tutti: {edition}\n{kind}:\n  id: {name}\n  {keys}\n  jobs: [{jobs}]\n"
+
+
+def text_of(done):
+    return done.stdout + done.stderr
+
+
+def push(node, text, *words, code=0, token=None):
+    return text_of(node.tutti(*words, "push", node.file(text), "-o", "text", code=code, token=token))
+
+
+def run_log(node, name, *words):
+    node.tutti("run", name, *words)
+    return node.tutti("logs", name, "latest", "a", "-o", "text").stdout
+
+
+class Team:
+    """A project with its directory and its token."""
+
+    def __init__(self, node):
+        self.node, self.name = node, f"team{next(NUMBERS)}"
+        self.directory = node.folder / self.name
+        (self.directory / "code").mkdir(parents=True)
+        (self.directory / "tutti.yaml").write_text(f"project: {{name: {self.name}, edition: 2}}")
+        node.ok("POST", "/projects", {"name": self.name})
+        self.token = User(node, f"{self.name}-ci", f"edit project:{self.name}").token
+
+    def tutti(self, *words, code=0):
+        return text_of(self.node.tutti(*words, "-o", "text", code=code, token=self.token))
+
+    def deploy(self, files, *words, code=0):
+        for path, text in files.items():
+            (self.directory / path).write_text(text)
+        return self.tutti("push", self.directory, *words, code=code)
+
+
+def purge(name, param="keep_days"):
+    return document("template", name, "job: {id: a, type: shell, script: 'sh $TUTTI_BUNDLE/purge.sh'}", f"bundle: code\n  params: {{{param}: 30}}")
+
+
+def test_a_fix_reaches_another_project_and_a_breaking_change_names_it(node):
+    sales, fin = Team(node), Team(node)
+    name, own, trim = f"{sales.name}.purge", f"{sales.name}.own", f"{fin.name}.trim"
+    sales.deploy({"t.yaml": purge(name), "code/purge.sh": "echo one $keep_days",
+                  "outer.yaml": document("template", f"{name}_all", f"job: {{id: a, type: {name}}}"),
+                  "w.yaml": document("workflow", own, f"job: {{id: a, type: {name}_all}}")})
+    user = document("workflow", trim, f"job: {{id: a, type: {name}, params: {{keep_days: 3650}}}}")
+    assert "[keep_day] is not declared" in fin.deploy({"w.yaml": user.replace("keep_days", "keep_day")}, code=3)
+    fin.deploy({"w.yaml": user})
+    assert "one 3650" in run_log(node, trim)
+    sales.deploy({"code/purge.sh": "echo two $keep_days"})
+    assert "two 3650" in run_log(node, trim)
+    assert "two 30" in run_log(node, own)
+    assert trim in sales.deploy({"t.yaml": purge(name, "days")}, code=3)
+    sales.deploy({}, "--allow-breaking")
+    assert "[keep_days] is not declared" in fin.tutti("run", trim, code=1)
+    for file in ("t", "outer", "w"):
+        (sales.directory / f"{file}.yaml").unlink()
+    sales.deploy({"other.yaml": document("workflow", f"{own}2", "job: {id: a, type: noop}")}, "--prune", "--allow-breaking")
+    assert "was deleted" in fin.deploy({"w.yaml": user.replace("tutti: 2", "tutti: 1")}, code=3)
+    sales.tutti("deployment", "rollback", sales.name, 1)
+    assert "one 3650" in run_log(node, trim)
+
+
+def test_a_template_outside_projects_has_files_and_a_history(node):
+    (node.folder / "code").mkdir()
+    for word in ("one", "two"):
+        node.file(f"echo {word} $keep_days", "code/purge.sh")
+        push(node, purge("purge"))
+    push(node, document("workflow", "trim", "job: {id: a, type: purge, params: {keep_days: 7}}"))
+    assert "breaks the workflow [trim] of [ana]" in push(node, purge("purge", "days"), code=3)
+    node.tutti("template", "rollback", "purge")
+    assert "one 7" in run_log(node, "trim")
+    assert "3 (current)" in node.tutti("template", "history", "purge", "-o", "text").stdout
+    node.tutti("template", "delete", "purge", "--force")
+    node.tutti("template", "rollback", "purge", "--to", 2)
+    assert "two 7" in run_log(node, "trim")
+
+
+def test_files_outputs_loops_subworkflows_and_hooks(node):
+    push(node, document("workflow", "child", "job: {id: a, type: shell, script: echo child $word}", "params: {word: none}"))
+    push(node, document("template", "notify", "subworkflow: {id: child}", "param_schema: {word: {type: string}}"))
+    push(node, document("template", "twice", "job: {id: a, type: shell, script: cat in in > out, input_files: {in: $source}, output_files: [out], "
+                        "params: {n: 2}}", "param_schema: {source: {type: string}}\n  outputs: {factor: '${n@a}'}"))
+    push(node, document("workflow", "whole", """
+      job: {id: make, type: shell, script: printf x > f, output_files: [f]},
+      job: {id: first, type: twice, params: {source: make/f}},
+      job: {id: second, type: twice, params: {source: first/a/out}},
+      foreach: {id: each, loop_params: {w: [p]}, jobs: [job: {id: n, type: notify, params: {word: $w$loop_index}}]},
+      job: {id: a, type: shell, script: echo $(cat f) $second__factor, input_files: {f: second/a/out}}""",
+                        "dag: sequential\n  on_success: {job: {type: notify, params: {word: $run_status}}}"))
+    assert "xxxx 2" in run_log(node, "whole")
+    assert [node.tutti("logs", "child", n, "a", "-o", "text").stdout for n in (1, 2)] == ["child p0\n", "child SUCCEEDED\n"]
+
+
+def test_the_jobs_of_a_template_need_the_roles_of_jobs_in_place(node):
+    push(node, document("template", "reader", "job: {id: a, type: shell, script: echo ok, env: {K: {secret: $key}}}", "params: {key: hr/key}"))
+    push(node, document("workflow", "guarded", "job: {id: a, type: noop}"))
+    editor = User(node, "eve", "edit workflow:guarded")
+    user = document("workflow", "guarded", "job: {id: a, type: reader}")
+    assert "run on secret:hr/key" in push(node, user, code=None, token=editor.token)
+    grant(node, "eve", "run secret:hr/key")
+    push(node, user, token=editor.token)
+    stored = node.get("/workflows/guarded/versions/latest")["workflow"]
+    edited = json.loads(json.dumps(stored).replace("maestro_templates", "other").replace("echo ok", "echo no"))
+    assert editor.ok("POST", "/workflows", {"workflow": edited})["workflow_definition"]["workflow"] == stored
+
+
+def test_a_value_of_the_run_role_stays_restricted_in_a_template(node):
+    push(node, document("template", "runner", f"job: {{id: a, type: shell, script: $line, {NO_RETRY}}}", "params: {program: id, line: $program}"))
+    push(node, document("workflow", "open", "job: {id: a, type: runner, params: {program: $word}}", "params: {word: date}"))
+    token = User(node, "bob", "run workflow:open").token
+    node.tutti("run", "open", token=token)
+    assert "only the role run" in text_of(node.tutti("run", "open", "-p", "word=pwd", "-o", "text", code=1, token=token))
+
+
+def old_form(param, step_type="Shell"):
+    return (f"owner: ana\nstatus: stable\nsupport: ana\ndefinition: {{job_type: old, step_type: {step_type}, params: "
+            f"{{{param}: {{type: LONG, value: 30}}, script: {{type: STRING, value: 'echo ${{{param}}}'}}}}}}")
+
+
+def test_maestros_form_warns_in_edition_1_and_fails_in_edition_2(node):
+    assert "cannot reach a step" in push(node, old_form("days", "Subworkflow"), "template")
+    push(node, old_form("keep_days"), "template")
+    for edition, code in ((1, 0), (2, 3)):
+        for job, message in (("type: old, params: {keep_day: 1}", "[keep_day] is not declared"),
+                             ("type: Shell, sub_type: old, sub_type_version: v9, script: date", "[v9]: it does not exist")):
+            assert message in push(node, document("workflow", f"e{edition}", f"job: {{id: a, {job}}}", edition=edition), code=code)
+        good = document("workflow", f"e{edition}", "job: {id: a, type: old, params: {keep_days: 1}}", edition=edition)
+        assert "warning" not in push(node, good)
+    assert "breaks the workflow [e1]" in push(node, old_form("days"), "template")
+    for name, code in (("e1", 0), ("e2", 1)):
+        assert "[keep_days] is not declared" in text_of(node.tutti("run", name, "-o", "text", code=code))
+
+
+@pytest.mark.parametrize(("keys", "job", "message"), [
+    ("schedule: '@daily'", "type: noop", ':4:3: error: unknown key "schedule"'),
+    ("param_schema: {n: {minimum: 1}}", "type: noop", "needs a type"),
+    ("outputs: {n: '${n@b}'}", "type: noop", "a job of the template"),
+    ("", "sql: {connection: $db, query: select 1}", "no param of the template"),
+    ("", "type: noop, on_failure: {job: {type: noop}}", "has no hooks"),
+])
+def test_validation_rejects_a_template_that_could_not_run(node, keys, job, message):
+    file = node.file(document("template", "bad", f"job: {{id: a, {job}}}", keys))
+    assert message in text_of(node.tutti("validate", file, "-o", "text", code=3))
