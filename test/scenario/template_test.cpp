@@ -229,7 +229,7 @@ TEST_CASE("every shard has a copy of a template, until it is removed") {
   world w;
   put(w, "hello", greeting);
   put(w, "hello", R"("version":"v2")");
-  CHECK(w.row_count() == 2U * w.options().shards);
+  CHECK(w.rows_of('J') == 2U * w.options().shards);
   CHECK(views::job_templates(w.reader(), "v2")->as_array().size() == 1);
   auto remove = [&](std::optional<std::string> version) {
     auto got = w.ask(template_entity("hello"), remove_job_template{std::move(version)});
@@ -237,9 +237,9 @@ TEST_CASE("every shard has a copy of a template, until it is removed") {
   };
   CHECK(remove("v2") == 1);
   CHECK(remove("v2") == 0);
-  CHECK(w.row_count() == 1U * w.options().shards);
+  CHECK(w.rows_of('J') == 1U * w.options().shards);
   CHECK(remove(std::nullopt) == 1);
-  CHECK(w.row_count() == 0);
+  CHECK(w.rows_of('J') == 0);
 }
 
 } // namespace tutti::scenario
