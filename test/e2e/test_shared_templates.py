@@ -66,19 +66,19 @@ def test_a_fix_reaches_another_project_and_a_breaking_change_names_it(node):
                   "outer.yaml": document("template", f"{name}_all", f"job: {{id: a, type: {name}}}"),
                   "w.yaml": document("workflow", own, f"job: {{id: a, type: {name}_all}}")})
     user = document("workflow", trim, f"job: {{id: a, type: {name}, params: {{keep_days: 3650}}}}")
-    assert "[keep_day] is not declared" in fin.deploy({"w.yaml": user.replace("keep_days", "keep_day")}, code=3)
+    assert "[keep_day] is not declared" in fin.deploy({"w.yaml": user.replace("keep_days", "keep_day")}, code=4)
     fin.deploy({"w.yaml": user})
     assert "one 3650" in run_log(node, trim)
     sales.deploy({"code/purge.sh": "echo two $keep_days"})
     assert "two 3650" in run_log(node, trim)
     assert "two 30" in run_log(node, own)
-    assert trim in sales.deploy({"t.yaml": purge(name, "days")}, code=3)
+    assert trim in sales.deploy({"t.yaml": purge(name, "days")}, code=4)
     sales.deploy({}, "--allow-breaking")
     assert "[keep_days] is not declared" in fin.tutti("run", trim, code=1)
     for file in ("t", "outer", "w"):
         (sales.directory / f"{file}.yaml").unlink()
     sales.deploy({"other.yaml": document("workflow", f"{own}2", "job: {id: a, type: noop}")}, "--prune", "--allow-breaking")
-    assert "was deleted" in fin.deploy({"w.yaml": user.replace("tutti: 2", "tutti: 1")}, code=3)
+    assert "was deleted" in fin.deploy({"w.yaml": user.replace("tutti: 2", "tutti: 1")}, code=4)
     sales.tutti("deployment", "rollback", sales.name, 1)
     assert "one 3650" in run_log(node, trim)
 
@@ -89,7 +89,7 @@ def test_a_template_outside_projects_has_files_and_a_history(node):
         node.file(f"echo {word} $keep_days", "code/purge.sh")
         push(node, purge("purge"))
     push(node, document("workflow", "trim", "job: {id: a, type: purge, params: {keep_days: 7}}"))
-    assert "breaks the workflow [trim] of [ana]" in push(node, purge("purge", "days"), code=3)
+    assert "breaks the workflow [trim] of [ana]" in push(node, purge("purge", "days"), code=4)
     node.tutti("template", "rollback", "purge")
     assert "one 7" in run_log(node, "trim")
     assert "3 (current)" in node.tutti("template", "history", "purge", "-o", "text").stdout
@@ -143,7 +143,7 @@ def old_form(param, step_type="Shell"):
 def test_maestros_form_warns_in_edition_1_and_fails_in_edition_2(node):
     assert "cannot reach a step" in push(node, old_form("days", "Subworkflow"), "template")
     push(node, old_form("keep_days"), "template")
-    for edition, code in ((1, 0), (2, 3)):
+    for edition, code in ((1, 0), (2, 4)):
         for job, message in (("type: old, params: {keep_day: 1}", "[keep_day] is not declared"),
                              ("type: Shell, sub_type: old, sub_type_version: v9, script: date", "[v9]: it does not exist")):
             assert message in push(node, document("workflow", f"e{edition}", f"job: {{id: a, {job}}}", edition=edition), code=code)
@@ -163,4 +163,4 @@ def test_maestros_form_warns_in_edition_1_and_fails_in_edition_2(node):
 ])
 def test_validation_rejects_a_template_that_could_not_run(node, keys, job, message):
     file = node.file(document("template", "bad", f"job: {{id: a, {job}}}", keys))
-    assert message in text_of(node.tutti("validate", file, "-o", "text", code=3))
+    assert message in text_of(node.tutti("validate", file, "-o", "text", code=4))

@@ -4,6 +4,7 @@
 #include "runtime/engine/messages/blob_reasons.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/projects/project.hpp"
+#include "runtime/model/template_calls.hpp"
 
 #include <fmt/format.h>
 
@@ -12,7 +13,8 @@ namespace tutti::blobs {
 status check_blob_scope(const model::blob_scope& scope) {
   if (const auto project = model::project_of_owner(scope.workflow_id);
       project && scope.holds_bundles())
-    return model::check_project_name(*project);
+    return *project == model::shared_template_project ? unit{}
+                                                      : model::check_project_name(*project);
   if (model::is_inline_workflow_id(scope.workflow_id))
     return bad_request(
       "a loop has no blobs of its own; use the workflow and the instance that contain the loop");

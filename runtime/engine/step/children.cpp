@@ -262,8 +262,10 @@ void step_processor::on_while_iteration(const iterations_ended& x) {
   auto told = status == model::run_status::failed ? std::string_view{"FATAL_ERROR"}
                                                   : model::to_string(status);
   if (const auto& link = mem_.definition().job_template)
-    note(model::log_level::info, "The jobs of the template [" + link->name + "] have ended as "
-                                   + std::string{model::to_string(status)});
+    note(model::log_level::info,
+         has_cause_below(mem_.state)
+           ? failure_with_cause(mem_.state)
+           : "Template " + link->name + " ended as " + std::string{model::to_string(status)});
   else
     note(model::log_level::info, "While step is in [" + std::string{told}
                                    + "] status because its loop instance [" + loop.inline_id + "]["

@@ -4,7 +4,6 @@ import subprocess
 from typing import NamedTuple
 
 import pytest
-from harness import BIN, PATIENCE
 
 import tutti
 
@@ -46,6 +45,8 @@ def dynamic_call() -> str:
 
 @pytest.mark.parametrize("workflow", [traced_call, dynamic_call])
 def test_a_template_takes_results_and_returns_outputs(node, workflow):
+    from harness import BIN, PATIENCE  # Steps import this module, and do not have the harness.
+
     subprocess.run([BIN / "tutti", "push", "-", "--server", node.url], input=TEMPLATE, text=True, timeout=PATIENCE, check=True)
-    node.client.push(workflow)
-    assert node.client.start(workflow).result(PATIENCE) == "42 in $US"
+    node.push(workflow)
+    assert node.start(workflow).result(PATIENCE) == "42 in $US"

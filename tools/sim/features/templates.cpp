@@ -1,6 +1,7 @@
 #include "runtime/dsl/template_reader.hpp"
 #include "runtime/engine/params/template_link.hpp"
 #include "runtime/engine/rows/template_history.hpp"
+#include "runtime/engine/state/earlier_runs.hpp"
 #include "tools/sim/features/feature.hpp"
 
 #include <fmt/format.h>
@@ -49,7 +50,7 @@ public:
 
   void check() override {
     std::map<std::int64_t, std::string> by_instance;
-    for (const auto& run : runs(templates_workflow))
+    for (const auto& run : runs_without_version_change())
       for (const auto* id : {"a", "b"})
         for (const auto& attempt : attempts(step_of(run.id, id))) {
           const auto used = param(step_of(run.id, id), attempt.attempt, "n");
@@ -70,6 +71,16 @@ public:
   }
 
 private:
+  /// Other clients restart the calls, and a restart that names a version links them again.
+  std::vector<run_row> runs_without_version_change() const {
+    auto all = runs(templates_workflow);
+    std::erase_if(all, [&](const run_row& run) {
+      const auto spec = engine::load_run_spec(run.id, reader().of(run.id));
+      return spec && *spec && (*spec)->versions != engine::version_history::one_version;
+    });
+    return all;
+  }
+
   void act() override {}
 
   bool is_complete() const override { return is_idle(templates_workflow); }
