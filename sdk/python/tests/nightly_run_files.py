@@ -1,0 +1,39 @@
+"""The files of a run with authentication, sandboxes and three members."""
+
+import contextlib
+
+from harness import PATIENCE, Cluster
+from isolation_harness import need_namespaces
+from login_harness import LoginNode
+from test_run_files import STEPS, warnings_of
+
+import tutti
+
+SOURCE = STEPS + """
+@tutti.step
+def large():
+    Path("large").write_bytes(bytes(5 << 20))
+    (Path(__file__).parent / "beside").write_text("b")
+@tutti.workflow(edition=2, dynamic=True)
+def child(name: str):
+    write(name, Path("f").read_text())
+def main(names: list[str]):
+    for name in names:
+        write.options(cache=True)("f", name, "a")
+    read.options(sandbox={"network": False})()
+    for name in tutti.each(names):
+        child(name)
+    large()
+    return read("1", "6", "large", "beside")
+"""
+
+
+def test_files_reach_the_steps_on_other_members(project, tmp_path):
+    need_namespaces()
+    with contextlib.ExitStack() as stack:
+        stack.callback((cluster := Cluster(tmp_path, "--sandbox", "on", "--python", "python3", make_node=LoginNode)).stop)
+        client, workflow = tutti.Client(cluster[0].url, token=cluster[0].admin_token), project(SOURCE, edition=2, dynamic=False)
+        for _ in range(2):
+            run = client.start(workflow, names=list("123456"))
+            assert run.result(3 * PATIENCE) == "123456 123456 - b"
+            assert "get large, because the size exceeds" in warnings_of(run)
