@@ -17,6 +17,6 @@ def test_generated_workflows_run_like_their_plain_calls(node, first, tmp_path):
 
 
 @BOTH_MODES
-@pytest.mark.parametrize("seed", range(2, 40))
+@pytest.mark.parametrize("seed", range(40))
 def test_generated_files(node, project, tmp_path, seed, dynamic):
     file_programs.compare(node, project, tmp_path, seed, dynamic)

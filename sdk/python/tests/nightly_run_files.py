@@ -2,6 +2,7 @@
 
 import contextlib
 
+import pytest
 from harness import PATIENCE, Cluster
 from isolation_harness import need_namespaces
 from login_harness import LoginNode
@@ -24,7 +25,7 @@ def main(names: list[str]):
     for name in tutti.each(names):
         child(name)
     large()
-    return read("1", "6", "large", "beside")
+    return read("a", "g", "large", "beside")
 """
 
 
@@ -33,7 +34,12 @@ def test_files_reach_the_steps_on_other_members(project, tmp_path):
     with contextlib.ExitStack() as stack:
         stack.callback((cluster := Cluster(tmp_path, "--sandbox", "on", "--python", "python3", make_node=LoginNode)).stop)
         client, workflow = tutti.Client(cluster[0].url, token=cluster[0].admin_token), project(SOURCE, edition=2, dynamic=False)
-        for _ in range(2):
-            run = client.start(workflow, names=list("123456"))
-            assert run.result(3 * PATIENCE) == "123456 123456 - b"
+        client.push(workflow)
+        cluster[0].tutti("role", "grant", "run", "user:bob", "--on", f"workflow:{workflow.id}")
+        bob = tutti.Client(cluster[0].url, token=cluster[0].token("bob"))
+        with pytest.raises(tutti.TuttiError, match="tutti_start_files"):
+            bob.start(workflow.id, names=["a"], tutti_start_files="|")
+        for starter in (bob, client):
+            run = starter.start(workflow.id, names=list("abcdeg"))
+            assert run.result(3 * PATIENCE) == "abcdeg abcdeg - b"
             assert "get large, because the size exceeds" in warnings_of(run)

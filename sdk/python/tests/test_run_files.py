@@ -31,7 +31,7 @@ def warnings_of(run):
 
 
 @BOTH_MODES
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", (14, 34))
 def test_generated_files(node, project, tmp_path, seed, dynamic):
     compare(node, project, tmp_path, seed, dynamic)
 
