@@ -13,8 +13,8 @@ from role_harness import User, grant
 PURGE = "{status: stable, support: us, definition: {job_type: sales.purge, step_type: Shell, params: {script: {type: STRING, value: x}}}}"
 SHARED = {"template": "sales.purge", "workflow": "sales.load", "signal": "sales/orders", "connection": "sales/db", "secret": "sales/key"}
 PRIVATE_STEPS = """job: {id: private_a, type: noop, wait_for: {sales/orders: {day: 1}}},
-    job: {id: private_b, type: sales.purge, secrets: {KEY: sales/key}, wait_for: {sales/orders: {day: 2}}},
-    job: {id: private_c, type: sql, sql: {connection: sales/db, query: x}}"""
+    job: {id: private_b, type: sales.purge, secrets: {KEY: {secret: sales/key}}, wait_for: {sales/orders: {day: 2}}},
+    job: {id: private_c, type: Sql, sql: {connection: sales/db, query: x}}"""
 
 
 @pytest.fixture(scope="module")
@@ -33,8 +33,9 @@ def teams(node):
     node.tutti("project", "create", "fin")
     for kind in ("workflow", "signal", "connection", "secret"):
         grant(node, "project:fin", f"run {kind}:{SHARED[kind]}")
-    keys = "tags: [private]\n  on_failure: [subworkflow: {id: private_hook, workflow_id: sales.load}]"
-    Project(node, "fin").deploy({"report.yaml": flow("report", keys, PRIVATE_STEPS)})
+    keys = "tags: [private]\n  on_failure: [job: {id: private_hook, type: fin.reload}]"
+    reload = "tutti: 2\ntemplate: {id: fin.reload, jobs: [subworkflow: {id: again, workflow_id: sales.load}]}"
+    Project(node, "fin").deploy({"reload.yaml": reload, "report.yaml": flow("report", keys, PRIVATE_STEPS)})
     return types.SimpleNamespace(sales=User(node, "sam", "edit project:sales"), fin=User(node, "fay", "edit project:fin"),
                                  viewer=User(node, "vic", "view project:sales"), stranger=User(node, "sue"))
 
@@ -117,7 +118,7 @@ def test_the_calls_of_a_dynamic_workflow_count_for_its_step(start_node):
 
 
 def test_remote_validation_warns_about_dangling_names(node):
-    jobs = "subworkflow: {id: a, workflow_id: child}, job: {id: b, type: sql, secrets: {KEY: key}, sql: {connection: db, query: x}}"
+    jobs = "subworkflow: {id: a, workflow_id: child}, job: {id: b, type: Sql, secrets: {KEY: {secret: key}}, sql: {connection: db, query: x}}"
     check = ("validate", "--strict", "--remote")
     warnings = node.tutti(*check, node.file(strict("parent", jobs))).stderr
     assert all(name in warnings for name in ("workflow [child]", "secret [key]", "connection [db]"))
@@ -135,7 +136,7 @@ def test_remote_validation_warns_about_dangling_names(node):
 
 def test_a_prune_marks_a_dependent_and_an_environment_has_its_own(node):
     project = Project(node, "shop", settings="environments: {pr-*: {ttl: 1d}}")
-    files = {"a.yaml": flow("a", job="job: {id: a, type: shell, script: x, secrets: {KEY: shop/key}}")}
+    files = {"a.yaml": flow("a", job="job: {id: a, type: shell, script: x, secrets: {KEY: {secret: shop/key}}}")}
     project.deploy(files)
     project.deploy(files, environment="pr-1")
     project.deploy({}, prune=True)

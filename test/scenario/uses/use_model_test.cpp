@@ -17,7 +17,6 @@ struct use_slot {
   bool can_compute = false;
 };
 
-/// The steps that a run completes come first.
 constexpr std::array use_slots{
   use_slot{use_kind::signal, "a announces", "job: {id: a, type: noop, announce: {'@': {n: 1}}}",
            true},
@@ -27,10 +26,12 @@ constexpr std::array use_slots{
            true},
   use_slot{use_kind::workflow, "c calls", "subworkflow: {id: c, workflow_id: '@'}", true},
   use_slot{use_kind::job_template, "d uses", "job: {id: d, type: shell, sub_type: @, script: x}"},
-  use_slot{use_kind::secret, "e uses", "job: {id: e, type: shell, script: x, secrets: {KEY: @}}"},
+  use_slot{use_kind::secret, "e uses",
+           "job: {id: e, type: shell, script: x, secrets: {KEY: {secret: @}}}"},
   use_slot{use_kind::connection, "f uses",
-           "job: {id: f, type: sql, sql: {connection: @, query: x}}"},
-  use_slot{use_kind::workflow, "g calls", "on_failure: [subworkflow: {id: g, workflow_id: @}]"},
+           "job: {id: f, type: Sql, sql: {connection: @, query: x}}"},
+  use_slot{use_kind::secret, "g uses",
+           "on_failure: [job: {id: g, type: shell, script: x, secrets: {KEY: {secret: @}}}]"},
   use_slot{use_kind::signal, " triggers", "start_on: {@: {never: 1}}"},
 };
 constexpr std::size_t job_slot_count = 6;

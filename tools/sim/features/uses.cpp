@@ -26,7 +26,8 @@ workflow: {id: uses-early, owner: sim, jobs: [
   job: {id: a, type: shell, sub_type: uses-template, script: work}]})");
     // The option makes this push wait for protocol 6.
     enqueue_push(R"(tutti: 1
-workflow: {id: uses, owner: sim, fail_on_warning: false, run_strategy: parallel, jobs: [
+workflow: {id: uses, owner: sim, fail_on_warning: false, run_strategy: parallel,
+  dag: sequential, jobs: [
   job: {id: pause, type: sleep, sleep_seconds: 5},
   job: {id: a, type: noop, announce: {"uses/${workflow_instance_id}": {n: 1}}},
   job: {id: b, type: noop, wait_for: {"uses/${workflow_instance_id}": {n: 1}}}]})");
