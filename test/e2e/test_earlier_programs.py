@@ -28,6 +28,19 @@ def test_a_strict_validation_counts_only_the_warnings_of_the_edition(node, editi
         assert (": error: " if fails else ": warning: ") in printed
 
 
+@pytest.mark.parametrize(("edition", "code"), [(None, 0), (1, 0), (2, 4)])
+def test_a_new_warning_of_the_server_counts_only_in_edition_2(node, edition, code):
+    file = node.file(workflow("caller", "jobs: [subworkflow: {id: a, workflow_id: nowhere}]", edition))
+    assert "nowhere" in node.tutti("validate", "--strict", "--remote", file, code=code).stderr
+
+
+def test_a_released_client_does_not_find_new_warnings_among_those_that_it_counts(node):
+    text = workflow("renamed", f"renamed_from: nothing, {JOBS}", 1)
+    response = node.call("PUT", "/workflows/actions/validate/yaml", text, {"Content-Type": "application/yaml"}).json
+    assert "warnings" not in response
+    assert response["edition_2_warnings"][0] in node.tutti("validate", "--strict", "--remote", node.file(text)).stderr
+
+
 @pytest.mark.parametrize(("approval", "has_default"), [("on_timeout: reject", True), ("on_timeout: reject, timeout: 1d", False), ("", False)])
 def test_an_approval_that_needs_a_timeout_gets_the_default(node, approval, has_default):
     node.push(workflow("gate", f"defaults: {{timeout: 1h}}, jobs: [job: {{id: a, approval: {{prompt: Ship, {approval}}}}}]"))

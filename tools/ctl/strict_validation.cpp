@@ -27,6 +27,8 @@ std::vector<diagnostic> server_warnings(const json_value& response) {
   for (std::size_t index = 0; index < warnings.size(); ++index)
     if (const auto* name = std::ranges::find(names, scopes[index]); name != names.end())
       warnings[index].scope = static_cast<dsl::warning_scope>(name - names.begin());
+  std::ranges::move(diagnostics_of(strings_of(response, "edition_2_warnings")),
+                    std::back_inserter(warnings));
   return warnings;
 }
 

@@ -393,7 +393,11 @@ json::value details_json(const submission& x, const push_verdict& verdict,
 
 void add_validation_warnings(json::object& response, dsl::scoped_warnings warnings,
                              const std::string& retention_warning) {
-  warnings.mark(dsl::warning_scope::edition_2);
+  // A released CLI fails a strict validation for each entry of `warnings`.
+  auto& messages = warnings.messages;
+  if (const auto later = messages.begin() + std::ssize(warnings.scopes); later != messages.end())
+    response["edition_2_warnings"] = json::array(later, messages.end());
+  messages.resize(warnings.scopes.size());
   if (!retention_warning.empty())
     warnings.messages.push_back(retention_warning);
   warnings.mark(dsl::warning_scope::all_files);

@@ -22,5 +22,7 @@ TEST_CASE("a warning of the server counts from the edition of its scope") {
   CHECK(counted("tutti: 1", scopes) == "ab");
   CHECK(counted("tutti: 2", scopes) == "abcd+");
   CHECK(counted("project: {edition: 2}", scopes) == "abcd+");
+  CHECK(counted("tutti: 1", R"(, "edition_2_warnings": ["e"])") == "abcd");
+  CHECK(counted("tutti: 2", R"(, "edition_2_warnings": ["e"])") == "abcde+");
   CHECK(counted("workflow: {}", "") == "abcd");
 }
