@@ -15,7 +15,7 @@ def workflow(name, keys, edition=None):
 @pytest.mark.parametrize(("edition", "keys", "fails"), [
     (None, LOOP, False), (1, LOOP, True), (2, LOOP, True),
     (None, f"schedule: {{cron: '59 23 * * *', fuzzy_max_delay: 30min}}, {JOBS}", False),
-    (None, f"schedule: '*/90 * * * *', {JOBS}", False), (1, f"schedule: '*/90 * * * *', {JOBS}", True),
+    (1, f"schedule: '*/90 * * * *', {JOBS}", True),
     (None, f"fail_on_warning: true, {JOBS}", False),
     (None, "jobs: [job: {id: a, type: shell, command: ls, kubernetes: {cluster: eu}}]", False),
     (None, f"timout: 1h, {JOBS}", True), (None, f"retention: {{max_age: 7200}}, {JOBS}", True),

@@ -172,7 +172,7 @@ exit_code finish_backfill(const invocation& call, result<json_value> response,
       call.err() << "warning: " << one_line(warning.get_string()) << "\n";
   if (const auto total = number_of(*response, "total");
       total > 0 && text_of(*response, "started") == "0"
-      && backfill_count(*response, "succeeded") == total)
+      && backfill_count(*response, "done") == total)
     call.err() << "tutti: nothing was started, because each time has a successful run; to repeat "
                   "them, give the backfill a new --name\n";
   if (!call.given.has("wait")) {
