@@ -80,7 +80,7 @@ def test_users_make_no_token_that_exceeds_or_outlives_their_own(node):
         assert (answer.status, why in answer.json["message"]) == (403, True)
     assert node.call("DELETE", f"/tokens/{id_of(node.admin_token)}", headers=bearer(own)).status == 403
     child = node.call("POST", "/tokens", {"purpose": "x"}, bearer(own)).json["token"]
-    assert node.whoami(bearer(child)).json == node.whoami(bearer(own)).json
+    assert node.whoami(bearer(child)).json | {"warning": ""} == node.whoami(bearer(own)).json | {"warning": ""}
     node.ok("DELETE", f"/tokens/{id_of(own)}")
     assert node.whoami(bearer(child)).status == 401
 

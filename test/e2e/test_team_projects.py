@@ -166,6 +166,7 @@ def test_one_policy_reports_each_failure_once_with_a_link(node, team, inbox):
     team.run("good")
     for name, *flags in (["child"], ["parent"], ["quiet"], ["single"], ["child", "--env", "dev"]):
         team.tutti("run", f"PROJECT.{name}", *flags, code=1)
+    assert f"{team.name}.good/${{workflow_instance_id}}" in str(team.version("good"))
     assert ["project_on_late" in str(team.version(name)) for name in ("good", "child")] == [True, False]
     team.act("rollback")
     team.tutti("run", "PROJECT.child", code=1)

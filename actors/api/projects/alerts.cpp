@@ -9,6 +9,21 @@
 
 namespace tutti::http {
 
+namespace {
+
+/// The param `workflow_id` has the first ID of a renamed workflow.
+model::step with_present_id(model::step hook, const model::workflow& definition) {
+  constexpr std::string_view reference = "${workflow_id}";
+  if (const auto* subject = model::literal_entry(hook, "env", model::mail_key::subject);
+      subject && subject->starts_with(reference))
+    model::replace_literal_entry(hook, "env", model::mail_key::subject,
+                                 definition.renamed_to.value_or(definition.id)
+                                   + subject->substr(reference.size()));
+  return hook;
+}
+
+} // namespace
+
 result<std::vector<model::step>> read_alert_policy(const api_deps& deps,
                                                    const std::string& project) {
   auto latest = TUTTI_TRY(
@@ -24,7 +39,7 @@ void apply_alert_policy(const std::vector<model::step>& policy,
     return;
   for (const auto& hook : policy)
     if (hook.runs_on != model::run_result::late || !body.properties->due.value_or("").empty())
-      steps.push_back(hook);
+      steps.push_back(with_present_id(hook, body.workflow));
 }
 
 std::optional<engine::envelope> token_notice(const std::string& project,

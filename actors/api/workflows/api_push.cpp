@@ -115,6 +115,8 @@ struct submission {
   push_options options{};
   std::string owner_warning{};
   engine::resolved_workflow ids{};
+  /// Only with a plan: the steps with the subworkflow IDs as they were written.
+  std::optional<std::vector<model::step>> planned_steps{};
   std::vector<std::string> template_warnings{};
 };
 
@@ -151,6 +153,8 @@ status place_submission(submission& x) {
   if (x.trial)
     TUTTI_TRY(select_personal_environment(*x.deps, x.asked, x.body.workflow.id));
   TUTTI_TRY(place_pushed(*x.deps, x.asked, x.body, x.trial));
+  if (find_value(x.asked.query, "dry_run") || find_value(x.asked.query, "plan_id"))
+    x.planned_steps = x.body.workflow.steps;
   x.ids = TUTTI_TRY(resolve_pushed_ids(*x.deps, x.asked, x.body.workflow));
   if (x.trial) {
     engine::assign_trial(x.body, x.asked.user);
@@ -158,6 +162,15 @@ status place_submission(submission& x) {
   }
   x.owner_warning = TUTTI_TRY(assign_project_owner(*x.deps, x.body));
   return unit{};
+}
+
+/// The plan of a caller stays valid when the push before it renames its subworkflow.
+result<push_options> options_of_submission(const submission& x) {
+  if (!x.planned_steps)
+    return read_push_options(*x.deps, x.asked, x.body, x.if_changed);
+  auto planned = x.body;
+  planned.workflow.steps = *x.planned_steps;
+  return read_push_options(*x.deps, x.asked, planned, x.if_changed);
 }
 
 /// Reads the definition, and links its templates.
@@ -203,7 +216,7 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
     return x->to(to_response(ok.error()));
   if (auto ok = add_default_owner(*x); !ok)
     return x->to(to_response(ok.error()));
-  auto options = read_push_options(*deps, x->asked, x->body, x->if_changed);
+  auto options = options_of_submission(*x);
   if (!options)
     return x->to(to_response(options.error()));
   x->options = std::move(*options);

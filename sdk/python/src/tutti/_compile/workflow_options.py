@@ -29,7 +29,8 @@ _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
 
 # Options that become a field of `workflow`, and those that become a field of `properties`.
 _FIELDS: dict[str, Callable[[Any], Any]] = {"name": str, "description": str, "tags": tag_list, "timeout": duration_json,
-                                            "result_from": str.upper, "fail_on_warning": bool, "renamed_from": lambda ids: one_or_many(ids)}
+                                            "result_from": str.upper, "fail_on_warning": bool,
+                                            "renamed_from": lambda ids: [ids] if isinstance(ids, str) else list(ids)}
 _PROPERTIES: dict[str, Callable[[Any], Any]] = {
     "owner": str,
     "due": str,
