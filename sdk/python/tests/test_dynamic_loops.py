@@ -68,9 +68,11 @@ def train(x):
 def trial(x):
     (runs := vars(wave.tracking).setdefault("runs", [])).append(x)
     train(x)
+    assert not hasattr(wave.tracking, "connection")
     return runs[:-1], runs.pop()
 def main():
     wave.tracking.runs = ["parent"]
+    wave.tracking.connection = type("Django", (), {"validate_thread_sharing": None, "in_atomic_block": False})()
     return [trial(x) for x in tutti.each([1, 2])]
 """
     assert (run := node.start(project(source, dynamic=True, edition=2))).result(PATIENCE) == [(["parent"], 1), (["parent"], 2)]
@@ -97,3 +99,23 @@ def test_a_new_call_before_a_finished_teardown_repeats_its_statement(node, proje
     failure(run := node.start(project(source, edition=2, dynamic=True)))
     run.restart(version=node.push(project(source.replace("1 / 0", "do('new')"), edition=2, dynamic=True))).result(PATIENCE)
     assert (tmp_path / "out/journal").read_text() == "a b c b new c "
+
+
+def test_in_edition_1_a_false_failure_option_keeps_the_loop_sequential(node, project):
+    source = """
+import threading
+def main(skips: bool = False):
+    threads = [threading.get_ident() for _ in tutti.each("ab", skip_failed=skips)]
+    for _ in tutti.each("ab", skip_failed=skips):
+        threads.append(threading.get_ident())
+    for _ in tutti.each("ab", skip_failed=skips):
+        break
+    return threads == [threading.get_ident()] * 4
+"""
+    assert node.start(project(source, dynamic=True)).result(PATIENCE)
+
+
+def test_a_generator_that_stops_early_has_a_warning(node, project):
+    source = "def main():\n list(zip('ab', (x for x in tutti.each('ab'))))\n return any(x for x in tutti.each('ab'))"
+    assert (run := node.start(project(source, dynamic=True, edition=2))).result(PATIENCE)
+    assert [":7: tutti.each has also run" in warning["message"] for warning in run.warnings()] == [True]

@@ -7,6 +7,7 @@ import pytest
 from harness import BIN, PATIENCE
 from projects import BOTH_MODES
 
+from tutti._cli.local_secrets import store_local_secrets
 from tutti._project.env_file import parse_env_file
 from tutti._project.export import export
 from tutti._project.variables import append_references, looks_confidential, read_references
@@ -55,7 +56,7 @@ def test_steps_get_the_imported_variables(node, project, dynamic):
     (file := pathlib.Path(".env")).write_text("TARGET=prod\r\nDEBUG=1\r\nEMPTY=\r\nOWN=file\r\nDB_PASSWORD=hunter2\r\nPATH=/x", "utf-16")
     assert "tutti secret import" in str(export([workflow])[0].notices)
     printed = subprocess.check_output([BIN / "tutti", "secret", "import", "-s", node.url], text=True)
-    assert "tutti secret import" not in str(export([workflow])[0].notices)
+    assert ".env" not in str(export([workflow])[0].notices)
     file.unlink()
     run = node.start(workflow)
     assert run.result(PATIENCE) == ["prod", "1", "", "step", "2retnuh"]
@@ -71,3 +72,11 @@ def test_a_traced_function_can_load_only_the_imported_value(project):
     project(source, listed | {".env": "DB_PASSWORD=abc"}, dynamic=False).definition()
     with pytest.raises(TuttiError, match="has changed only at the push"):
         project(source, listed | {".env": "DB_PASSWORD=other"}, dynamic=False).definition()
+
+
+def test_a_temporary_server_gets_the_local_values(node, project, monkeypatch):
+    monkeypatch.setenv("B", "environment")
+    files = {"tutti-env.toml": 'A = {secret = "t/A", mask = false}\nB = {secret = "t/B", mask = false}', ".env": "A=file\nB=file"}
+    workflow = project("@tutti.step\ndef read(): return [os.environ[name] for name in 'AB']\ndef main(): return read()", files)
+    store_local_secrets(node, str(pathlib.Path.cwd()))
+    assert node.start(workflow).result(PATIENCE) == ["file", "environment"]

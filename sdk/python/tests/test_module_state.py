@@ -101,6 +101,12 @@ def test_the_push_warns_if_a_subworkflow_misses_a_change(run):
     assert "read reads cfg, but" in "".join(run(HEAD + "cfg.X = 1" + flow_of("configured_child()"), calls=[]))
 
 
+@pytest.mark.parametrize("call", ["read()", "configured_child()"])
+def test_the_push_warns_about_top_level_code_that_steps_omit(run, call):
+    assert "do not run this line" in "".join(run(HEAD + "os.environ.update(STAGE='a')" + flow_of(call), calls=[]))
+    assert not run(HEAD + "print()\nT = {}\nT[1] = 2" + flow_of(call), calls=[])
+
+
 def test_the_run_warns_about_a_global_that_differs_in_each_import(run, node, tmp_path):
     run(HEAD + "import uuid\nA = uuid.uuid4()\nB = str(A)\n@tutti.step\ndef b(): return B" + flow_of("b()"))
     assert "another value of B" in node.get_run(tmp_path.name, 1).warnings()[0]["message"]

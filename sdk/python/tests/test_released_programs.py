@@ -23,9 +23,12 @@ def steps_of(workflow):
     ("@tutti.step\ndef first() -> int: raise KeyError", True),
     ("class NoData(tutti.Skip): pass\n@tutti.step\ndef first() -> int: raise NoData", False),
     ("from tutti import Skip as NoData\n@tutti.step\ndef first() -> int: raise NoData", False),
-    ("import typing\nclass Out(typing.TypedDict): n: int\nfirst = tutti.shell('echo tutti_outcome', outputs=Out).named('first')", False)])
+    ("@tutti.worker('Load')\ndef first() -> int: ...", False),
+    ("@tutti.step\ndef first() -> int:\n    import late\n    return late.check()", False),
+    ("import typing\nclass Out(typing.TypedDict): n: int\nfirst = tutti.shell('./export.sh', outputs=Out).named('first')", False)])
 def test_a_skip_does_not_reach_an_unrelated_call(project, first, is_ordered):
-    steps = steps_of(project(f"{ONE}{first}\ndef main() -> None:\n    first()\n    one()"))
+    steps = steps_of(project(f"{ONE}{first}\ndef main() -> None:\n    first()\n    one()",
+                             {"late.py": "import tutti\ndef check(): raise tutti.Skip"}))
     assert ("one" in steps["first"].get("transition", {}).get("successors", ())) == is_ordered
 
 
@@ -92,8 +95,8 @@ def test_a_class_that_cannot_be_observed_does_not_fail_the_step(capsys):
 
 
 def test_observed_warnings_keep_those_in_the_output_file(tmp_path, monkeypatch):
-    (output := tmp_path / "output.json").write_text('{"tutti_warnings": "own"}')
+    (output := tmp_path / "output.json").write_text('{"tutti_warnings": "[own] x"}')
     monkeypatch.setenv("TUTTI_OUTPUT", str(output))
     monkeypatch.setattr(run_warnings, "_pending", {("files_discarded", "observed"): None})
     run_warnings.report_warnings()
-    assert json.loads(output.read_text()) == {"tutti_warnings": ["[files_discarded] observed", "own"]}
+    assert json.loads(output.read_text()) == {"tutti_warnings": ["[files_discarded] observed", "[own] x"]}

@@ -7,7 +7,7 @@ import itertools
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, cast, overload
 
-from tutti._api.active import active_tracer
+from tutti._api.active import active_tracer, dynamic_run
 from tutti._api.context import current
 from tutti._api.options import check_options
 from tutti.errors import Fatal
@@ -78,8 +78,8 @@ def repeat(body: Callable[[A], A], state: A, *, until: Callable[[A], object], na
     Raises:
         DefinitionError: At the push, the body returns None, or a variable that it changes is used.
     """
-    if tracer := active_tracer.get():
-        return cast(A, tracer.repeat(body, state, until, name))
+    if (tracer := active_tracer.get()) and not dynamic_run():
+        return cast(A, cast(Any, tracer).repeat(body, state, until, name))
     while not until(state):
         state = body(state)
     return state
@@ -87,8 +87,8 @@ def repeat(body: Callable[[A], A], state: A, *, until: Callable[[A], object], na
 
 def is_none(value: object) -> TypeIs[None]:
     """The same as `value is None`. It also works on the result of a step in a function whose source is not available."""
-    if tracer := active_tracer.get():
-        return cast(bool, tracer.is_none(value))
+    if (tracer := active_tracer.get()) and not dynamic_run():
+        return cast(bool, cast(Any, tracer).is_none(value))
     return value is None
 
 

@@ -26,7 +26,7 @@ from tutti._trace.expr import BUILTINS, Expr
 from tutti._trace.frames import format_location, function_location
 from tutti._trace.frozen import freeze
 from tutti._trace.graph import Node
-from tutti._trace.heap import walk
+from tutti._trace.heap import own_functions, walk
 from tutti._trace.ownership import is_importable, is_own_function
 from tutti._trace.source import source_of
 from tutti._values.codec import Codec
@@ -62,7 +62,7 @@ def driver_node(workflow: DeclaredWorkflow, arguments: Mapping[str, Expr], editi
     defaults |= {"retry_on": exception_names(defaults["retry_on"], node.location)} if "retry_on" in defaults else {}
     node.driver = {"step_defaults": Codec().encode(defaults, ANY), "signal_sources": list(signal_sources(workflow.settings)),
                    "step_concurrency": workflow.settings.get("step_concurrency") or DEFAULT_CONCURRENCY,
-                   "has_unrecorded_reads": any(any(unrecorded_reads(found)) for found in driver_functions(function)),
+                   "has_unrecorded_reads": any(any(unrecorded_reads(found)) for found in own_functions([function], into_steps=False)),
                    "defaults": edition._asdict()}
     return node
 
@@ -72,12 +72,8 @@ def reachable(function: Any) -> list[Any]:
     return [value for _, value in walk([function]) if isinstance(value, Configurable) or (isinstance(value, FunctionType) and is_own_function(value))]
 
 
-def driver_functions(function: Any) -> list[FunctionType]:
-    return [found for found in reachable(function) if isinstance(found, FunctionType)]
-
-
 def driver_notices(function: Any, edition: Edition) -> Iterator[str]:
-    for found in driver_functions(function):
+    for found in own_functions([function], into_steps=False):
         yield from unrecorded_reads(found)
         for line, (obstacle, has_failure_options) in with_parallel_loops(found, edition.parallel_each)[1].items():
             location = format_location(found.__code__.co_filename, line)

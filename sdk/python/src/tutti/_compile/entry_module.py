@@ -12,7 +12,6 @@ import logging
 import pathlib
 import re
 import sys
-from collections.abc import Iterable
 from typing import Any
 
 from tutti._api.workflow import DeclaredWorkflow
@@ -21,7 +20,6 @@ from tutti._project.editions import edition_of
 from tutti._project.imports import imported_names
 from tutti._project.layout import find_root
 from tutti._trace.accesses import Access, accesses_of, reads_of_changes
-from tutti._trace.frames import warn_at
 from tutti._trace.ownership import is_importable
 from tutti._trace.script import can_import_again, import_changes, script_changes, user_file_of
 from tutti._trace.source import source_of
@@ -64,7 +62,7 @@ class EntryModule:
 
     def __init__(self, module: str, always: bool | None) -> None:
         self.module = module
-        self._always = always
+        self.always = always
         self.name = module_of_file(user_file_of(module))[1] if module == "__main__" else module
         self.plan = functools.lru_cache(self._plan)
         self._effects = functools.cache(_import_effects)
@@ -85,10 +83,10 @@ class EntryModule:
 
     def _plan(self, function: Any, own_module: str, is_cached: bool = False) -> dict[str, Any]:
         """The entries of a step's plan. The step imports `own_module` in any case."""
-        if not (missed := self._missed(self.module, own_module)):
+        if not (missed := self.missed_modules(self.module, own_module)):
             return {}
-        reads = self._changed_reads(function, missed) if function else []
-        if not (bool(reads or is_cached) if self._always is None else self._always):
+        reads = self.changed_reads(function, missed) if function else []
+        if not (bool(reads or is_cached) if self.always is None else self.always):
             return {}
         return {"imports": [self.name], **({"configured": min(read.name for read, _ in reads)} if reads else {})}
 
@@ -102,23 +100,11 @@ class EntryModule:
                 for name in read} | {f"the script that has pushed the workflow changes {read.name}, which steps do not see. Pass the value "
                                      "as an argument of the workflow" for read, _ in reads_of_changes(function, changes)}
 
-    def warn_about_callers(self, callers: Iterable[str], functions: Iterable[Any]) -> None:
-        """A subworkflow has one definition for all its parents, so its steps do not import their modules."""
-        missed = {module for caller in callers for module in self._missed(caller, self.module)}
-        problems: dict[str, str] = {}
-        for function in functions if missed else ():
-            modules = sorted(missed - self._effects(function.__module__).keys())
-            for read, location in self._changed_reads(function, modules):
-                problems[location] = (f"{function.__name__} reads {read.name}, but the step does not import this module and does not see this "
-                                      "change. Pass the value as an argument, or set it at the top level of the step's module")
-        for location, problem in problems.items():
-            warn_at(problem, location)
-
-    def _missed(self, module: str, imported: str) -> list[str]:
+    def missed_modules(self, module: str, imported: str) -> list[str]:
         if module == imported:
             return []
         return [name for name, effects in self._effects(module).items() if effects and name not in self._effects(imported)]
 
-    def _changed_reads(self, function: Any, modules: list[str]) -> list[tuple[Access, str]]:
+    def changed_reads(self, function: Any, modules: list[str]) -> list[tuple[Access, str]]:
         changes = [change for module in modules for change in self._changes(module)]
         return [(read, change.location) for read, change in reads_of_changes(function, changes)]

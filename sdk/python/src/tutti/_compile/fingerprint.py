@@ -13,7 +13,6 @@ import os
 import sys
 from collections import Counter
 from collections.abc import Iterator
-from types import FunctionType
 from typing import Any
 
 from tutti._api.job import ProjectFile
@@ -23,8 +22,8 @@ from tutti._trace.digest import text_digest
 from tutti._trace.expr import Compound, Expr, Gather, Item, Literal, Output
 from tutti._trace.frozen import FrozenFunction
 from tutti._trace.graph import Node
-from tutti._trace.heap import global_variables, walk
-from tutti._trace.ownership import is_own_function, is_own_module
+from tutti._trace.heap import global_variables, own_functions
+from tutti._trace.ownership import is_own_module
 from tutti._trace.recompile import listing, original
 from tutti._trace.source import source_of
 from tutti._values.names import name_of
@@ -48,13 +47,11 @@ def _assignments(namespace: dict[str, Any], name: str, depth: int = 0) -> Iterat
 def code_digest(function: Any) -> str:
     """Covers a function, and the user's functions, classes and globals that it names. Comments and positions do not count."""
     parts = set()
-    for _, found in walk([function], into_steps=True):
-        if isinstance(found, FunctionType) and is_own_function(found):
-            code = original(found.__code__)
-            statement = None if "<" in found.__qualname__ else source_of(code.co_filename).statement_at(code.co_firstlineno)
-            parts.add(ast.unparse(statement) if statement else repr(listing(code)))
-            variables = global_variables(code, found.__globals__)
-            parts.update(text for variable in variables for text in _assignments(variable.target, variable.name))
+    for found in own_functions([function]):
+        code = original(found.__code__)
+        statement = None if "<" in found.__qualname__ else source_of(code.co_filename).statement_at(code.co_firstlineno)
+        parts.add(ast.unparse(statement) if statement else repr(listing(code)))
+        parts.update(text for variable in global_variables(code, found.__globals__) for text in _assignments(variable.target, variable.name))
     return text_digest(sorted(parts))
 
 

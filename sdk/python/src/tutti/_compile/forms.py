@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from tutti._trace.expr import Argument, Compound, Expr, Item, Literal, Output, Select
 from tutti._trace.graph import Node
-from tutti._values.schema import STR, Schema
+from tutti._values.schema import STR
 
 
 @dataclass(frozen=True)
@@ -15,10 +15,7 @@ class TableOf(Compound):
     """The table for a parameter or an output, which is the only part. With `is_untrusted`, it is marked as coming from outside."""
 
     is_untrusted: bool = False
-
-    @property
-    def schema(self) -> Schema:
-        return STR
+    type = STR
 
 
 @dataclass(frozen=True)
@@ -27,9 +24,7 @@ class State(Compound):
 
     It cannot be a parameter of its own: a loop that release 0.3.0 has finished would lack it."""
 
-    @property
-    def schema(self) -> Schema:
-        return STR
+    type = STR
 
 
 def table_literal(table: str) -> Literal:

@@ -20,7 +20,7 @@ _WRAPPERS = ("enumerate", "zip", "tqdm", "tqdm.tqdm")
 # A global would show in the user's module, and a constant could not be pickled with a step that the function defines.
 _RUNTIME = "__import__('tutti._dynamic.loops')._dynamic.loops"
 _STATEMENT = """
-if {runtime}.can_defer(lambda: [{containers}]):
+if (_tutti_loop := LOOP).can_defer(lambda: [{containers}]):
     def _tutti_iteration({iteration}, _tutti_item):
         try:
             for TARGET in (_tutti_item,):
@@ -32,7 +32,7 @@ if {runtime}.can_defer(lambda: [{containers}]):
             raise
         finally:
             {iteration}.variables = locals()
-    for _tutti_key, _tutti_values in LOOP.run(_tutti_iteration, lambda _tutti_items: ITEMS):
+    for _tutti_key, _tutti_values in _tutti_loop.run(_tutti_iteration, lambda _tutti_items: ITEMS):
         pass
         COMMITS
     ORELSE
@@ -107,7 +107,7 @@ class _Rewriter(ast.NodeTransformer):
         if not isinstance(items, ast.Call) or not self._function:
             return None
         if (name := ast.unparse(items.func)) in self._aliases:
-            return items if self._rewrites_all or _has_failure_options(items) else None
+            return items if self._rewrites_all or _has_failure_options(items, if_unknown=True) else None
         return next(filter(None, map(self._each_call, items.args)), None) if name in _WRAPPERS else None
 
     def _source(self, items: ast.expr, call: ast.Call) -> dict[str, ast.expr]:
@@ -120,9 +120,10 @@ class _Rewriter(ast.NodeTransformer):
             return self.generic_visit(node)
         analysis, iteration = LoopAnalysis(node, self._function, "_tutti_values"), f"_tutti_{next(self._numbers)}"
         if obstacle := analysis.obstacle():
-            self.obstacles[call.lineno] = obstacle, _has_failure_options(call)
+            self.obstacles[call.lineno] = obstacle, _has_failure_options(call, if_unknown=False)
             return self.generic_visit(node)
-        sequential, fills = self.generic_visit(copy.deepcopy(node)), list(_fills(node.body, analysis, iteration))
+        sequential = self.generic_visit(copy.deepcopy(node, {id(call): _code("_tutti_loop.sequential()", call).value}))
+        fills = list(_fills(node.body, analysis, iteration))
         commits = [_code(f"if _tutti_key == {name!r}: {name} = _tutti_values", node) for name in sorted(analysis.variables)]
         deferred = {}
         for number, (statement, write) in enumerate(analysis.writes.items()):
@@ -133,7 +134,7 @@ class _Rewriter(ast.NodeTransformer):
         source, node.iter = self._source(node.iter, call), ast.Constant(None)
         self.generic_visit(_Substitution(deferred).visit(node))
         containers = ", ".join(write.container for write in analysis.writes.values() if write.method != DEFERRING_METHOD)
-        return _code(_STATEMENT.format(runtime=_RUNTIME, containers=containers, iteration=iteration), node, TARGET=node.target, BODY=node.body,
+        return _code(_STATEMENT.format(containers=containers, iteration=iteration), node, TARGET=node.target, BODY=node.body,
                      FILLS=fills, COMMITS=commits, ORELSE=node.orelse, SEQUENTIAL=[sequential], **source)
 
     def visit_ListComp(self, node: ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp) -> ast.AST:
@@ -154,8 +155,8 @@ class _Rewriter(ast.NodeTransformer):
     visit_SetComp = visit_DictComp = visit_GeneratorExp = visit_ListComp
 
 
-def _has_failure_options(call: ast.Call) -> bool:
-    return any(keyword.arg in FAILURE_OPTIONS and getattr(keyword.value, "value", True) for keyword in call.keywords)
+def _has_failure_options(call: ast.Call, if_unknown: bool) -> bool:
+    return any(word.value.value if isinstance(word.value, ast.Constant) else if_unknown for word in call.keywords if word.arg in FAILURE_OPTIONS)
 
 
 def with_parallel_loops(function: FunctionType, rewrites_all: bool) -> tuple[CodeType, dict[int, tuple[str, bool]]]:

@@ -203,6 +203,8 @@ class StepWriter:
         if node.kind == "python":
             own_module = "" if function.startswith(f"{PICKLED_MODULE}:") else node.target.function.__module__
             plan |= self._entry.plan(node.target.function, own_module, "cache" in step)
+            if self._entry.always is None and "imports" not in plan:
+                self._code.omitted.update(self._entry.missed_modules(self._entry.module, own_module))
             watch = {"reread": node.reread, "follows_seed": node.follows_seed,
                      "warnings": sorted(node.warnings | self._entry.missed_state(node.target.function))}
             plan |= {"watch": {name: value for name, value in watch.items() if value}} if any(watch.values()) else {}

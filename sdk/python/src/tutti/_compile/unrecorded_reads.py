@@ -10,11 +10,11 @@ from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from tutti._compile.loop_analysis import bound_names
 from tutti._trace.accesses import definition_of
 from tutti._trace.frames import format_location
+from tutti._trace.outside import CLOCK_FUNCTIONS
 from tutti._trace.source import is_output
 
 _REMEDIES = {r"(.*\.)?(now|utcnow|today)|time\.(time|monotonic|perf_counter)(_ns)?": "tutti.now()", r"(.*\.)?uuid[14]": "tutti.uuid()",
              r"(numpy\.)?random\.(?!seed|default_rng)[a-z_]+": "tutti.random()"}
-_CLOCK_ARGUMENT_COUNTS = {"time.strftime": 1, "time.localtime": 0, "time.gmtime": 0, "time.ctime": 0}
 
 
 def _name(call: ast.Call, function: FunctionType) -> str:
@@ -44,7 +44,7 @@ def unrecorded_reads(function: FunctionType) -> Iterator[str]:
     calls = [(_name(node, function), node) for node in _used_nodes(definition, needed, function) if isinstance(node, ast.Call)]
     has_seed = any(name.endswith("random.seed") for name, _ in calls)
     for name, call in calls:
-        name = "time.time" if _CLOCK_ARGUMENT_COUNTS.get(name) == len(call.args) else name
+        name = "time.time" if CLOCK_FUNCTIONS.get(name.replace(".", ":")) == len(call.args) else name
         for pattern, remedy in _REMEDIES.items():
             if re.fullmatch(pattern, name) and not name.startswith("tutti.") and not (has_seed and "random" in remedy):
                 yield (f"{format_location(function.__code__.co_filename, call.lineno)}: {ast.unparse(call.func)}() gives another value if the "

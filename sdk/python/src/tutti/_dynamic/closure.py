@@ -12,13 +12,14 @@ from collections.abc import Iterator
 from typing import Any
 
 from tutti._dynamic.identity import Identity
-from tutti._dynamic.variables import OWN_COPY, is_definition
+from tutti._dynamic.variables import is_definition
 from tutti._trace.heap import ATOMS, MISSING, Place, Variable, is_record, walk
 from tutti._trace.ownership import is_importable, is_own_class, is_own_function
 from tutti.errors import EncodingError
 
 # The key of a variable, and then the positions and attribute names that lead to an object in it.
 _Route = tuple[Any, ...]
+_OWN_COPY = "but a step changes only its own copy. Return the value from the step"
 _CONTAINERS = (list, dict, deque)
 _IMMUTABLE_MODULES = ("datetime", "decimal", "pathlib", "uuid")
 
@@ -124,7 +125,7 @@ class Closure:
             if len(route) < 2:
                 return variable(route[0]).values[0] if route else MISSING
             if route[-1] not in parts_at(route[:-1]):
-                raise EncodingError(f"the step has changed {route[0][1]}, {OWN_COPY}")
+                raise EncodingError(f"the step has changed {route[0][1]}, {_OWN_COPY}")
             return parts_at(route[:-1])[route[-1]]
 
         assigned, edited, replaced = type("Unpickler", (pickle.Unpickler,), {"persistent_load": staticmethod(find)})(io.BytesIO(changes)).load()
@@ -134,4 +135,4 @@ class Closure:
             _places(value)[name].reset(*content)
         for value, route, data in replaced:
             if (len(route) == 1 and not isinstance(value, set)) or not _overwrite(value, pickle.loads(data)):
-                raise EncodingError(f"the step has changed {route[0][1]}, {OWN_COPY}")
+                raise EncodingError(f"the step has changed {route[0][1]}, {_OWN_COPY}")

@@ -18,7 +18,7 @@ from tutti._api.plain import copied_arguments
 from tutti._api.worker import Worker
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._cache.files import file_inputs, is_on_node, paths_in
-from tutti._compile.dynamic import APPROVAL_IN_SUBWORKFLOW, driver_functions
+from tutti._compile.dynamic import APPROVAL_IN_SUBWORKFLOW
 from tutti._compile.fingerprint import code_digest, files_digest
 from tutti._compile.loop_rewrite import FAILURE_OPTIONS, with_parallel_loops
 from tutti._dynamic.closure import Closure
@@ -34,10 +34,13 @@ from tutti._dynamic.scheduler import Scheduler, Waiter
 from tutti._dynamic.sites import Site, call_site, is_workflow_code, project_location
 from tutti._dynamic.values import FILE_IN_OBJECT
 from tutti._dynamic.variables import Globals
+from tutti._project.late_imports import reachable_names
+from tutti._runtime.first_result import FirstResult
 from tutti._runtime.process_settings import ProcessSettings
 from tutti._runtime.run_warnings import warn
 from tutti._trace.digest import text_digest
 from tutti._trace.graph import Kind, Node
+from tutti._trace.heap import is_cache, own_functions, walk
 from tutti._trace.ownership import is_importable
 from tutti._trace.recorder import outputs_schema
 from tutti._trace.rereads import reread_arguments
@@ -85,7 +88,9 @@ class Dispatcher:
         self.scheduler = scheduler
         self.step_concurrency = step_concurrency
         self._obstacles: dict[str, str] = {}  # Why the loops at these locations are sequential.
-        for found in driver_functions(function):
+        self.edition = compiler.edition
+        functions = own_functions([function], into_steps=False)
+        for found in functions:
             if found.__globals__ is not getattr(sys.modules.get(found.__module__), "__dict__", None):
                 continue  # It was pickled, so the file that its code names can be missing or edited.
             found.__code__, obstacles = with_parallel_loops(found, compiler.edition.parallel_each)
@@ -95,8 +100,10 @@ class Dispatcher:
         self._compiler = compiler
         self._reader = reader
         self._origins = origins
+        self._process = ProcessSettings(functions)
+        for cache in [value for _, value in walk([function]) if is_cache(value)]:
+            FirstResult(cache, self._process.watch_result)
         self._globals = Globals(function)
-        self._process = ProcessSettings()
         self._generators = Generators()
         self._rereads: dict[Any, tuple[int, dict[str, str]]] = {}
         self._warnings: set[str] = set()
@@ -142,7 +149,7 @@ class Dispatcher:
             node = Node(kind, called._name, schema=result_schema(function), target=called, function=function, options=dict(called._options))
         if kind == "python":
             node.reread = self._reread_arguments(function, values)
-            values = values | file_inputs(called, bound, self._compiler.edition.keys_path_arguments,
+            values = values | file_inputs(called, bound, self.edition.keys_path_arguments,
                                           lambda value: any(map(is_on_node, paths_in(value))), self._warn)
         return self._start(node, called.id if kind == "workflow" else called.step_type if kind == "worker" else None, values, site)
 
@@ -163,10 +170,8 @@ class Dispatcher:
         self.uncalled_jobs[job._created_at] = False
         if job.type == "Approval":
             reject(APPROVAL_IN_SUBWORKFLOW)
-        if taken := inputs.keys() & job.params.keys():
-            reject(f"the argument {min(taken)} has the name of a setting of the {job.type} step; choose another name")
         with Uncatchable(f"call {job._name}"):
-            node = Node("job", job._name, schema=outputs_schema(job), target=job, options=dict(job._options))
+            node = Node("job", job._name, schema=outputs_schema(job, inputs), target=job, options=dict(job._options))
         return self._start(node, (job.type, job.fields), {**job.params, **inputs}, call_site())
 
     def _start(self, node: Node, target: Any, values: Mapping[str, Any], site: Site) -> Future[Any]:
@@ -179,8 +184,9 @@ class Dispatcher:
             self.handled.append((handled, self.scheduler.history.position))
         node.location = site.location
         with Uncatchable(f"call {node.name}"):
+            names = functools.partial(reachable_names, node.function, *map(type, values.values()))
             if node.kind in ("python", "workflow", "job") and (
-                    message := self._process.warning_for({**getattr(node.target, "params", {}), **node.options})):
+                    message := self._process.warning_for({**getattr(node.target, "params", {}), **node.options}, names)):
                 warn("global_changed", message)
             identity, state = self._identify(node, target, values)
             code = _code_digest(node.function)[:8] if node.function and not state.closure else ""
@@ -211,7 +217,7 @@ class Dispatcher:
             state.closure = None if is_importable(node.function) else Closure.of(node.function)
             state.local_classes, state.has_local_code = identity.local_classes, not all(map(is_importable, identity.definitions))
         elif node.kind == "workflow":
-            self._generators.check_subworkflow(node.name)
+            self._generators.check_subworkflow(node)
             for _, name in self._globals.changed([node.function]):
                 warn("global_changed", f"the workflow function has changed the global {name}, which the subworkflow {node.name} does not "
                                        "see. Pass it as an argument")
@@ -236,19 +242,11 @@ class Dispatcher:
         obstacle = self._obstacles.get(location := call_site().location, _OTHER_OBSTACLES)
         if unsupported := sorted(filter(options.get, FAILURE_OPTIONS)):
             reject(f"the option {unsupported[0]} needs a parallel loop, but this one is sequential, because {obstacle}. Use `try`")
-        if not self._compiler.edition.parallel_each:
+        if not self.edition.parallel_each:
             self._warn("with dynamic=True in edition 1, tutti.each is a plain loop. For parallel calls, set edition=2 or use .submit()")
         elif options.get("concurrency") != 1:
             warn("loop_sequential", f"{location}: this tutti.each is sequential, because {obstacle}. Use a plain `for`, or .submit()")
         return loop_items(lists, options)
-
-    def repeat(self, body: Callable[[Any], Any], state: Any, until: Callable[[Any], object], name: str) -> Any:
-        while not until(state):
-            state = body(state)
-        return state
-
-    def is_none(self, value: object) -> bool:
-        return value is None
 
     def built_in(self, name: str) -> Any:
         return self._built_ins[name]

@@ -33,6 +33,7 @@ from tutti._runtime.call import CHANGES_OUTPUT
 from tutti._runtime.seeds import process_seeds
 from tutti._runtime.server import StepServer
 from tutti._trace.expr import Argument
+from tutti._trace.heap import objects_in
 from tutti._values.codec import Codec
 from tutti._values.schema import ANY
 from tutti._values.secrets import Secrets
@@ -40,16 +41,9 @@ from tutti._values.signature import workflow_schemas
 from tutti.errors import Fatal
 
 
-def _causes(error: BaseException | None, loop_errors: Mapping[int, list[BaseException]]) -> set[int]:
-    """The IDs of the exception and of those that have led to it."""
-    pending, found = [error], set()
-    while pending:
-        if (error := pending.pop()) is not None and id(error) not in found:
-            found.add(id(error))
-            members = (*error.args, *(error.exceptions if type(error).__name__.endswith("ExceptionGroup") else ()))  # type: ignore[attr-defined]
-            pending += [error.__cause__, error.__context__, *(member for member in members if isinstance(member, BaseException))]
-            pending += loop_errors.get(id(error), ())
-    return found
+def _direct_causes(error: Any) -> list[BaseException]:
+    members = (*error.args, *(error.exceptions if type(error).__name__.endswith("ExceptionGroup") else ()))
+    return [cause for cause in (error.__cause__, error.__context__, *members) if isinstance(cause, BaseException)]
 
 
 def _is_deliberate(error: BaseException | None) -> bool:
@@ -135,7 +129,8 @@ class Driver:
 
     def _finish(self, dispatcher: Dispatcher, error: BaseException | None) -> None:
         """Waits for the remaining calls. Raises the exception of one whose outcome the function has not asked for."""
-        history, causes = self._scheduler.history, _causes(error, dispatcher.loop_errors)
+        history = self._scheduler.history
+        causes = set(map(id, objects_in(error, lambda found: _direct_causes(found) + dispatcher.loop_errors.get(id(found), []))))
         failed = [(call, seen_at) for call in dispatcher.calls if (seen_at := call.operation.seen_at) and isinstance(call.error, Exception)]
         fatal = [(call, seen_at) for call, seen_at in failed if id(call.error) in causes or not call.is_checked]
         if not fatal and _is_deliberate(error):

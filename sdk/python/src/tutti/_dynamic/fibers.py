@@ -23,10 +23,15 @@ def read_thread_state() -> ThreadState:
     return [(local, threading.local.__getattribute__(local, "__dict__")) for local in gc.get_referrers(*classes) if type(local) in classes]
 
 
+def is_bound(value: Any) -> bool:
+    """A connection of Django works only in its own thread. Without it, a fiber opens another one."""
+    return hasattr(type(value), "validate_thread_sharing")
+
+
 def _copied(value: Any, depth: int = 4) -> Any:
     """Only built-in containers are copied, so that each iteration has its own stack of contexts."""
     if depth and type(value) is dict:
-        return {key: _copied(item, depth - 1) for key, item in value.items()}
+        return {key: _copied(item, depth - 1) for key, item in value.items() if not is_bound(item)}
     return type(value)(_copied(item, depth - 1) for item in value) if depth and type(value) in (list, tuple, set) else value
 
 

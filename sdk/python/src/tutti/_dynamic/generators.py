@@ -6,9 +6,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from tutti._project.late_imports import reachable_names
 from tutti._runtime.call import read_generators
 from tutti._runtime.run_warnings import warn
-from tutti._runtime.seeds import process_seeds
+from tutti._runtime.seeds import process_seeds, subworkflow_warnings
 from tutti._trace.graph import Node
 
 
@@ -33,7 +34,7 @@ class _GeneratorChanges:
 class Generators:
     def __init__(self) -> None:
         self._seeds = process_seeds()
-        self._imported_seed_counts = self._seeds.counts.copy()
+        self._imported_states = self._seeds.states()
         self._call_count = 0
         self._generators: dict[tuple[str, int], _GeneratorChanges] = {}  # By module and seed count.
 
@@ -41,10 +42,9 @@ class Generators:
         self._call_count += 1
         return StartedCall(node, self._call_count, self._seeds.states(), dict(self._seeds.counts))
 
-    def check_subworkflow(self, name: str) -> None:
-        for module in self._seeds.counts - self._imported_seed_counts:
-            warn("global_changed", f"the workflow function has set the seed of {module}, which the subworkflow {name} does not see. Pass "
-                                   "the seed as an argument")
+    def check_subworkflow(self, node: Node) -> None:
+        for message in subworkflow_warnings(node.name, reachable_names(node.function)) if self._seeds.states() != self._imported_states else ():
+            warn("global_changed", message)
 
     def finish(self, call: StartedCall, outputs: Mapping[str, Any]) -> None:
         for module, (state, has_own_seed) in read_generators(outputs).items():

@@ -19,8 +19,9 @@ from tutti._api.active import active_tracer, dynamic_run
 from tutti._api.control import LoopOptions, each, loop_items
 from tutti._api.endings import Skip
 from tutti._api.options import check_options
+from tutti._compile.loop_rewrite import FAILURE_OPTIONS
 from tutti._dynamic.exits import Uncatchable, reject
-from tutti._dynamic.fibers import Fiber, ThreadState, read_thread_state
+from tutti._dynamic.fibers import Fiber, ThreadState, is_bound, read_thread_state
 from tutti._dynamic.scheduler import Scheduler
 from tutti._dynamic.sites import call_site
 from tutti._runtime.run_warnings import warn
@@ -32,14 +33,6 @@ _WATCHED_OBJECTS_MAX = 2000
 _DATA = (list, dict, set, deque, tuple, str, bytes, Number)
 _Body = Callable[["Iteration", Any], None]
 _Wrapper = Callable[[Iterator[Any]], Iterable[Any]]
-
-
-def can_defer(containers: Callable[[], list[Any]] = list) -> bool:
-    """A method such as `add` of any other object can have effects that the rest of the iteration needs."""
-    with contextlib.suppress(NameError, AttributeError):
-        return bool(dynamic_run()) and not asyncio._get_running_loop() and all(
-            isinstance(value, _DATA) or type(value).__module__.startswith(("numpy", "pandas", "datetime")) for value in containers())
-    return False
 
 
 class Iteration:
@@ -102,6 +95,19 @@ class Loop:
         self._iterations: list[Iteration] = []
         self._variables: dict[str, tuple[int, Any]] = {}  # Each from the last iteration that has set it.
         self._has_skips = False
+
+    def can_defer(self, containers: Callable[[], list[Any]] = list) -> bool:
+        """A method such as `add` of any other object can have effects that the rest of the iteration needs."""
+        run: Any = dynamic_run()
+        if run and not asyncio._get_running_loop() and (run.edition.parallel_each or any(map(self._options.get, FAILURE_OPTIONS))):
+            with contextlib.suppress(NameError, AttributeError):
+                return all(isinstance(value, _DATA) or type(value).__module__.startswith(("numpy", "pandas", "datetime")) for value in containers())
+        return False
+
+    def sequential(self) -> Iterator[Any]:
+        return each(*self._lists, **self._options)
+
+    def _check_options(self, options: dict[str, Any]) -> None:
         with Uncatchable("start tutti.each"):
             check_options(options, LoopOptions)
         if self._tolerates and "max_failures" in options:
@@ -112,13 +118,15 @@ class Loop:
     def run(self, body: _Body, wrap: _Wrapper, watched: Callable[..., Any] | None = None) -> Iterator[tuple[Any, Any]]:
         """Yields the writes and the variables that a sequential loop would leave, and then raises its exception."""
         run: Any = dynamic_run()
+        self._check_options(self._options)
         items = list(wrap(loop_items(self._lists, self._options)))
         concurrency = min(self._options.get("concurrency", run.step_concurrency), len(items))
         shared = list(itertools.islice(walk([watched or body]), _WATCHED_OBJECTS_MAX))
         limit = _failure_limit(self._options.get("max_failures", 1), len(items))
         state = read_thread_state()
         reached = [*(value for _, value in shared), *(value for _, values in state for value in values.values())]
-        if any(type(value).__module__ == "sqlite3" or isinstance(value, threading.local) for value in reached):
+        if any(type(value).__module__ == "sqlite3" or isinstance(value, threading.local) or (is_bound(value) and value.in_atomic_block)
+               for value in reached):
             self._run_in_this_thread(body, items, limit)
         else:
             with run.scheduler.forking():
@@ -146,13 +154,23 @@ class Loop:
                 iteration.writes = [(0, [None] if missing is None else [(key, None) for key in missing])]
                 raise
 
-        if can_defer():
-            return (entry for _, found in self.run(body, wrap, entries) for entry in found)
-        return (entry for item in wrap(each(*self._lists, **self._options)) for entry in entries(item))
+        if not self.can_defer():
+            return (entry for item in wrap(self.sequential()) for entry in entries(item))
+        return self._entries(self.run(body, wrap, entries), call_site().location)
+
+    def _entries(self, writes: Iterator[tuple[Any, Any]], location: str) -> Iterator[Any]:
+        for _, found in writes:
+            try:
+                yield from found
+            except GeneratorExit:
+                if not any(found is last for _, last in self._iterations[-1].writes):
+                    warn("loop_order", f"{location}: tutti.each has also run the items that this generator did not reach. Use a plain `for` to "
+                                       "stop early, or a list to run all items")
+                raise
 
     def _run_in_this_thread(self, body: _Body, items: list[Any], limit: float) -> None:
-        warn("loop_sequential", f"{call_site().location}: this tutti.each is sequential, because it uses an SQLite connection or thread-local "
-                                "data. Use that after the loop, or in a step")
+        warn("loop_sequential", f"{call_site().location}: this tutti.each is sequential, because it uses an SQLite connection, a transaction "
+                                "or thread-local data. Use that after the loop, or in a step")
         for index, item in enumerate(itertools.takewhile(lambda _: len(self._errors) < limit, items)):
             self._iterations.append(iteration := Iteration(self._fills))
             try:

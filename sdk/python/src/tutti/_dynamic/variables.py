@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dis
 import functools
 import itertools
 import logging
@@ -21,34 +20,20 @@ from tutti._runtime.run_warnings import warn
 from tutti._runtime.seeds import is_global_generator
 from tutti._trace.accesses import accesses_of
 from tutti._trace.heap import ATOMS, MISSING, SEARCHED_ITEMS_MAX, Place, Variable, contents, walk
-from tutti._trace.library_state import is_library_object, public_state
-from tutti._trace.ownership import global_names, is_importable, is_own_class, is_own_function, is_own_module, nested_code, used_names
+from tutti._trace.library_state import LibraryObject, is_library_object, public_state
+from tutti._trace.ownership import global_names, imported_parts, instructions, is_importable, is_own_class, is_own_function, is_own_module, used_names
 from tutti.errors import EncodingError
-
-OWN_COPY = "but a step changes only its own copy. Return the value from the step"
 
 
 def is_definition(value: Any) -> bool:
     return isinstance(value, (FunctionType, type, Configurable))
 
 
-@functools.lru_cache(maxsize=4096)
-def _imported_names(code: CodeType) -> frozenset[str]:
-    instructions = (instruction for inner in nested_code(code) for instruction in dis.get_instructions(inner))
-    return frozenset(part for found in instructions if found.opname in ("IMPORT_NAME", "IMPORT_FROM") for part in found.argval.split("."))
-
-
-class _LibraryState(Place):
-    """An object of a library, such as an array, a frame or a model."""
-
-    def read(self) -> tuple[list[Any], list[Any]]:
-        try:
-            return [], [Identity(None).digest(self.target)]
-        except EncodingError:
-            return [], [public_state(self.target)]
-
-    def has_changed(self) -> bool:
-        return self.read()[1] != self.values
+def _exact_state(value: Any) -> Any:
+    try:
+        return Identity(None).digest(value)
+    except EncodingError:
+        return public_state(value)
 
 
 def _is_table(value: Any) -> bool:
@@ -77,14 +62,10 @@ def _own_code(values: list[Any]) -> list[CodeType]:
     return [value.__code__ for value in values if isinstance(value, FunctionType) and is_own_function(value)]
 
 
-def _names_in(values: list[Any]) -> frozenset[str]:
-    return frozenset(name for code in _own_code(values) for name in used_names(code))
-
-
 def _reads_uuid(function: FunctionType) -> bool:
     if not is_own_function(function) or "uuid" not in used_names(function.__code__):
         return function is sys.modules["tutti"].uuid
-    pairs = (pair for code in nested_code(function.__code__) for pair in itertools.pairwise(dis.get_instructions(code)))
+    pairs = itertools.pairwise(instructions(function.__code__))
     return any(second.argval == "uuid" and function.__globals__.get(first.argval) is sys.modules["tutti"] for first, second in pairs)
 
 
@@ -116,13 +97,13 @@ def _searched_namespaces(values: list[Any]) -> list[dict[str, Any]]:
     """Those in which the code can look up any name."""
     found = [value.__globals__ for value in values if isinstance(value, FunctionType) and is_own_function(value)
              and not global_names(value.__code__).isdisjoint(("globals", "eval", "exec"))]
-    if not _names_in(values).isdisjoint(("getattr", "hasattr", "setattr", "vars")):
+    if any({"getattr", "hasattr", "setattr", "vars"}.intersection(used_names(code)) for code in _own_code(values)):
         found += [vars(value) for value in values if type(value) is ModuleType and is_own_module(value)]
     return found
 
 
 class Reach(NamedTuple):
-    variables: list[tuple[Variable, list[Place]]]  # Each with the containers and objects in it, as they were after the import.
+    variables: list[tuple[Variable, list[Place | LibraryObject]]]  # Each with the containers and objects in it, as they were after the import.
     context_variables: list[ContextVar[Any]]
     classes: list[type]
     namespaces: list[dict[str, Any]]
@@ -136,7 +117,7 @@ class Globals:
         self._function = function
         self._modules: dict[str, dict[str, Any]] = {}
         self._imported: dict[Hashable, Place] = {}
-        self._objects: dict[int, Place] = {}
+        self._objects: dict[int, Place | LibraryObject] = {}
         self._class_attributes: dict[type, set[str]] = {}
         self._used: dict[int, Any] = {}  # By the code outside steps.
         self.result_classes: dict[type, None] = {}  # Those of which the earlier calls may have returned instances.
@@ -165,7 +146,7 @@ class Globals:
                 self._objects[id(value.target)] = _TableItems(value.values)
             elif (is_library_object(value) or isinstance(value, Iterator)) and id(value) not in self._objects and value is not os.environ \
                     and not is_global_generator(value):
-                self._objects[id(value)] = _LibraryState(value)
+                self._objects[id(value)] = LibraryObject(value, _exact_state)
         self.reach.cache_clear()
 
     def _watch_imports(self) -> None:
@@ -191,14 +172,14 @@ class Globals:
             found, count = [value for _, value in walk([definition, *imported.values()], into_steps=into_steps)], len(imported)
             for code in _own_code(found):
                 imported |= {(module, name): Variable(namespace, name) for module, namespace in self._modules.items()
-                             if module.rpartition(".")[2] in _imported_names(code) for name in used_names(code) if name in namespace}
+                             if module.rpartition(".")[2] in imported_parts(code) for name in used_names(code) if name in namespace}
             imported |= {(namespace["__name__"], name): Variable(namespace, name) for namespace in _searched_namespaces(found)
                          for name, value in namespace.items() if name[:2] != "__" and not isinstance(value, (Configurable, ModuleType))}
             imported |= {inner: inner for value in filter(is_library_object, found) for inner in embedded_definitions(value)}
             if len(imported) == count:
                 return found
 
-    def _places_in(self, variable: Variable) -> list[Place]:
+    def _places_in(self, variable: Variable) -> list[Place | LibraryObject]:
         parts = [part for _, part in walk([variable], skip=is_definition)]
         # The workflow function can have an item under another name, without using its table.
         items = [item for table in filter(_is_table, parts) for item in table.values if id(item) in self._used]

@@ -2,25 +2,32 @@
 
 from __future__ import annotations
 
+import ast
 import json
 import os
 import pathlib
 import re
 import shlex
-from collections.abc import Callable, Collection, Mapping
+import sys
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from types import FunctionType
 from typing import Any
 
 from tutti._api.step import Step
 from tutti._compile.dynamic import reachable
+from tutti._compile.entry_module import EntryModule
 from tutti._project.env_file import parse_env_file
 from tutti._project.text_files import read_text
 from tutti._project.variables import find_env_file, looks_confidential, reason_to_skip
-from tutti._trace.frames import function_location, warn_at
+from tutti._trace.frames import format_location, function_location, warn_at
 from tutti._trace.outside import clock_default
+from tutti._trace.script import user_file_of
+from tutti._trace.source import is_output, source_of
 from tutti.errors import TuttiError
 
 _READS_ENV_FILE = re.compile(rb"dotenv|env_file|read_env|\bdecouple\b")
+# These change only the output, or where the push finds modules.
+_HARMLESS_CALL = re.compile(r"(logging|warnings|sys\.path|log|logger)\.|.*\.(setLevel|addHandler|setFormatter)$")
 _LEAKED_CHARS_MIN = 12  # A shorter value, such as "postgres", can occur by chance.
 _NAMED_MAX = 10
 
@@ -41,6 +48,39 @@ def _warn_about_nested_steps(step: Step[..., Any], defaults: Mapping[str, Any]) 
         if lost := [name for name, value in inner._options.items() if name != "description" and options.get(name) != value]:
             warn_at(f"inside the step {step._name}, {inner._name} is a plain function without its options {', '.join(lost)}. Call it from the "
                     f"workflow, or call {inner.function.__name__}.function if that is intended", function_location(step.function))
+
+
+def _configuring_lines(nodes: Iterable[ast.AST], namespace: Mapping[str, Any]) -> Iterator[int]:
+    """Those of the calls without a result, and of the assignments to attributes and items. Plain data is left to `changed_reads`."""
+    for node in nodes:
+        match node:
+            case ast.Expr(value=ast.Call(func=target)) | ast.Assign(targets=[ast.Attribute() | ast.Subscript() as target]):
+                is_data = isinstance(namespace.get(re.split(r"\W", name := ast.unparse(target))[0]), (list, dict, set))
+                yield from () if is_data or is_output(node) or _HARMLESS_CALL.match(name) else [node.lineno]
+            case ast.If(test=test) if "'__main__'" in ast.unparse(test):
+                pass
+            case ast.If() | ast.Try() | ast.With() | ast.For():
+                yield from _configuring_lines(ast.iter_child_nodes(node), namespace)
+
+
+def warn_about_omitted_code(entry: EntryModule, callers: Collection[str], functions: Iterable[Any], own_omitted: Iterable[str]) -> None:
+    """A subworkflow has one definition for all its parents, so its steps do not import their modules. In edition 1, steps can also omit its own."""
+    problems: dict[str, str] = {}
+    omitted = dict.fromkeys(own_omitted, "steps that are defined elsewhere do not run this line. Set import_in_steps=True on the workflow if they "
+                                         "need it, or else import_in_steps=False")
+    for function in functions:
+        modules = [module for caller in callers for module in entry.missed_modules(caller, entry.module)
+                   if module in entry.missed_modules(caller, function.__module__)]
+        omitted |= dict.fromkeys(modules if entry.always is not False else (), f"the steps of a subworkflow in {entry.name} do not run this line. "
+                                                                               "Move it to a module that both workflows import")
+        for read, location in entry.changed_reads(function, modules):
+            problems[location] = (f"{function.__name__} reads {read.name}, but the step does not import this module and does not see this "
+                                  "change. Pass the value as an argument, or set it at the top level of the step's module")
+    for module, problem in sorted(omitted.items()):
+        if line := next(_configuring_lines(source_of(path := user_file_of(module)).statements, vars(sys.modules[module])), 0):
+            problems.setdefault(format_location(path, line), problem)
+    for location, problem in problems.items():
+        warn_at(problem, location)
 
 
 def omitted_variables(root: str, path: str | None, sources: Collection[str], bundled: Collection[str], definition: str) -> list[str]:

@@ -40,10 +40,10 @@ class Bundle:
     def summary(self) -> str:
         return f"Bundled {self.file_count} {'file' if self.file_count == 1 else 'files'} ({len(self.data) // 1024} KiB)"
 
-    def notices(self) -> list[str]:
+    def notices(self, has_imported_env: bool = False) -> list[str]:
         notices = []
-        if self.left_out:
-            notices.append(f"Left out as possible credentials, or by .git/info/exclude: {_listed(self.left_out)}. "
+        if left_out := [name for name in self.left_out if not (has_imported_env and os.path.basename(name) == ".env")]:
+            notices.append(f"Left out as possible credentials, or by .git/info/exclude: {_listed(left_out)}. "
                            "To include one, add the line !NAME to .tuttiignore")
         if self.reported:
             notices.append(f"warning: packed although they may hold credentials: {_listed(self.reported)}. "

@@ -18,7 +18,7 @@ from tutti._api.workflow import DeclaredWorkflow
 from tutti._compile.definition import Compiled, compile_workflow
 from tutti._compile.entry_module import EntryModule
 from tutti._compile.plan import plan_text
-from tutti._project.advice import omitted_variables, warn_about_steps
+from tutti._project.advice import omitted_variables, warn_about_omitted_code, warn_about_steps
 from tutti._project.archive import entry_name
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, Precompressed, build_bundle, has_data_step_code, package_archive, precompress
 from tutti._project.editions import Edition, edition_of_directory, project_root, source_file
@@ -62,7 +62,7 @@ def compile_all(workflows: list[DeclaredWorkflow]) -> list[Compiled]:
             result = compile_workflow(workflow)
             functions, entry = list(filter(inspect.isfunction, map(resolve, sorted(result.code.names)))), EntryModule.of(result.workflow)
             warn_about_steps(workflow.function, workflow.settings.get("step_defaults", {}))
-            entry.warn_about_callers([function.__module__ for function in (*callers, workflow.function)], functions)
+            warn_about_omitted_code(entry, [function.__module__ for function in (*callers, workflow.function)], functions, result.code.omitted)
             result = replace(result, warnings=take_warnings())
             for child in result.subworkflows:
                 visit(child, (*callers, workflow.function))
@@ -261,8 +261,9 @@ class Bundler:
                                                    precompressed=self._precompressed)
         bundle = self._bundles[contents]
         code.link(root, bundle.sha256, imports.preload)
+        has_imported_env = "project_secrets" in compiled.workflow.settings.get("step_defaults", {})
         if not code.python_settings:
-            return Exported(compiled, bundle, [*bundle.notices(), *(f"warning: {warning}" for warning in lock_warnings)])
+            return Exported(compiled, bundle, [*bundle.notices(has_imported_env), *(f"warning: {warning}" for warning in lock_warnings)])
         required = without_step_packages(imports.required, code.python_settings)
         environment, warnings = describe_environment(lock, required, [*roots, *shipped], _images(compiled, lock is not None))
         warnings += [f"{module} is outside the project {root}, so the nodes must have it. To ship it, set edition=2"
@@ -271,7 +272,7 @@ class Bundler:
         warnings += relocate_paths(compiled, root, imports.files, bundle.files)
         warnings += _describe_cached_code(compiled, bundle)
         _describe_checkpoint_code(compiled, bundle, imports.files)
-        notices = [compiled.notice, *bundle.notices(), environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)]
+        notices = [compiled.notice, *bundle.notices(has_imported_env), environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)]
         return Exported(compiled, bundle, list(filter(None, notices)))
 
 

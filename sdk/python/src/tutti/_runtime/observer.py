@@ -3,26 +3,23 @@
 from __future__ import annotations
 
 import contextlib
+import dis
 import functools
+import re
 import sys
 from collections.abc import Callable, Iterator, Mapping
-from types import CodeType, FunctionType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
 
 from tutti._api.configurable import Configurable
-from tutti._runtime.process_settings import OPEN_RUN, ProcessSettings
+from tutti._runtime.first_result import FirstResult
+from tutti._runtime.process_settings import OPEN_RUN, ProcessSettings, code_names, names_in
 from tutti._runtime.run_warnings import warn
 from tutti._runtime.seeds import generator_states
 from tutti._runtime.snapshot import ATOMS, COST_MAX, Snapshot, is_handle, is_users, length_of
 
 _VARIABLES_MAX = 2000
 _GLOBALS_COST_MAX = 2 * COST_MAX
-
-
-def _names(code: CodeType) -> set[str]:
-    """Of globals, attributes and imports, and the strings, which may name a variable too."""
-    return {*code.co_names, *(part for part in code.co_consts if type(part) is str)}.union(
-        *(_names(part) for part in code.co_consts if type(part) is CodeType))
 
 
 def _code_of(value: Any) -> Any:
@@ -40,6 +37,15 @@ def _is_library_attribute(name: str, value: Any) -> bool:
     return name.endswith("_") or (name[0] == "_" and type(value).__module__ not in sys.stdlib_module_names and not is_users(type(value)))
 
 
+def _looks_up(function: FunctionType, name: str, is_table: bool) -> bool:
+    """Whether it has a test and stores once, without using the old value. A function that counts, adds up or numbers its keys does not."""
+    text = "".join(f"{found.opname}:{found.argval} " for found in dis.get_instructions(function))
+    if is_table:
+        return bool(re.search("CONTAINS_OP|IS_OP|_NONE|:KeyError", text)) \
+            and text.count("STORE_SUBSCR") < 2 and f":len LOAD_GLOBAL:{name} " not in text
+    return function.__code__.co_argcount == ("." in name) or text.count(f":{name.rpartition('.')[2]} ") == 3  # The test, the store and the result.
+
+
 def _cell_value(cell: Any) -> Any:
     with contextlib.suppress(ValueError):  # It is empty.
         return cell.cell_contents
@@ -52,6 +58,7 @@ class _Globals:
         self._with_closures = with_closures
         self._reached: set[Any] = set()
         self._watched: dict[tuple[int, str], tuple[Callable[[], Any], Any, Snapshot | None]] = {}
+        self._caches: set[Any] = set()
         cost = 0
         for definition in roots:
             if definition in self._reached:
@@ -60,12 +67,41 @@ class _Globals:
             for owner, name, read in self._variables(definition):
                 if code := _code_of(value := read()):
                     roots.append(code)
+                    self._caches |= {value} if type(value) is functools._lru_cache_wrapper else set()
                 elif (id(owner), name) not in self._watched and len(self._watched) < _VARIABLES_MAX and cost < _GLOBALS_COST_MAX:
                     snapshot = None if type(value) in ATOMS else Snapshot(value)
                     self._watched[id(owner), name] = read, value, snapshot
                     if snapshot:
                         roots += snapshot.definitions
                         cost += snapshot.cost
+        self.functions = {found: code_names(found.__code__) for found in self._reached if type(found) is FunctionType and is_users(found)}
+        self._hooks: list[FirstResult] = []
+        self._results: dict[Any, tuple[Any, Snapshot]] = {}
+        self._getters: dict[str, FunctionType] = {}
+
+    def watch_results(self, step: Any) -> None:
+        """Of the caches, and of the getters: a getter is the only function that names an empty variable."""
+        for (_, name), (_, value, _) in self._watched.items():
+            users = [function for function, names in self.functions.items() if name.rpartition(".")[2] in names]
+            if len(users) == 1 and users[0] is not step and (value is None or (type(value) is dict and not value)) \
+                    and ("." in name or name in users[0].__globals__):
+                self._getters[name] = users[0]
+        self._hooks = [FirstResult(target, functools.partial(self._note_result, target)) for target in (*self._caches, *set(self._getters.values()))]
+
+    def _note_result(self, target: Any, _: str, value: Any) -> None:
+        self._results[target] = value, Snapshot(value)
+
+    def _is_only_filled(self, name: str, before: Any, after: Any) -> bool:
+        """Whether the getter has stored what it has returned, and nothing has changed that since. The first entry stands for the others."""
+        if not (getter := self._getters.get(name)) or getter not in self._results or self.is_named_elsewhere(name.rpartition(".")[2]):
+            return False
+        value, snapshot = self._results[getter]
+        if before is None:  # A time, an ID or a path may be another one in each process.
+            is_stable = isinstance(after, (dict, list, tuple, set)) or type(after).__module__.partition(".")[0] not in sys.stdlib_module_names
+            is_stored = is_stable and any(after is part for part in (value, *(value if type(value) is tuple else ())))
+        else:
+            is_stored = after is before and type(value) is not bool and any(item is value for item in after.values())
+        return is_stored and _looks_up(getter, name, is_table=before is not None) and not snapshot.differs_from(value)
 
     def _variables(self, definition: Any) -> Iterator[tuple[Any, str, Callable[[], Any]]]:
         if isinstance(definition, type):
@@ -78,7 +114,7 @@ class _Globals:
                 yield from self._function_variables(definition)
 
     def _function_variables(self, function: FunctionType) -> Iterator[tuple[Any, str, Callable[[], Any]]]:
-        names, namespaces = sorted(name for name in _names(function.__code__) if name[:2] != "__"), [function.__globals__]
+        names, namespaces = sorted(name for name in code_names(function.__code__) if name[:2] != "__"), [function.__globals__]
         for namespace in namespaces:
             for name in names:
                 module = namespace.get(name, sys.modules.get(name))
@@ -93,19 +129,29 @@ class _Globals:
             yield function, f"a default value or an attribute of {function.__name__}", lambda: (function.__defaults__, vars(function))
 
     def changed(self) -> Iterator[str]:
+        for hook in self._hooks:
+            hook.restore()
+        yield from (f"the cached result of {target.__name__}" for target, (value, snapshot) in self._results.items()
+                    if target in self._caches and snapshot.differs_from(value))
         for (_, name), (read, before, snapshot) in self._watched.items():
             if (after := read()) is before and not snapshot:
                 continue
             if before is None and (is_handle(after) or _code_of(after)):
                 yield from [name] if self.is_named_elsewhere(name.rpartition(".")[2]) and type(after) is not ModuleType else []
-            elif (snapshot or Snapshot(before)).differs_from(after):
+            elif (snapshot or Snapshot(before)).differs_from(after) and not self._is_only_filled(name, before, after):
                 yield name
 
-    def is_named_elsewhere(self, name: str) -> bool:
-        """Whether one of the user's functions that this step cannot reach has the name."""
+    @functools.cached_property
+    def other_names(self) -> list[set[str]]:
+        """Those in each of the user's functions that this step cannot reach."""
         modules = [module for key, module in list(sys.modules.items()) if type(module) is ModuleType and is_users(module) and "_launcher" not in key]
-        return any(isinstance(code := _code_of(value), FunctionType) and code not in self._reached and is_users(code)
-                   and name in _names(code.__code__) for module in modules for value in list(vars(module).values()))
+        values = [value for module in modules for value in list(vars(module).values())]
+        values += [member for value in values if type(value) is type and is_users(value) for member in vars(value).values()]
+        reached = {function.__code__ for function in self.functions}
+        return [names_in(code) for code in map(_code_of, values) if type(code) is FunctionType and code.__code__ not in reached and is_users(code)]
+
+    def is_named_elsewhere(self, name: str) -> bool:
+        return any(name in names for names in self.other_names)
 
 
 class Observer:
@@ -123,7 +169,8 @@ class Observer:
         # With `reuse`, keeping state in the process is the purpose.
         roots = [] if hasattr(sys, "_tutti_session") else [_code_of(value) or type(value) for value in (function, *arguments.values())]
         self._globals = _Globals(roots, with_closures=not returns_closure)
-        self._settings = ProcessSettings() if roots else None
+        self._settings = ProcessSettings(self._globals.functions) if roots else None
+        self._globals.watch_results(function)
 
     def finish(self, has_result: bool) -> None:
         for name, length in self._lengths.items():
@@ -138,11 +185,12 @@ class Observer:
                                    "call its own seed, or set dynamic=True on the workflow")
         if not self._settings:
             return
-        if OPEN_RUN in self._settings.changes() and self._globals.is_named_elsewhere("mlflow"):
+        missed = self._settings.changes(lambda setting: not setting.package or any(map(setting.is_missed_by, self._globals.other_names)))
+        if OPEN_RUN in missed:
             warn("global_changed", f"{self._name} leaves an MLflow run open, which later steps do not continue. Use `with mlflow.start_run(run_id)`")
         # A step that takes or returns data configures the process for its own work.
         is_setup = not has_result and ATOMS.issuperset(map(type, self._arguments.values()))
-        if changes := self._settings.changes() if is_setup else [f"the environment variable {name}" for name in self._settings.changed_variables()
-                                                                 if self._globals.is_named_elsewhere(name)]:
+        variables = [f"the environment variable {name}" for name in self._settings.changed_variables() if self._globals.is_named_elsewhere(name)]
+        if changes := [setting.description for setting in missed if setting != OPEN_RUN] if is_setup else variables:
             warn("global_changed", f"{self._name} has changed {', '.join(changes[:5])} only in its own process. Make the change at the top "
                                    "level of the module, which each step runs")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from tutti._trace.heap import ATOMS, contents
+from tutti._trace.heap import objects_in
 from tutti.errors import Fatal
 
 
@@ -24,10 +24,6 @@ def _guard(optimizer: Any) -> None:
 
 def guard_optimizers(arguments: dict[str, Any]) -> None:
     """Only an update fails, since a step may just save the optimizer or read its learning rate."""
-    pending, seen = list(arguments.values()), set()
-    for value in pending:
-        if id(value) not in seen:
-            seen.add(id(value))
-            if isinstance(value, sys.modules["torch.optim"].Optimizer) and hasattr(value, "_optimizer_step_post_hooks"):  # From PyTorch 2.0.
-                _guard(value)
-            pending += (part for part in contents(value) if type(part) not in ATOMS)
+    for value in objects_in(arguments):
+        if isinstance(value, sys.modules["torch.optim"].Optimizer) and hasattr(value, "_optimizer_step_post_hooks"):  # From PyTorch 2.0.
+            _guard(value)

@@ -39,7 +39,9 @@ def report_warnings() -> None:
             return
         is_typed = isinstance(params := report.get("params"), dict) and all(isinstance(param, dict) and "type" in param for param in params.values())
         own = params.get(WARNINGS_OUTPUT, {}).get("value") if is_typed else report.get(WARNINGS_OUTPUT)
-        texts += [own] if isinstance(own, str) else own or []
+        texts += [own] if isinstance(own, str) else [] if own is None else own
+        if not all(text.startswith("[") for text in texts):  # It is an ordinary output, which must not change.
+            return
         (params if is_typed else report)[WARNINGS_OUTPUT] = {"type": "STRING_ARRAY", "value": texts} if is_typed else texts
         with open(f"{path}.new", "w", encoding="utf-8", errors="replace") as copy:
             json.dump(report, copy, ensure_ascii=False, separators=(",", ":"))

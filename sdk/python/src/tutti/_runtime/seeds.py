@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import sys
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from importlib.machinery import SourceFileLoader
 from types import ModuleType
 from typing import Any
@@ -32,6 +32,12 @@ def _read(module: Any) -> Any:
 
 def generator_states() -> dict[str, Any]:
     return {name: _read(sys.modules[name]) for name, functions in _FUNCTIONS.items() if hasattr(sys.modules.get(name), functions[2])}
+
+
+def subworkflow_warnings(name: str, names: frozenset[str]) -> Iterator[str]:
+    """For a subworkflow that is called after a seed was set. `names` are those in its code."""
+    if names & {"random", "torch", "sample", "sklearn", "scipy"} and not names & {"seed", "manual_seed", "random_state="}:
+        yield f"the subworkflow {name} does not continue the seeded sequence of random numbers. Pass it the seed as an argument"
 
 
 class Seeds:

@@ -138,13 +138,11 @@ class StepServer(BlobStore):
         """The iterations of a loop in order, with some outputs of some steps. `run` is the workflow ID, the instance and the run."""
         from tutti._http.protocol import api_path
 
-        connection, api = self._link
         cursor = None
         while True:
             path = api_path("workflows", run[0], "instances", run[1], "runs", run[2], "steps", loop, "iterations", "outputs",
                             step=",".join(steps) or None, names=",".join(outputs) or "value", first=_PAGE_SIZE, cursor=cursor)
-            with _blaming_the_platform():
-                page = connection.run(api.call("GET", path))
+            page = self.call("GET", path)
             yield from page["elements"]
             if not page["page_info"]["has_next_page"]:
                 return

@@ -7,13 +7,12 @@ import functools
 import inspect
 from collections import deque
 from collections.abc import Hashable, Iterator
-from dataclasses import dataclass
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, Literal, NamedTuple
 
 from tutti._api.step import Step
 from tutti._trace.frames import format_location
-from tutti._trace.heap import ATOMS, MISSING, Variable, contents, is_record
+from tutti._trace.heap import ATOMS, MISSING, Variable, is_record, objects_in
 from tutti._trace.ownership import is_own_class, is_own_function, is_own_module, nested_code
 from tutti._trace.placeholder import Placeholder
 from tutti._trace.recompile import original
@@ -30,8 +29,7 @@ Kind = Literal["read", "set", "update"]
 Slot = tuple[Hashable, Hashable]  # What has a value, and under which key.
 
 
-@dataclass(frozen=True)
-class Access:
+class Access(NamedTuple):
     kind: Kind
     slots: tuple[Slot, ...]  # From the variable to the part that is read or changed.
     value: Any
@@ -102,7 +100,7 @@ class Reader:
         used = {node.id for node in _body_names(definition)} - local
         names = {name: _global(function.__globals__, name) for name in used if name in function.__globals__}
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
-            names[name] = _cell(name, Variable(cell, "cell_contents").values[0])
+            names[name] = Binding(Variable(cell, "cell_contents").values[0], ((id(cell), name),), name, False)
         parameters = code.co_varnames[:code.co_argcount]
         names |= {parameters[key] if isinstance(key, int) else key: binding for key, binding in bound.items()
                   if (key < len(parameters) if isinstance(key, int) else key in parameters)}
@@ -196,15 +194,8 @@ def _global(namespace: dict[str, Any], name: str) -> Binding:
     return Binding(namespace[name], ((id(namespace), name),), name, True)
 
 
-def _cell(name: str, value: Any) -> Binding:
-    """A frame does not show its cells, so the name and the value stand for the cell."""
-    return Binding(value, ((("cell", id(value)), name),), name, False)
-
-
 def accesses_of(function: Any) -> list[Access]:
-    reader = Reader(into_steps=True)
-    reader.function(function, {})
-    return reader.accesses
+    return accesses_of_all([(function, None)])
 
 
 def accesses_of_all(functions: list[tuple[FunctionType, type | None]]) -> list[Access]:
@@ -233,15 +224,6 @@ def _names_in(node: ast.AST) -> Iterator[ast.Name]:
         yield from (name for child in ast.iter_child_nodes(node) for name in _names_in(child))
 
 
-def _objects_in(value: Any) -> set[Hashable]:
-    pending, found = [value], {}
-    while pending:
-        if type(item := pending.pop()) not in ATOMS and id(item) not in found:
-            found[id(item)] = item
-            pending += contents(item)
-    return set(found)
-
-
 def _touches(access: Access, change: Access) -> bool:
     owner, key = change.slots[-1]
     return any(owner == other and (key == other_key or ANY_KEY in (key, other_key)) for other, other_key in access.slots)
@@ -250,7 +232,7 @@ def _touches(access: Access, change: Access) -> bool:
 def reads_of_changes(function: Any, changes: list[Access]) -> Iterator[tuple[Access, Access]]:
     """Each read with its change, unless the function sets the value itself."""
     accesses = accesses_of(function) if changes else []
-    reads = [(access, _objects_in(access.value)) for access in accesses if access.kind == "read"]
+    reads = [(access, set(map(id, objects_in(access.value)))) for access in accesses if access.kind == "read"]
     for change in changes:
         if not any(access.kind == "set" and _touches(access, change) for access in accesses):
             yield from ((read, change) for read, inside in reads if _touches(read, change) or change.slots[-1][0] in inside)

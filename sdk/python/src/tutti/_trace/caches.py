@@ -27,6 +27,8 @@ def checked_call(tracer: Tracer, function: Any, call: functools.partial[Any]) ->
         result = call()
         if len(scope.calls) > count or has_placeholders(result):
             tracer.shared.program.caches[id(cache)] = cache
+        else:
+            tracer.shared.program.settings.watch_result(cache.__name__, result)
         if len(scope.calls) > count and scope.loop and id(cache) in scope.older:
             raise error_here(f"{cache.__name__} has a cache, so only the first iteration would call its steps, but iterations are independent. "
                              "Call it before the loop")

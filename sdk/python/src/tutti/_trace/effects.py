@@ -16,8 +16,8 @@ from typing import Any
 from tutti._files.push_reads import READS_FILE, may_be_written
 from tutti._project.variables import is_imported
 from tutti._trace.frames import calling_frames, error_here, user_location
-from tutti._trace.heap import ATOMS, Place, has_placeholders, walk
-from tutti._trace.ownership import is_importable, is_own_function, is_own_module, nested_code
+from tutti._trace.heap import ATOMS, Place, has_placeholders, own_functions, walk
+from tutti._trace.ownership import instructions, is_importable, is_own_module, nested_code
 from tutti._trace.placeholder import Placeholder
 from tutti._trace.recompile import original
 from tutti._trace.tracer import Tracer, current_tracer
@@ -193,15 +193,10 @@ def _has_changed(tracer: Tracer, key: Hashable) -> bool:
     return not isinstance(found.target, logging.Logger) and (key in tracer.assigned or (hasattr(found.target, "__setitem__") and found.has_changed()))
 
 
-def own_functions(roots: list[Any]) -> list[FunctionType]:
-    return [value for _, value in walk(roots, into_steps=True) if isinstance(value, FunctionType) and is_own_function(value)]
-
-
 def _places(roots: list[Any]) -> set[Hashable]:
     return {value.identity if isinstance(value, Place) else id(value) for _, value in walk(roots, into_steps=True)}
 
 
 def _assigns(function: FunctionType) -> bool:
-    instructions = (instruction for code in nested_code(original(function.__code__)) for instruction in dis.get_instructions(code))
-    return any(instruction.opname in ("STORE_GLOBAL", "STORE_SUBSCR", "STORE_ATTR", "STORE_DEREF")
-               or instruction.argval in ("append", "add", "update", "setdefault", "extend") for instruction in instructions)
+    return any(found.opname in ("STORE_GLOBAL", "STORE_SUBSCR", "STORE_ATTR", "STORE_DEREF")
+               or found.argval in ("append", "add", "update", "setdefault", "extend") for found in instructions(original(function.__code__)))

@@ -21,10 +21,6 @@ class Unknown(Expr):
 
     problem: str
 
-    @property
-    def schema(self) -> Schema:
-        return ANY
-
 
 @dataclass(frozen=True)
 class PartlyChanged(Unknown):
@@ -39,10 +35,6 @@ class Literal(Expr):
     text: str  # The encoded value.
     type: Schema
     value: Any = field(compare=False)
-
-    @property
-    def schema(self) -> Schema:
-        return self.type
 
 
 @dataclass(frozen=True)
@@ -64,10 +56,6 @@ class Builtin(Expr):
     code: str
     type: Schema
 
-    @property
-    def schema(self) -> Schema:
-        return self.type
-
 
 @dataclass(frozen=True)
 class Argument(Expr):
@@ -76,10 +64,6 @@ class Argument(Expr):
     name: str
     type: Schema
     signal: str = ""
-
-    @property
-    def schema(self) -> Schema:
-        return self.type
 
 
 @dataclass(frozen=True)
@@ -196,10 +180,6 @@ class Pickled(Compound):
     type: Schema
     data: str = field(compare=False)
     names: tuple[str, ...] = field(compare=False)
-
-    @property
-    def schema(self) -> Schema:
-        return self.type
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from tutti._values.schema import NONE, Schema
+from tutti._values.schema import ANY, NONE, Schema
 
 # `evaluate` and `split` are Python steps of this package, for expressions that the engine cannot evaluate. `value` is a NoOp that holds a
 # value, and `next` is the NoOp that sets the state of a while loop. tutti._trace.cleanups describes `marker`.
@@ -20,7 +20,7 @@ class Expr:
 
     @property
     def schema(self) -> Schema:
-        raise NotImplementedError
+        return getattr(self, "type", ANY)
 
     def walk(self) -> Iterator[Expr]:
         yield self

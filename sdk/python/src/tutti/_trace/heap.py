@@ -139,15 +139,19 @@ def contents(value: Any) -> Iterable[Any]:
     return items
 
 
-def placeholders_in(value: Any) -> Iterator[Placeholder]:
+def objects_in(value: Any, parts: Callable[[Any], Iterable[Any]] = contents) -> Iterator[Any]:
+    """The value and each of its parts at any depth, without atoms. Only placeholders repeat."""
     pending, seen = [value], {}
     while pending:
-        item = pending.pop()
-        if isinstance(item, Placeholder):
+        if type(item := pending.pop()) not in ATOMS and id(item) not in seen:
             yield item
-        elif type(item) not in ATOMS and id(item) not in seen:
-            seen[id(item)] = item
-            pending += contents(item)
+            if not isinstance(item, Placeholder):
+                seen[id(item)] = item
+                pending += parts(item)
+
+
+def placeholders_in(value: Any) -> Iterator[Placeholder]:
+    return (item for item in objects_in(value) if isinstance(item, Placeholder))
 
 
 def has_placeholders(value: Any) -> bool:
@@ -232,3 +236,7 @@ def walk(roots: Iterable[Any], into_steps: bool = False, skip: Callable[[Any], b
             seen[identity] = value
             yield route, value
             pending += (((*route, key), part) for key, part in _parts(value, into_steps) if type(part) not in ATOMS and part is not MISSING)
+
+
+def own_functions(roots: Iterable[Any], into_steps: bool = True) -> list[types.FunctionType]:
+    return [value for _, value in walk(roots, into_steps) if isinstance(value, types.FunctionType) and is_own_function(value)]

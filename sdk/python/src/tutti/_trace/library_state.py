@@ -8,7 +8,7 @@ import hashlib
 import pickle
 import types
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from tutti._trace.heap import is_record
@@ -20,10 +20,6 @@ _WALKED = (*_DEFINITIONS, types.FrameType, classmethod, staticmethod, property, 
            deque, tuple, Iterator)
 
 
-class _Full(Exception):
-    pass
-
-
 class _Digest:
     def __init__(self) -> None:
         self.hash, self._room = hashlib.sha256(), _BYTES_MAX
@@ -33,7 +29,7 @@ class _Digest:
         self.hash.update(part)
         self._room -= len(part)
         if not self._room:
-            raise _Full
+            raise OverflowError
 
 
 class _Pickler(pickle.Pickler):
@@ -46,7 +42,7 @@ def _digest(value: Any) -> bytes | None:
     pickler = _Pickler(digest, pickle.HIGHEST_PROTOCOL)
     pickler.fast = True  # The memo would make the bytes depend on which equal parts are the same object.
     try:
-        with contextlib.suppress(_Full):
+        with contextlib.suppress(OverflowError):
             pickler.dump(value)
     except Exception:
         return None
@@ -75,8 +71,8 @@ def public_state(value: Any) -> Any:
 class LibraryObject:
     """Like a place, it can tell whether it has changed since it was found."""
 
-    def __init__(self, target: Any) -> None:
-        self.target, self._state = target, state_of(target)
+    def __init__(self, target: Any, read: Callable[[Any], Any] = state_of) -> None:
+        self.target, self._read, self._state = target, read, read(target)
 
     def has_changed(self) -> bool:
-        return bool(state_of(self.target) != self._state)
+        return bool(self._read(self.target) != self._state)

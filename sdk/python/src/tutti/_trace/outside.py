@@ -23,7 +23,7 @@ from tutti._values.schema import NONE
 CLOCK = "a workflow function runs when it is pushed, so this would keep the time of the push. Use tutti.run_date(), tutti.run_time() or a step"
 CLOCK_METHODS = frozenset({"today", "now", "utcnow"})
 # With this many arguments, these functions take the current time.
-_CLOCK_FUNCTIONS = {"time:strftime": 1, "time:localtime": 0, "time:gmtime": 0, "time:ctime": 0, "time:asctime": 0}
+CLOCK_FUNCTIONS = {"time:strftime": 1, "time:localtime": 0, "time:gmtime": 0, "time:ctime": 0, "time:asctime": 0}
 _CONSTANT_OUTPUTS_MAX = 20  # Each is a step, of which a workflow can have only so many.
 _LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warning": logging.WARNING, "error": logging.ERROR, "critical": logging.CRITICAL,
            "exception": logging.ERROR, "success": logging.INFO}
@@ -44,7 +44,7 @@ def check_ambient(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...
     if inspects_files(tracer, function, args):
         require_run(tracer, READS_FILE)
     is_date_class = isinstance(owner, type) and issubclass(owner, dt.date)
-    if (is_date_class and function.__name__ in CLOCK_METHODS) or _CLOCK_FUNCTIONS.get(name) == len(args):
+    if (is_date_class and function.__name__ in CLOCK_METHODS) or CLOCK_FUNCTIONS.get(name) == len(args):
         require_run(tracer, "reads the clock")
         raise error_here(f"{CLOCK}, or set edition=2", is_final=True)
     if name in ("time:time", "time:time_ns", "time:monotonic", "time:perf_counter", "pendulum:now", "pendulum:today"):

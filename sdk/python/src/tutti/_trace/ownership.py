@@ -66,7 +66,15 @@ def used_names(code: types.CodeType) -> tuple[str, ...]:
     return tuple(sorted({name for inner in nested_code(code) for name in inner.co_names if not name.startswith("__")}))
 
 
+def instructions(code: types.CodeType) -> list[dis.Instruction]:
+    return [instruction for inner in nested_code(code) for instruction in dis.get_instructions(inner)]
+
+
 @functools.lru_cache(maxsize=4096)
 def global_names(code: types.CodeType) -> frozenset[str]:
-    instructions = (instruction for inner in nested_code(code) for instruction in dis.get_instructions(inner))
-    return frozenset(instruction.argval for instruction in instructions if instruction.opname.endswith(("_GLOBAL", "_NAME")))
+    return frozenset(found.argval for found in instructions(code) if found.opname.endswith(("_GLOBAL", "_NAME")))
+
+
+@functools.lru_cache(maxsize=4096)
+def imported_parts(code: types.CodeType) -> frozenset[str]:
+    return frozenset(part for found in instructions(code) if found.opname in ("IMPORT_NAME", "IMPORT_FROM") for part in found.argval.split("."))

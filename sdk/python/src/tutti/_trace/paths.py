@@ -9,21 +9,20 @@ import threading
 import traceback
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from types import FunctionType
 from typing import Any
 
 from tutti._api.active import active_tracer, running_traces
 from tutti._api.endings import Skip
 from tutti._project.editions import Edition, project_root
+from tutti._project.late_imports import reachable_names
 from tutti._trace import intercept
 from tutti._trace.cleanups import check_failure
 from tutti._trace.effects import DEPENDS_ON_RUN, changed_message, restore_environment, watch_effects
-from tutti._trace.expr import Expr, Literal, Output
+from tutti._trace.expr import Expr, Output
 from tutti._trace.frames import FinalError, format_location, function_location, is_user_file, warn_at
 from tutti._trace.graph import CALL_KINDS, Node
 from tutti._trace.heap import walk
 from tutti._trace.outside import CLOCK, clock_default
-from tutti._trace.ownership import used_names
 from tutti._trace.placeholder import Placeholder, Spread
 from tutti._trace.presets import COMBINATIONS_MAX, Presets
 from tutti._trace.program import Program
@@ -148,12 +147,20 @@ def _trace_round(function: Callable[..., Any], arguments: Mapping[str, Expr], sh
     return tracers
 
 
-def _may_skip(function: Callable[..., Any], exprs: list[Expr]) -> bool:
-    """Whether a step names Skip, also as an alias or a subclass, or a script reports an outcome."""
-    reached = [value for _, value in walk([function], into_steps=True)]
-    return any(issubclass(value, Skip) for value in reached if issubclass(type(value), type)) \
-        or any({"Skip", "skip_downstream"}.intersection(used_names(value.__code__)) for value in reached if type(value) is FunctionType) \
-        or any("tutti_outcome" in part.text for expr in exprs for part in expr.walk() if isinstance(part, Literal))
+def _may_skip(function: Callable[..., Any], tracers: list[Tracer]) -> bool:
+    """Whether a step names Skip, also as an alias or a subclass, or a call does not follow a worker or a program, whose code is unknown."""
+    for tracer in tracers:
+        upstream: dict[Node | None, set[Node]] = {}
+        unknown: set[Node] = set()
+        for call in tracer.scopes[0].calls:
+            node = call.node
+            direct = {*call.after, *node.loops, *(part.node for _, expr in call.args for part in expr.walk() if isinstance(part, Output))}
+            upstream[node] = direct.union(*(upstream.get(other, ()) for other in direct))
+            if any(other.parent is node.parent for other in unknown - upstream[node]):
+                return True
+            unknown |= {node} if node.kind == "worker" or (node.kind == "job" and node.target.type not in ("Copy", "Dbt")) else set()
+    return not reachable_names(function).isdisjoint(("Skip", "skip_downstream", "tutti_outcome")) \
+        or any(issubclass(value, Skip) for _, value in walk([function], into_steps=True) if issubclass(type(value), type))
 
 
 def _order_unread_calls(function: Callable[..., Any], tracers: list[Tracer]) -> bool:
@@ -164,7 +171,7 @@ def _order_unread_calls(function: Callable[..., Any], tracers: list[Tracer]) -> 
     exprs = [*(expr for call in calls for _, expr in call.args), *(expr for tracer in tracers for expr in tracer.decisions)]
     read = shared.awaited | {part.node for expr in exprs for part in expr.walk() if isinstance(part, Output)}
     unread = {call.node for call in calls if call.node.kind in CALL_KINDS and call.node.schema != NONE} - read - shared.unread
-    if not unread or shared.edition.orders_all_calls or any("trigger_rule" in call.node.options for call in calls) or _may_skip(function, exprs):
+    if not unread or shared.edition.orders_all_calls or any("trigger_rule" in call.node.options for call in calls) or _may_skip(function, tracers):
         return False
     shared.unread |= unread
     return True
@@ -246,6 +253,7 @@ def _check_failures(function: Callable[..., Any], arguments: Mapping[str, Expr],
 def trace_paths(function: Callable[..., Any], arguments: Mapping[str, Expr], edition: Edition, separates_branches: bool) -> list[Path]:
     """Each path is traced once more, with another pass through every loop. That reveals state that is hidden in libraries."""
     watch_effects()
+    reachable_names.cache_clear()
     with _lock:
         shared = Shared(Program(intercept), edition, project_root(function), separates_branches)
         try:

@@ -62,6 +62,7 @@ class Program:
         if is_library_object(value) and id(value) not in self.objects and value is not os.environ:
             self.objects[id(value)] = _name(route, value), LibraryObject(value)
         elif isinstance(value, FunctionType) and is_own_function(value):
+            self.settings.watch([value])
             modules = [found for variable in global_variables(value.__code__, value.__globals__)
                        if isinstance(found := variable.values[0], ModuleType) and not is_own_module(found)]
             for module, name in itertools.product(modules, used_names(value.__code__)):

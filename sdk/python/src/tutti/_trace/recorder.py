@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
+import functools
 import inspect
 import sys
 import threading
@@ -14,12 +15,14 @@ from tutti._api.step import Step
 from tutti._api.worker import Worker
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._cache.files import file_inputs, paths_in
-from tutti._trace.effects import changed_variables, check_step_state, own_functions
+from tutti._project.late_imports import reachable_names
+from tutti._runtime.seeds import subworkflow_warnings
+from tutti._trace.effects import changed_variables, check_step_state
 from tutti._trace.expr import BUILTINS, Argument, Collection, Expr, Gather, Invocation, Item, Literal, Output
 from tutti._trace.frames import FinalError, error_here, format_location, is_user_file, user_location
 from tutti._trace.frozen import FrozenFunction, freeze
 from tutti._trace.graph import Kind, Node
-from tutti._trace.heap import placeholders_in, walk
+from tutti._trace.heap import own_functions, placeholders_in, walk
 from tutti._trace.loops import Each, trace_repeat
 from tutti._trace.ownership import is_importable, used_names
 from tutti._trace.placeholder import Placeholder
@@ -38,7 +41,9 @@ def _file_source(source: Any) -> Any:
     return Reference(f"${{{expr.name}}}") if isinstance(expr, Argument) and takes_file(expr.schema) else source
 
 
-def outputs_schema(job: Job[Any]) -> Schema:
+def outputs_schema(job: Job[Any], inputs: Mapping[str, Any]) -> Schema:
+    if taken := inputs.keys() & job.params.keys():
+        raise error_here(f"the argument {min(taken)} has the name of a setting of the {job.type} step; choose another name", is_final=True)
     schema = schema_of_type(job.outputs)
     if schema != NONE and (not schema.fields or any(part.kind == "pickle" for part in schema.walk())):
         raise error_here(f"outputs= takes a dataclass, NamedTuple or TypedDict whose fields are plain data, found {job.outputs!r}", is_final=True)
@@ -83,7 +88,11 @@ class Recorder(Tracer):
         if kind == "python":
             node.reread |= {name: use for name, use in reread_arguments(bound.arguments, self.frames()).items() if node.reread.get(name) != "value"}
             node.follows_seed |= self._follows_seed(function)
-            node.warnings |= {self.shared.program.settings.warning_for(node.options, self.environment.keys() - changed_variables(self))} - {""}
+            names = functools.partial(reachable_names, function, *map(type, bound.arguments.values()))
+            node.warnings |= {self.shared.program.settings.warning_for(node.options, names, self.environment.keys() - changed_variables(self))} - {""}
+        elif kind == "workflow" and (self.steps_have_seed or self.has_seed):  # Only a Python step can report it.
+            for earlier in [call.node for call in self.scopes[0].calls if call.node.kind == "python"][-1:]:
+                earlier.warnings.update(subworkflow_warnings(name, reachable_names(function)))
         return None if schema == NONE else Placeholder(Output(node))
 
     def _follows_seed(self, function: Any) -> bool:
@@ -111,9 +120,7 @@ class Recorder(Tracer):
     def call_job(self, job: Job[Any], inputs: Mapping[str, Any]) -> Placeholder | None:
         self.shared.called_jobs.add(job._created_at)
         self.shared.called_jobs.update(hook._created_at for hook in job.notify if isinstance(hook, Job))
-        if taken := inputs.keys() & job.params.keys():
-            raise error_here(f"the argument {min(taken)} has the name of a setting of the {job.type} step; choose another name", is_final=True)
-        schema = outputs_schema(job)
+        schema = outputs_schema(job, inputs)
         if type(files := inputs.get("input_files")) is dict:
             inputs = {**inputs, "input_files": {name: _file_source(source) for name, source in files.items()}}
         args = self._arguments({**job.params, **inputs})

@@ -31,7 +31,7 @@ RESERVED_NAMES = frozenset({
     "value", "value_type", "python", "script", "command", "interpreter", "env", "working_dir", "node_labels", "job_memory_mb", "run_as", "sandbox",
     "container", "bundle", "input_files", "output_files", "notebook", "kubernetes", "http", "worker_labels", "loop_params", "loop_index",
     "owner", "workflow_id", "workflow_instance_id", "workflow_run_id", "step_id", "step_attempt_id", "step_instance_uuid",
-    "subworkflow_id", "subworkflow_version", "params", "artifacts", "failure", "util", "maestro", "scheduler", "tutti_outcome", "tutti_warnings",
+    "subworkflow_id", "subworkflow_version", "params", "artifacts", "failure", "util", "maestro", "scheduler", "tutti_outcome",
 })
 
 
