@@ -15,7 +15,7 @@ from tutti._api.location import calling_frames
 from tutti._runtime.snapshot import ATOMS, Snapshot, is_users
 
 HASH_SEED = "PYTHONHASHSEED"  # Seeding helpers set it, which has no effect on a running interpreter.
-_SETTER = re.compile(r"set|config|use|enable|disable")
+_SETTER = re.compile(r"set|config|enable|disable")
 _UNWATCHED = ("tutti", "sys", "os", "logging", "warnings", "random", "decimal", "mlflow")  # They affect only output, or have checks of their own.
 
 
