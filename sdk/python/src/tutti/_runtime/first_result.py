@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import gc
-import inspect
 from collections.abc import Callable
 from types import FunctionType
 from typing import Any
@@ -12,7 +11,7 @@ from typing import Any
 from tutti._runtime.snapshot import is_users
 
 _RELAY = eval("lambda *args, **kwargs: (...).call(args, kwargs)").__code__
-_UNSUPPORTED_FLAGS = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR | inspect.CO_NESTED
+_UNSUPPORTED_FLAGS = 0x10 | 0x20 | 0x80 | 0x200  # Nested, generator, coroutine, async generator. A step does not import `inspect`.
 
 
 class FirstResult:
