@@ -14,20 +14,35 @@ import { toYaml } from '../editor/documents';
 /** Shows the revisions of a template, and restores the selected one. */
 export function TemplateHistory({ of, onClose }: { of: JobTemplate; onClose: () => void }) {
   const { job_type: name, version } = of.definition;
-  const query = useApi(`/job-templates/${segment(name)}/revisions`, { query: { version }, live: false });
+  const query = useApi(`/job-templates/${segment(name)}/revisions`, {
+    query: { version },
+    live: false,
+  });
   const denial = useDenial(['admin', 'cluster']);
   const [chosen, choose] = useState('');
   const revisions = query.data?.elements ?? [];
   const shown = revisions.find(({ revision }) => String(revision) === chosen) ?? revisions[0];
   async function restore() {
     if (!shown) return undefined;
-    const { warnings = [] } = await request('POST', `/job-templates/${segment(name)}/actions/rollback`, {
-      query: { version, revision: shown.revision, expected_version: of.metadata.create_time },
-    });
+    const { warnings = [] } = await request(
+      'POST',
+      `/job-templates/${segment(name)}/actions/rollback`,
+      {
+        query: { version, revision: shown.revision, expected_version: of.metadata.create_time },
+      },
+    );
     return [`Restored revision ${shown.revision} of ${name}`, ...warnings].join('; ');
   }
   return (
-    <FormDialog title={`History of ${name}`} className="wide" verb="Restore" denial={denial} disabled={!shown || shown.is_current} save={restore} onClose={onClose}>
+    <FormDialog
+      title={`History of ${name}`}
+      className="wide"
+      verb="Restore"
+      denial={denial}
+      disabled={!shown || shown.is_current}
+      save={restore}
+      onClose={onClose}
+    >
       <Loaded query={query}>
         {() => (
           <>
@@ -40,7 +55,13 @@ export function TemplateHistory({ of, onClose }: { of: JobTemplate; onClose: () 
               value={String(shown?.revision)}
               onChange={choose}
             />
-            <textarea className="field mono" aria-label="Definition" rows={14} readOnly value={toYaml(shown?.definition ?? {})} />
+            <textarea
+              className="field mono"
+              aria-label="Definition"
+              rows={14}
+              readOnly
+              value={toYaml(shown?.definition ?? {})}
+            />
           </>
         )}
       </Loaded>

@@ -66,7 +66,8 @@ export function Templates() {
             </>
           ),
           Version: ({ definition }) => definition.version,
-          'Step type': ({ definition }) => definition.steps ? plural(definition.steps.length, 'job') : definition.step_type,
+          'Step type': ({ definition }) =>
+            definition.steps ? plural(definition.steps.length, 'job') : definition.step_type,
           Owner: ({ metadata }) => nameOf(metadata.owner),
           Status: ({ metadata }) => metadata.status,
         }}
@@ -88,7 +89,9 @@ export function Templates() {
               >
                 Edit
               </Button>
-<Button className="small" onClick={() => setHistory(template)}>History</Button>
+              <Button className="small" onClick={() => setHistory(template)}>
+                History
+              </Button>
               <RemoveButton
                 verb="Delete"
                 subject={`the template ${name}`}
@@ -104,7 +107,7 @@ export function Templates() {
           );
         }}
       />
-{history && <TemplateHistory of={history} onClose={() => setHistory(undefined)} />}
+      {history && <TemplateHistory of={history} onClose={() => setHistory(undefined)} />}
       {form && (
         <YamlForm
           {...form}

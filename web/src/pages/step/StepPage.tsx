@@ -66,7 +66,11 @@ export default function StepPage(view: StepView) {
             </>
           )}
         </span>
-{step.template && step.while && (<a className="btn" href={placeHref(below(place, '1'))}>Open the jobs</a>)}
+        {step.template && step.while && (
+          <a className="btn" href={placeHref(below(place, '1'))}>
+            Open the jobs
+          </a>
+        )}
         <StepActions {...view} params={params} />
       </div>
       {description && <Description text={description} />}
