@@ -8,6 +8,8 @@
 #include "runtime/params/output.hpp"
 #include "runtime/params/references.hpp"
 
+#include <boost/json/value.hpp>
+
 #include <fmt/format.h>
 
 #include <algorithm>

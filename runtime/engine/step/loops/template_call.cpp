@@ -16,6 +16,7 @@ status take_template_outputs(step_attempt attempt) {
   for (const auto& [name, value] : memory.state.repeat->values) {
     auto& output = own.set(name, model::make_param(value));
     output.evaluated_result = value;
+    output.source = model::param_source::output_parameter;
     output.evaluated_time = attempt.context().now;
     output.origin = origin_of_reported(value, *memory.run, memory.params.get());
   }
