@@ -122,7 +122,9 @@ std::vector<std::string> unusable_template_parts(const model::job_template_defin
   const auto type = *definition.step_type;
   const auto params = definition.params.value_or(model::param_map{});
   std::vector<std::string> parts;
-  if (model::step_types::find(type) && !model::step_types::runs_job(type))
+  // Maestro's clients store NoOp templates, and get Maestro's response for them.
+  if (model::step_types::find(type) && !model::step_types::runs_job(type)
+      && type != model::step_type::noop)
     parts.push_back(fmt::format("the params of a {} template", to_string(type)));
   if (params.contains(model::bundle_param))
     parts.emplace_back("a bundle");
