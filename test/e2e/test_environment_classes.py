@@ -130,7 +130,7 @@ def test_a_branch_gains_nothing_by_editing_the_project_file(project):
 
 def test_one_secret_serves_all_environments_of_a_pattern(project):
     secrets = "secrets: {KEY: {secret: NAME/key, mask: false}, ALL: {secret: NAME/*, as: file, mask: false}}"
-    project.write({"w.yaml": flow(f"type: shell, script: printenv KEY; cat `printenv ALL`, {secrets}")})
+    project.write({"w.yaml": flow(f"type: shell, script: set -e; printenv KEY; cat `printenv ALL`, {secrets}")})
     project.tutti("push .")
     token = project.branch_token()
     project.tutti("secret set NAME/key", stdin="of-production")
