@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, cast
 
@@ -36,6 +37,16 @@ def _store(api: Api, entry: Exported) -> Operation[tuple[str, int]]:
     return stored["metadata"]["workflow_id"], version_of(stored)
 
 
+def _warn_if_not_personal(workflow: Workflow[..., Any], trial_id: str) -> None:
+    """The server knows the edition of a project only from production."""
+    from tutti._project.editions import source_file
+    from tutti._project.project_file import find_project
+
+    source = source_file(workflow.function)
+    if source and not trial_id.startswith("env--") and (project := find_project(os.path.dirname(source))) and project.edition != 1:
+        notify(f"warning: this trial has production's values, because {project.name} is not deployed with edition 2; use `tutti run FILE`")
+
+
 def start_trial(api: Api, workflow: Workflow[..., Any], exported: list[Exported], params: Mapping[str, Any], only: str | None,
                 from_instance: int | str | None, bypass_cache: bool = False) -> Operation[RunOperations]:
     if only is None and from_instance is not None:
@@ -49,6 +60,7 @@ def start_trial(api: Api, workflow: Workflow[..., Any], exported: list[Exported]
             set_pointer(compiled.definition, pointer, str(trials[child][1]))
         trials[compiled.workflow.id] = yield from _store(api, entry)
     trial_id, version = trials[workflow.id]
+    _warn_if_not_personal(workflow, trial_id)
     body: dict[str, Any] = {"initiator": {"type": "manual"}, "request_id": request_uuid(None),
                             "run_params": (yield from run_params(api, workflow, trial_id, version, params))}
     actions = ("workflows", trial_id, "versions", version, "actions")
