@@ -160,7 +160,7 @@ exit_code run_command_line(const command& top, const std::vector<std::string>& t
                     : names_call(target, call.given)     ? act_on_call(target, call)
                                                          : target.run(call);
   // A suggested command that repeats a plain name would act on production.
-  if (call.given.has("env") && !call.json)
+  if (call.given.has("env") && !call.json && !call.environment.ends_with('*'))
     around.err << "tutti: to stay in the environment, add --env " << call.environment
                << " to the next command\n";
   return code;
