@@ -4,7 +4,6 @@
 #include "runtime/engine/definition/called_workflows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/step_types/connections.hpp"
-#include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/template_calls.hpp"
 #include "runtime/params/interpolate.hpp"
 
@@ -57,7 +56,7 @@ void add_template_use(const model::step& step, const model::workflow& definition
                     .name = step.job_template->name,
                     .version = step.job_template->version,
                     .arguments = argument_names_in(step.params)});
-  if (step.sub_type && (model::step_types::runs_job(step.type) || model::is_unlinked_call(step)))
+  if (step.sub_type && step.kind == model::step_kind::step && step.type != model::step_type::worker)
     uses.push_back(
       {.kind = use_kind::job_template,
        .name = *step.sub_type,
