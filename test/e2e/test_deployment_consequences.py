@@ -70,7 +70,7 @@ def test_a_waiting_run_is_not_surprised_by_a_renamed_argument(node, of_project, 
     assert kinds(project.deploy(files("market"))) == ["UNFINISHED_RUNS"]
     assert resume(project, "nightly") == "SUCCEEDED"
     assert log(project, "load") == region
-    assert ("[region] is not declared" in node.tutti("show", f"{project.name}.nightly", 1, "-o", "text").stdout) == (region == "eu")
+    assert ("[region] is not declared" in node.tutti("get", f"{project.name}.nightly", 1, "-o", "text").stdout) == (region == "eu")
 
 
 def test_a_run_keeps_a_changed_and_then_retired_template(project):
