@@ -191,3 +191,11 @@ def test_a_pull_request_learns_of_a_shorter_retention_and_a_rollback_keeps_the_l
     assert "longer retention" in str(main.act("rollback")["changes"])
     main.deploy({"a": flow("a", "n: 1")})
     assert main.version("a")["properties_snapshot"]["retention"] == {"max_age": "365d"}
+
+
+def test_a_restart_names_the_deployment_that_has_a_newer_subworkflow(node, project):
+    for word in ("old", "new"):
+        project.deploy({"a": flow("a", job=call("PROJECT.b")), "b": flow("b", job=echo(word))}, environment="pr-1")
+        project.run("a", "pr-1")
+    restarted = node.tutti("restart", f"{project.name}.a", 1, "--from-beginning", "--env", f"{project.name}@pr-1")
+    assert "of deployment 1. To use deployment 2" in restarted.stderr

@@ -3,6 +3,7 @@
 #include "runtime/base/log.hpp"
 #include "runtime/engine/rows/rows.hpp"
 #include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/state/run_context.hpp"
 #include "runtime/engine/state/step.hpp"
 #include "runtime/engine/views/restart_point.hpp"
 #include "runtime/engine/views/views.hpp"
@@ -28,7 +29,8 @@ namespace {
 bool belongs_to_feature(const std::string& workflow_id) {
   static const auto features = all_features();
   return std::ranges::find(features, workflow_id, &feature_info::name) != features.end()
-         || workflow_id.starts_with("joins-") || workflow_id.starts_with("keys-")
+         || workflow_id.starts_with("pinned.") || workflow_id.starts_with("joins-")
+         || workflow_id.starts_with("keys-")
          || model::plain_name(workflow_id).starts_with("environments.")
          || workflow_id.starts_with("renames-") || workflow_id.starts_with("nested-rules-")
          || workflow_id.starts_with("rollups-") || model::trial_base_id(workflow_id);
@@ -388,6 +390,14 @@ std::vector<engine::entity_id> clients::all_runs() {
     if (!ok)
       say(ok.error().message);
   }
+  // The restart of an iteration would restart a run that `pinned-runs` compares step by step.
+  const all_rows rows{server_.rows(), options_.shards};
+  std::erase_if(out, [&](const engine::entity_id& run) {
+    if (!engine::is_inline(run.workflow_id))
+      return false;
+    const auto loop = engine::load_loop(run.workflow_id, run.run_id, rows.reader().of(run));
+    return loop && (*loop)->spec.properties.owner == "project:pinned";
+  });
   return out;
 }
 

@@ -38,7 +38,7 @@ exit_code apply_stored_deployment(const invocation& call, const deployment_targe
                                   const std::string& route) {
   const auto number = call.given.words.size() > 1 ? "&number=" + call.given.words[1] : "";
   auto response = call.link().send("POST", route + number + deployment_options(call.given), {}, {},
-                                   std::chrono::minutes{2});
+                                   std::chrono::minutes{10});
   if (!response)
     return report(call, response.error(), "tutti deployment list " + target.project);
   return finish_deployment(call, target, *std::move(response));

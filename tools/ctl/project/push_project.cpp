@@ -44,6 +44,17 @@ status upload_missing_bundles(const invocation& call, const deployment_target& t
   return unit{};
 }
 
+/// A large plan takes minutes. A retry would repeat that work, and its response would lack the
+/// changes and their warnings.
+result<json_value> post_manifest(const server_link& link, const std::string& route,
+                                 const std::string& body) {
+  auto response = link.send("POST", route, body, "application/json", std::chrono::minutes{10});
+  const auto code = response ? std::nullopt : std::optional{response.error().code};
+  if (code == ec::unavailable || code == ec::overloaded || code == ec::timeout)
+    return link.send_again("POST", route, body, "application/json");
+  return response;
+}
+
 /// Bundles are uploaded only if the server has accepted all else. A repeated request is harmless.
 result<json_value> send_project(const invocation& call, const deployment_target& target,
                                 const local_project& project, const std::string& options) {
@@ -58,11 +69,11 @@ result<json_value> send_project(const invocation& call, const deployment_target&
     else if (stored.error().code != ec::forbidden || options.find("dry_run") == std::string::npos)
       return stored.error();
   }
-  auto response = link.send_again("POST", target.route() + options, body, "application/json");
+  auto response = post_manifest(link, target.route() + options, body);
   if (response || response.error().reason != error_reason::bundle_not_found)
     return response;
   TUTTI_TRY(upload_missing_bundles(call, target, project, response.error()));
-  return link.send_again("POST", target.route() + options, body, "application/json");
+  return post_manifest(link, target.route() + options, body);
 }
 
 /// The log of a CI job is where the users of its token look.

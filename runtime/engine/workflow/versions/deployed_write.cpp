@@ -24,6 +24,8 @@ result<outcome> decide_deployed_workflow(workflow_memory& memory, const deploy_o
   auto out = TUTTI_TRY(decide_deployed(memory, write, ctx));
   if (state.deployed == mark)
     return out;
+  // Thousands of workflows would each keep a parsed definition that no run has asked for.
+  memory.definitions.clear();
   out.rows.push_back({replaced_versions_key(state.workflow_id, by), model::encode(before)});
   if (mark && !mark->is_retired)
     out.rows.push_back({last_deployment_key(state.workflow_id, by.target, mark->version),
