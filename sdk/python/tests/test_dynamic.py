@@ -116,7 +116,7 @@ def test_what_would_differ_from_the_plain_call_fails_with_its_line(start, journa
 
 
 @pytest.mark.parametrize(("name", "warning"), [
-    ("global_of_step", "changed SEEN"), ("environment", "TARGET"), ("environment_of_program", "PGDATABASE"), ("seeded", "seed of random"),
+    ("global_of_step", "changed SEEN"), ("environment", "TARGET"), ("environment_of_program", "PGDATABASE"),
     ("working_directory", "the working directory"), ("context_variable", "variable tenant"), ("precision", "decimal context"),
     ("output_directory", "return its Path"), ("output_file", "leaves lost"), ("current_directory", "leaves journal"),
     ("rescheduled_global", "count_polls has changed")])

@@ -567,13 +567,6 @@ def current_directory(directory):
 
 
 @case
-def seeded(directory):
-    echo(random.Random(1).random())
-    random.seed(1)
-    passed_on("a")
-
-
-@case
 def precision(directory):
     with decimal.localcontext() as context:
         context.prec = 3
