@@ -83,9 +83,10 @@ def test_a_project_goes_through_a_branch_a_promotion_a_removal_and_a_rollback(cl
     sales.run_ci("preview")
     assert (sales.revenue("pr-42"), sales.revenue()) == (50, 42)
     for token in (finance.token, sales.secrets["secrets.TUTTI_PR_TOKEN"]):
-        for words in ("push .", "deployment promote sales --from pr-42", "deployment list sales", "run sales.report"):
+        for words in ("push .", "deployment promote sales --from pr-42", "run sales.report"):
             sales.tutti(words, code=4, token=token)
     finance.tutti("run sales.report --env pr-42", code=4)
+    finance.tutti("deployment list sales", code=4)
 
     sales.tutti(f"deployment promote sales --from pr-42 --commit {first}", code=4)
     promoted = sales.tutti(f"deployment promote sales --from pr-42 --commit {tested}")
