@@ -14,7 +14,7 @@ def test_usages_and_lineage_list_all_consumers(node):
 
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         list(pool.map(push, names))
-    node.push("workflow: {id: producer, jobs: [job: {id: a, type: noop, announce: {orders: {day: 1}}}]}")
+    node.push("workflow: {id: producer, owner: ana, jobs: [job: {id: a, type: noop, announce: {orders: {day: 1}}}]}")
     usages = json.loads(node.tutti("usages", "signal", "orders").stdout)
     assert ([usage["workflow_id"] for usage in usages["elements"]], usages["incomplete"]) == ([*names, "producer"], False)
     assert "--all" in node.tutti("lineage", "orders", "-o", "text").stdout
