@@ -11,9 +11,9 @@ using namespace engine;
 namespace {
 
 struct use_slot {
-  use_kind kind;
-  const char* place;
-  const char* yaml; ///< `@` stands for the name
+  use_kind kind = use_kind::signal;
+  const char* place = "";
+  const char* yaml = ""; ///< `@` stands for the name
   bool can_compute = false;
 };
 
