@@ -2,6 +2,7 @@
 
 #include "runtime/engine/messages/uses.hpp"
 #include "runtime/engine/plan/deployment_plan.hpp"
+#include "runtime/engine/state/workflow.hpp"
 
 #include <map>
 #include <set>
