@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import copy
 import inspect
 from collections.abc import Iterator
@@ -126,31 +125,29 @@ class _Untraceable(Exception):
     """Its argument is the DefinitionError."""
 
 
-@contextlib.contextmanager
-def _tracing(errors: type[DefinitionError] = DefinitionError) -> Iterator[None]:
+def _trace_graph(workflow: DeclaredWorkflow, arguments: dict[str, Argument], edition: Edition,
+                 separates_branches: bool = False) -> tuple[list[Node], list[Json], CodeReferences]:
     try:
-        yield
-    except errors as error:
-        if isinstance(error, OptionError):
-            raise
-        raise _Untraceable(error) from None
-
-
-def _compile_steps(workflow: DeclaredWorkflow, arguments: dict[str, Argument], edition: Edition,
-                   separates_branches: bool) -> tuple[list[Node], list[Json], CodeReferences]:
-    with _tracing():
         nodes = merge_paths(trace_paths(workflow.function, arguments, edition, separates_branches))
+        check_cleanups(nodes, workflow.settings.get("step_defaults", {}).get("failure_mode", ""))
+    except DefinitionError as error:
+        raise error if isinstance(error, OptionError) else _Untraceable(error) from None
     if not nodes:
         raise DefinitionError(f"the workflow {workflow.id} calls no steps. Decorate the functions that it calls with @tutti.step",
                               function_location(workflow.function))
-    with _tracing():
-        check_cleanups(nodes, workflow.settings.get("step_defaults", {}).get("failure_mode", ""))
-    return _write_graph(workflow, arguments, edition, nodes)
+    try:
+        return _write_graph(workflow, arguments, edition, nodes)
+    except OrderConflict as error:
+        if separates_branches:
+            raise _Untraceable(error) from None
+    return _trace_graph(workflow, arguments, edition, separates_branches=True)
 
 
 def _write_graph(workflow: DeclaredWorkflow, arguments: dict[str, Argument], edition: Edition,
                  nodes: list[Node]) -> tuple[list[Node], list[Json], CodeReferences]:
-    nodes = lower(nodes + hook_nodes(workflow, arguments, nodes), list(arguments))
+    hooks = list(hook_nodes(workflow.settings, arguments, function_location(workflow.function)))
+    hooks += [hook for node in nodes for hook in hook_nodes(node.options, arguments, node.location, node)]
+    nodes = lower(nodes + hooks, list(arguments))
     entry, path = EntryModule.of(workflow), user_file_of(workflow.function.__module__)
     code = CodeReferences(edition.runs_in_project, workflow_module=entry.name or (path and module_of_file(path)[1]))
     steps = _write_steps(nodes, list(arguments), workflow.settings.get("step_defaults", {}), code, entry)
@@ -223,11 +220,7 @@ def _compile(workflow: DeclaredWorkflow, edition: Edition) -> Compiled:
         _, steps, code = _write_graph(workflow, arguments, edition, [driver_node(workflow, arguments, edition)])
         subworkflows = complete_driver(steps[0]["step"], workflow, code)
     else:
-        try:
-            nodes, steps, code = _compile_steps(workflow, arguments, edition, separates_branches=False)
-        except OrderConflict:
-            with _tracing(OrderConflict):
-                nodes, steps, code = _compile_steps(workflow, arguments, edition, separates_branches=True)
+        nodes, steps, code = _trace_graph(workflow, arguments, edition)
         subworkflows = [node.target for node in nodes if node.kind == "workflow"]
         if "validate_parameters" not in workflow.settings:
             _relax_schemas(fields.get("param_schema", {}), nodes, defaults, location)

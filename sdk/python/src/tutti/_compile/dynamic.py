@@ -14,6 +14,7 @@ from tutti._api.job import Job
 from tutti._api.step import Step
 from tutti._api.worker import Worker
 from tutti._api.workflow import DeclaredWorkflow
+from tutti._cache.files import placement_of
 from tutti._compile.code import CodeReferences
 from tutti._compile.loop_rewrite import with_parallel_loops
 from tutti._compile.step_options import setting_param
@@ -51,8 +52,7 @@ def driver_node(workflow: DeclaredWorkflow, arguments: Mapping[str, Expr], editi
     function, defaults = workflow.function, dict(workflow.settings.get("step_defaults", {}))
     options: dict[str, Any] = {name: defaults[name] for name in _DRIVER_DEFAULTS if name in defaults}
     options |= {"env": {**options.get("env", {}), "PYTHONHASHSEED": "0"}, **_DRIVER_OPTIONS}
-    if "kubernetes" in options:
-        options["kubernetes"] = {name: value for name, value in options["kubernetes"].items() if name != "gpu"}
+    options |= placement_of(options)  # Without GPUs.
     if options.get("sandbox", {}).get("network") is False:
         raise DefinitionError("the function of a dynamic workflow needs the network to start its calls. Set this sandbox on the steps instead "
                               "of in step_defaults", function_location(function))

@@ -55,8 +55,8 @@ def code_digest(function: Any) -> str:
     return text_digest(sorted(parts))
 
 
-def _project_files(node: Node) -> list[str]:
-    return [part.value for expr in node.args.values() for part in expr.walk() if isinstance(part, Literal) and isinstance(part.value, ProjectFile)]
+def project_files(*exprs: Expr) -> list[str]:
+    return [part.value for expr in exprs for part in expr.walk() if isinstance(part, Literal) and isinstance(part.value, ProjectFile)]
 
 
 def files_digest(paths: list[str]) -> str:
@@ -86,7 +86,7 @@ class Fingerprints:
     def of_step(self, node: Node) -> str:
         call = text_digest([self._call(node), self._stored_form(node)])
         if node.kind not in ("python", "workflow"):
-            return f"{call}:{files}" if (files := files_digest(_project_files(node))) else call
+            return f"{call}:{files}" if (files := files_digest(project_files(*node.args.values()))) else call
         if node.target.function not in self._code:
             self._code[node.target.function] = code_digest(node.target.function)
         return f"{call}:{self._code[node.target.function]}"
@@ -144,7 +144,7 @@ class Fingerprints:
         return node.target.id if node.kind == "workflow" else node.target.step_type if node.kind == "worker" else node.target
 
     def _arguments(self, node: Node) -> list[Any]:
-        files = [_file_name(path, node) for path in _project_files(node)]
+        files = [_file_name(path, node) for path in project_files(*node.args.values())]
         return [*((name, self._describe(expr)) for name, expr in node.args.items()), *files]
 
     def _describe(self, expr: Expr | None) -> Any:

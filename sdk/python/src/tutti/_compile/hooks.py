@@ -10,7 +10,6 @@ from tutti._api.job import Job
 from tutti._api.options import HOOK_OPTIONS
 from tutti._api.step import Step
 from tutti._api.worker import Worker
-from tutti._api.workflow import DeclaredWorkflow
 from tutti._compile.workflow_options import one_or_many
 from tutti._trace.capture import capture
 from tutti._trace.expr import Builtin, Expr
@@ -47,7 +46,8 @@ def _hook_node(hook: object, option: str, event: str, arguments: Mapping[str, Ex
     return node
 
 
-def _hooks_in(options: Mapping[str, Any], arguments: Mapping[str, Expr], location: str, watched: Node | None) -> Iterator[Node]:
+def hook_nodes(options: Mapping[str, Any], arguments: Mapping[str, Expr], location: str, watched: Node | None = None) -> Iterator[Node]:
+    """Those of the step `watched`, or else of the workflow."""
     for option in (*HOOK_OPTIONS, "on_late"):
         for hook in one_or_many(options.get(option, [])):
             if watched and watched.parent:
@@ -60,13 +60,3 @@ def _hooks_in(options: Mapping[str, Any], arguments: Mapping[str, Expr], locatio
             node = _hook_node(hook, "notify", "APPROVAL", arguments, location)
             node.hook_for, node.parent = watched, watched.parent
             yield node
-
-
-def hook_nodes(workflow: DeclaredWorkflow, arguments: Mapping[str, Expr], steps: list[Node]) -> list[Node]:
-    """The hooks of the workflow, and those of its steps."""
-    nodes = list(_hooks_in(workflow.settings, arguments, function_location(workflow.function), None))
-    return nodes + [hook for step in steps for hook in step_hook_nodes(step, arguments)]
-
-
-def step_hook_nodes(step: Node, arguments: Mapping[str, Expr]) -> list[Node]:
-    return list(_hooks_in(step.options, arguments, step.location, step))

@@ -116,15 +116,11 @@ class _Lowering:
         has_python = any(other.kind == "python" and not other.options.keys() & {"image", "kubernetes", "labels"} for other in self._nodes)
         allows_nan = has_python and node.schema == FLOAT and any(may_be_nan(as_leaf(part) or part) for part in value.walk())
         if is_constant(value) or (not node.schema.is_array and not allows_nan and self._is_passed_on(value, node.schema, keeps_trust=True)):
-            return self._held_value(value, node, node.schema)
+            param, table = self._param(value, node, node.schema, keeps_trust=True)
+            return {"value": param} if table == NO_TABLE else {"value": param, EXACT: table}
         # Unlike a NoOp, a Python step can store a large result as a blob, and return NaN.
         node.kind = "evaluate"
         return {"value": self._for_runner(value, node)}
-
-    def _held_value(self, expr: Expr, node: Node, schema: Schema) -> dict[str, Expr]:
-        """The parameters of a NoOp that stands for a Python step with this result."""
-        param, table = self._param(expr, node, schema, keeps_trust=True)
-        return {"value": param} if table == NO_TABLE else {"value": param, EXACT: table}
 
     def _insert(self, kind: Kind, name: str, expr: Expr, schema: Schema, beside: Node) -> Output:
         """Adds a step that runs whenever `beside` does."""

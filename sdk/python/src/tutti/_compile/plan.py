@@ -12,6 +12,7 @@ from tutti._compile.reads import Reads, needs_json, table_source
 from tutti._trace.computable import Leaf
 from tutti._trace.expr import Argument, Builtin, Collection, Expr, Gather, Invocation, Item, Known, Operation, Output, Pickled, Select, Splice
 from tutti._trace.graph import Node
+from tutti._trace.heap import objects_in
 from tutti._values.codec import Codec
 from tutti._values.exact import EXACT
 from tutti._values.params import escape, literal_param, native_problem, tree_to_param
@@ -28,13 +29,11 @@ def gathered_steps(nodes: list[Node]) -> dict[Node, set[Node]]:
     return steps
 
 
-def _may_derive_from(expr: Expr, loop: Node) -> bool:
-    seen, pending = set[Node](), [expr]
-    while pending:
-        sources = {part.node if isinstance(part, Output) else part.loop for part in pending.pop().walk() if isinstance(part, (Gather, Item, Output))}
-        pending += [argument for node in sources - seen for argument in node.args.values()]
-        seen |= sources
-    return loop in seen
+def _inputs(value: Expr | Node) -> list[Any]:
+    """The arguments of a step, or the steps and loops that an expression reads."""
+    if isinstance(value, Node):
+        return list(value.args.values())
+    return [part.node if isinstance(part, Output) else part.loop for part in value.walk() if isinstance(part, (Gather, Item, Output))]
 
 
 def _mark_zipped_results(args: Expr, plan: list[Any]) -> None:
@@ -45,7 +44,7 @@ def _mark_zipped_results(args: Expr, plan: list[Any]) -> None:
         if isinstance(items, Collection) and items_plan[0] == "collection":
             for part, part_plan in zip(items.parts, items_plan[2], strict=True):
                 can_have_gap = part_plan[0] == "gather" and "fill" not in part_plan[1]
-                if can_have_gap and isinstance(part, Gather) and not all(_may_derive_from(other, part.loop) for other in args.parts):
+                if can_have_gap and isinstance(part, Gather) and not all(part.loop in objects_in(other, _inputs) for other in args.parts):
                     part_plan[1]["zipped"] = True
 
 

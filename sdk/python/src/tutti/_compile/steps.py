@@ -14,6 +14,7 @@ from tutti._cache.files import FILES_INPUT
 from tutti._cache.ignored import check_ignored_arguments, ignored_arguments, with_cache_key
 from tutti._compile.code import CachedCall, CodeReferences
 from tutti._compile.entry_module import EntryModule
+from tutti._compile.fingerprint import project_files
 from tutti._compile.forms import State, TableOf
 from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, may_be_nan, state_code
@@ -97,7 +98,7 @@ class StepWriter:
         if isinstance(expr, Collection):
             entries = {pair.parts[0].value: self._param(pair.parts[1], node) for pair in expr.parts
                        if isinstance(pair, Collection) and isinstance(pair.parts[0], Literal)}
-            if all(entry["type"] == "STRING" and "value" in entry for entry in entries.values()) and not self._has_file(expr):
+            if all(entry["type"] == "STRING" and "value" in entry for entry in entries.values()) and not project_files(expr):
                 return {"type": "STRING_MAP", "value": {escape(name): entry["value"] for name, entry in entries.items()}}
             return _map(entries)
         if isinstance(expr, Literal):
@@ -127,10 +128,6 @@ class StepWriter:
         if isinstance(expr, State):
             return {"type": "STRING", "expression": state_code(*(render(part, read) for part in expr.parts))}
         return {"type": expr.schema.param_type if expr.schema.is_native else "STRING", "expression": render(expr, read)}
-
-    @staticmethod
-    def _has_file(expr: Expr) -> bool:
-        return any(isinstance(part, Literal) and isinstance(part.value, ProjectFile) for part in expr.walk())
 
     def _params(self, node: Node) -> Json:
         return {name: self._param(expr, node) for name, expr in node.args.items()}
@@ -168,7 +165,7 @@ class StepWriter:
         plan: Json = {"args": writer.write_arguments(ignored_arguments(node.options)), "returns": node.schema.to_json()}
         plan |= {"in_project": True} if self._code.runs_in_project else {}
         plan["args"].pop(FILES_INPUT, None)  # Only the cache key reads this input.
-        self._note_schemas([node.schema, *node.items, *(part.schema for expr in node.args.values() for part in expr.walk())])
+        self._note_schemas([node.schema, *node.items, *_argument_schemas(node)])
         self._code.names |= writer.names
         step: Json = {"type": "Python"}
         function = "tutti._runtime.plan:identity"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 import bdb
-import functools
+import contextlib
 import inspect
 import json
 import os
@@ -26,7 +26,7 @@ from tutti._http.connection import Connection
 from tutti._http.protocol import Api
 from tutti._http.settings import Settings, load_settings
 from tutti._runtime import runner
-from tutti._runtime.call import STATE_INPUT, with_state
+from tutti._runtime.call import STATE_INPUT, caller_state
 from tutti._runtime.checkpoints import download_checkpoint
 from tutti._runtime.process import show_log_records
 from tutti._values.codec import Codec
@@ -103,10 +103,13 @@ def _prepare(options: argparse.Namespace, login: Settings, directory: Path) -> C
             raise TuttiError(f"--checkpoint: attempt {step.number} has no checkpoint; only the last one of an unfinished or failed step is kept")
         context._checkpoints().store(saved)
     show_log_records()
-    call = functools.partial(_call_step, settings, plan, server, options.trace)
     runner.import_modules(plan)
-    if state := (settings.get("args") or {}).get(STATE_INPUT):
-        return functools.partial(with_state, state, Codec(server), call)
+    state = (settings.get("args") or {}).get(STATE_INPUT)
+
+    def call() -> None:
+        with caller_state(state, Codec(server)) if state else contextlib.nullcontext():
+            _call_step(settings, plan, server, options.trace)
+
     return call
 
 

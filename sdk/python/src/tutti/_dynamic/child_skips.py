@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from tutti._dynamic.exits import uncatchable
 from tutti._dynamic.server import Json
 from tutti._http.protocol import api_path
 from tutti._runtime.server import StepServer
@@ -12,8 +13,9 @@ _NESTING_TYPES = ("foreach", "while", "subworkflow")
 _RULES_AGAINST_SKIPS = ("ALL_SUCCESS", "NONE_SKIPPED")
 
 
-def outcome_of_subworkflow(server: StepServer, outcome: Json) -> Json:
-    is_skipped = outcome["status"] == "SUCCEEDED" and _child_has_skip(server, outcome["child"], has_value=False)
+def outcome_of_subworkflow(server: StepServer, name: str, outcome: Json) -> Json:
+    with uncatchable(f"finish the call of {name}"):
+        is_skipped = outcome["status"] == "SUCCEEDED" and _child_has_skip(server, outcome["child"], has_value=False)
     return outcome | {"status": "UNSATISFIED"} if is_skipped else outcome
 
 

@@ -10,13 +10,15 @@ import os
 import pickle
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from tutti._cache.checkpoint_code import CheckpointCode, add_code_param
+from tutti._cache.code import BundledCode
 from tutti._compile.code import CODE_PARAM, CachedCall, CodeReferences
 from tutti._compile.dynamic import DRIVER_MODULE, SUBWORKFLOWS_PARAM
 from tutti._compile.entry_module import EntryModule
 from tutti._compile.fingerprint import INPUT_OPTIONS
-from tutti._compile.hooks import step_hook_nodes
+from tutti._compile.hooks import hook_nodes
 from tutti._compile.lower import lower
 from tutti._compile.names import assign_names
 from tutti._compile.reads import Reads
@@ -43,9 +45,6 @@ from tutti._values.secrets import Secrets
 from tutti._values.signature import argument_schemas
 from tutti._values.store import BlobStore
 from tutti.errors import EncodingError, TuttiError
-
-if TYPE_CHECKING:
-    from tutti._cache.code import BundledCode
 
 
 @dataclass
@@ -77,6 +76,7 @@ class CallCompiler:
         module = plan["imports"][0] if "imports" in plan else plan.get("function", params["python"]["function"]).partition(":")[0]
         self._module: str = "" if module == PICKLED_MODULE else module
         self._entry = EntryModule(self._module, always=True)
+        self._bundled = functools.cache(lambda cls: cls.of_directory(os.environ["TUTTI_BUNDLE"], self._module))
 
     def input_options(self, node: Node) -> list[Any]:
         """The options that act as arguments, also if they come from `step_defaults`."""
@@ -90,7 +90,7 @@ class CallCompiler:
         node.args = {name: self._expression(node, name, value) for name, value in values.items()}
         if node.kind == "python":  # `list(set(columns))` has the same order in all steps, as in one process.
             node.options["env"] = {HASH_SEED: "0", **(node.options.get("env", self._defaults.get("env")) or {})}
-        hooks = step_hook_nodes(node, self._arguments)
+        hooks = list(hook_nodes(node.options, self._arguments, node.location, node))
         if len(nodes := lower([node, *hooks], list(self._arguments))) > 1 + len(hooks):
             raise EncodingError("only a Python step can take such an argument. Pass plain data, such as a dict or a dataclass")
         code, files = CodeReferences(self.edition.runs_in_project), Wiring(nodes, self.edition.runs_in_project, state_for_call())
@@ -98,7 +98,7 @@ class CallCompiler:
         (kind, step), *hook_steps = map(writer.write, nodes)
         node.args = {}
         modules = [self._module] if self._module else []
-        if state.call and node.kind == "python":
+        if node.kind == "python":
             own = [] if state.closure or node.target.__module__ == self._module else [node.target.__module__]
             writer.plans[node][0].update(imports=modules + own, call={})
             writer.plans[node][0].pop("cached", None)
@@ -106,32 +106,18 @@ class CallCompiler:
         elif node.kind == "workflow":
             step["params"] |= self._pin(node.target.id)
         for policy, cached in _with_bundled_code(code.cached, state, modules):
-            policy["code"] = self._bundled_code.describe(cached)
+            policy["code"] = self._bundled(BundledCode).describe(cached)
             writer.plans[node][0]["cached"] = cached.plan(self._module)
         writer.finish_plans()
         code.link(os.environ["TUTTI_BUNDLE"], self._bundle, self._preload)
         if self._has_checkpoints:
-            from tutti._cache.checkpoint_code import add_code_param
-
             for params, called in _with_bundled_code(code.calls, state, modules):
-                add_code_param(params, called, self._checkpoint_code)
+                add_code_param(params, called, self._bundled(CheckpointCode))
         call: Json = {"definition": {kind: step}, **({"hooks": [dict([hook]) for hook in hook_steps]} if hooks else {})}
         text = json.dumps(call, ensure_ascii=False).encode(errors="replace")
         if self._secrets.occur_in(text + text.replace(b"$$", b"$")):
             raise EncodingError(SECRET_IN_ARGUMENT)
         return with_bundle_paths(call) if node.kind == "job" else call
-
-    @functools.cached_property
-    def _bundled_code(self) -> BundledCode:
-        from tutti._cache.code import BundledCode
-
-        return BundledCode.of_directory(os.environ["TUTTI_BUNDLE"], self._module)
-
-    @functools.cached_property
-    def _checkpoint_code(self) -> BundledCode:
-        from tutti._cache.checkpoint_code import CheckpointCode
-
-        return CheckpointCode.of_directory(os.environ["TUTTI_BUNDLE"], self._module)
 
     def _expression(self, node: Node, name: str, value: Any) -> Expr:
         if node.kind in ("python", "workflow") or (node.kind == "worker" and argument_schemas(node.target.function).get(name, ANY) != ANY):

@@ -21,18 +21,19 @@ from tutti._cache.files import file_inputs, is_on_node, paths_in
 from tutti._compile.dynamic import APPROVAL_IN_SUBWORKFLOW
 from tutti._compile.fingerprint import code_digest, files_digest
 from tutti._compile.loop_rewrite import FAILURE_OPTIONS, with_parallel_loops
+from tutti._dynamic.child_skips import outcome_of_subworkflow
 from tutti._dynamic.closure import Closure
 from tutti._dynamic.definitions import CallCompiler, CallerState
-from tutti._dynamic.exits import Uncatchable, reject
+from tutti._dynamic.exits import reject, uncatchable
 from tutti._dynamic.fibers import stack
-from tutti._dynamic.futures import Call, CallFuture, in_order_of_completion
+from tutti._dynamic.futures import CallFuture, in_order_of_completion
 from tutti._dynamic.generators import Generators
 from tutti._dynamic.history import Event
-from tutti._dynamic.identity import Identity, Origins
-from tutti._dynamic.results import ResultReader
+from tutti._dynamic.identity import Identity
+from tutti._dynamic.results import Call
 from tutti._dynamic.scheduler import Scheduler, Waiter
 from tutti._dynamic.sites import Site, call_site, is_workflow_code, project_location
-from tutti._dynamic.values import FILE_IN_OBJECT
+from tutti._dynamic.values import FILE_IN_OBJECT, ResultCodec
 from tutti._dynamic.variables import Globals
 from tutti._project.late_imports import reachable_names
 from tutti._runtime.first_result import FirstResult
@@ -40,7 +41,7 @@ from tutti._runtime.process_settings import ProcessSettings
 from tutti._runtime.run_warnings import warn
 from tutti._trace.digest import text_digest
 from tutti._trace.graph import Kind, Node
-from tutti._trace.heap import is_cache, own_functions, walk
+from tutti._trace.heap import is_cache, objects_in, own_functions, walk
 from tutti._trace.ownership import is_importable
 from tutti._trace.recorder import outputs_schema
 from tutti._trace.rereads import reread_arguments
@@ -78,7 +79,7 @@ class Dispatcher:
     """Implements `tutti._api.active.DynamicRun`."""
 
     def __init__(self, function: Callable[..., Any], built_ins: Mapping[str, Any], scheduler: Scheduler, compiler: CallCompiler,
-                 reader: ResultReader, origins: Origins, step_concurrency: int) -> None:
+                 results: ResultCodec, step_concurrency: int) -> None:
         self.errors: list[DefinitionError] = []
         self.calls: list[Call] = []
         self.coroutines: list[tuple[Any, str]] = []  # The calls of async steps, with their locations.
@@ -98,8 +99,7 @@ class Dispatcher:
         self._function = function
         self._built_ins = built_ins
         self._compiler = compiler
-        self._reader = reader
-        self._origins = origins
+        self._results = results
         self._process = ProcessSettings(functions)
         for cache in [value for _, value in walk([function]) if is_cache(value)]:
             FirstResult(cache, self._process.watch_result)
@@ -145,7 +145,7 @@ class Dispatcher:
         function = called.function
         values = (bound := _signature(function).bind(*args, **kwargs)).arguments
         kind: Kind = "workflow" if isinstance(called, DeclaredWorkflow) else "worker" if isinstance(called, Worker) else "python"
-        with Uncatchable(f"call {called._name}"):
+        with uncatchable(f"call {called._name}"):
             node = Node(kind, called._name, schema=result_schema(function), target=called, function=function, options=dict(called._options))
         if kind == "python":
             node.reread = self._reread_arguments(function, values)
@@ -170,7 +170,7 @@ class Dispatcher:
         self.uncalled_jobs[job._created_at] = False
         if job.type == "Approval":
             reject(APPROVAL_IN_SUBWORKFLOW)
-        with Uncatchable(f"call {job._name}"):
+        with uncatchable(f"call {job._name}"):
             node = Node("job", job._name, schema=outputs_schema(job, inputs), target=job, options=dict(job._options))
         return self._start(node, (job.type, job.fields), {**job.params, **inputs}, call_site())
 
@@ -179,11 +179,11 @@ class Dispatcher:
         if unsupported := node.options.keys() & {"trigger_rule", "depends_on_past"}:
             reject(f"the option {min(unsupported)} of {node.name} needs a graph, so it does not apply in a dynamic workflow. Use `if` or `try`")
         _wait_for_futures(getattr(node.target, "_after", ()), set())
-        self.uncalled_jobs |= {hook._created_at: False for hook in _flattened(node.options.values()) if isinstance(hook, Job)}
+        self.uncalled_jobs |= {hook._created_at: False for hook in objects_in(node.options) if isinstance(hook, Job)}
         if (handled := sys.exc_info()[1]) is not None:
             self.handled.append((handled, self.scheduler.history.position))
         node.location = site.location
-        with Uncatchable(f"call {node.name}"):
+        with uncatchable(f"call {node.name}"):
             names = functools.partial(reachable_names, node.function, *map(type, values.values()))
             if node.kind in ("python", "workflow", "job") and (
                     message := self._process.warning_for({**getattr(node.target, "params", {}), **node.options}, names)):
@@ -195,13 +195,13 @@ class Dispatcher:
             reads_uuid = node.kind == "workflow" and self._globals.reach(node.function).reads_uuid
             operation = self.scheduler.start_call(event, site, lambda: self._compiler.compile(node, values, state), reads_uuid)
             operation.waits_for_signal = node.kind == "wait_for"
-            operation.finalize = functools.partial(self._reader.final_outcome, node)
+            operation.finalize = functools.partial(outcome_of_subworkflow, self._results.store, node.name) if node.kind == "workflow" else None
             finish = functools.partial(self._generators.finish, state.call) if state.call else None
-            self.calls.append(call := Call(node, operation, self._reader, finish))
-        return CallFuture(call, state.closure, self.scheduler, self._reader)
+            self.calls.append(call := Call(node, operation, self._results, finish))
+        return CallFuture(call, state.closure, self.scheduler)
 
     def _identify(self, node: Node, target: Any, values: Mapping[str, Any]) -> tuple[str, CallerState]:
-        identity, state = Identity(self._origins), CallerState()
+        identity, state = Identity(self._results.origins), CallerState()
         inputs = [node.kind, target, node.schema.to_json(), self._compiler.input_options(node)]
         digest = identity.digest([inputs, _without_bundle_path(values) if node.kind == "job" else values])
         if node.kind == "python":
@@ -269,7 +269,3 @@ def _wait_for_futures(values: Iterable[Any], searched: set[int]) -> None:
             reject(".after() cannot wait for a task. Await the task before this call")
         elif isinstance(value, (list, tuple, set, frozenset, deque, dict, KeysView, ValuesView, GeneratorType)) and id(value) not in searched:
             _wait_for_futures([*value, *value.values()] if isinstance(value, dict) else value, searched | {id(value)})
-
-
-def _flattened(values: Iterable[Any]) -> Iterator[Any]:
-    return (item for value in values for item in (value if type(value) in (list, tuple, set) else [value]))

@@ -24,6 +24,7 @@ _BUSY_WAIT_SECONDS = 0.5
 _CLOCK_MARGIN_SECONDS = 1e-6
 _END_OF_SLEEP = vars(asyncio.futures)["_set_result_unless_cancelled"]
 _numbers = itertools.count()
+Unawaited = dict[Any, str]  # The tasks and the calls of `asyncio.gather` that are running or have failed. The latter have a location.
 
 
 class _Numbered:
@@ -71,13 +72,16 @@ class _Selector(selectors.SelectSelector):
         return []
 
 
-class ReplayingLoop(asyncio.SelectorEventLoop):
-    """Keeps the tasks that are running or have failed in `tasks`."""
+def _keep_unless_successful(unawaited: Unawaited, future: Any, location: str = "") -> None:
+    unawaited[future] = location
+    future.add_done_callback(lambda _: None if future._log_traceback else unawaited.pop(future))
 
-    def __init__(self, scheduler: Scheduler, tasks: set[asyncio.Task[Any]]) -> None:
+
+class ReplayingLoop(asyncio.SelectorEventLoop):
+    def __init__(self, scheduler: Scheduler, unawaited: Unawaited) -> None:
         super().__init__(_Selector(self._on_select))
         self._scheduler = scheduler
-        self._tasks = tasks
+        self._unawaited = unawaited
         self._waiter = Waiter()
         self._callbacks: dict[Operation, list[Callable[[], object]]] = {}
         self._timers: dict[int, Operation] = {}  # By the IDs of their handles.
@@ -89,8 +93,7 @@ class ReplayingLoop(asyncio.SelectorEventLoop):
         return super().time() + self._skipped_seconds
 
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
-        self._tasks.add(task := _Task(coro, loop=self, **options))
-        task.add_done_callback(lambda _: None if task._log_traceback else self._tasks.remove(task))
+        _keep_unless_successful(self._unawaited, task := _Task(coro, loop=self, **options))
         return task
 
     def create_future(self) -> asyncio.Future[Any]:
@@ -148,48 +151,42 @@ class ReplayingLoop(asyncio.SelectorEventLoop):
             callback()
 
 
-class Gatherings:
-    """`asyncio.gather` takes the exceptions of its tasks, so they are lost if nothing awaits it."""
-
-    def __init__(self) -> None:
-        self._locations: dict[Any, str] = {}
-        gather = asyncio.gather
-
-        @functools.wraps(gather)
-        def watched(*awaitables: Any, **options: Any) -> Any:
-            future = gather(*awaitables, **options)
-            if isinstance(future.get_loop(), ReplayingLoop):
-                self._locations[future] = call_site().location
-                future.add_done_callback(lambda _: None if future._log_traceback else self._locations.pop(future))
-            return future
-
-        vars(asyncio)["gather"] = watched
-
-    def check(self) -> None:
-        for future, location in self._locations.items():
-            if future._log_traceback and not future._cancel_requested:
-                if isinstance(future.exception(), asyncio.CancelledError):
-                    reject("the tasks of this asyncio.gather have not finished, and nothing awaits it. Add `await`, or cancel it", location)
-                future.result()
+def check_awaited(unawaited: Unawaited) -> None:
+    """Raises the first exception that nothing has asked for."""
+    for future, location in unawaited.items():
+        if future._log_traceback and not getattr(future, "_cancel_requested", False):
+            if isinstance(future.exception(), asyncio.CancelledError):
+                reject("the tasks of this asyncio.gather have not finished, and nothing awaits it. Add `await`, or cancel it", location)
+            future.result()
 
 
-def install(create_loop: Callable[[], ReplayingLoop]) -> None:
+def install(scheduler: Scheduler) -> Unawaited:
     """Applies to each `asyncio.run` in the workflow function."""
-    as_completed = asyncio.as_completed
+    unawaited: Unawaited = {}
+    as_completed, gather = asyncio.as_completed, asyncio.gather
+
+    @functools.wraps(gather)
+    def watched(*awaitables: Any, **options: Any) -> Any:
+        """It takes the exceptions of its tasks, so they are lost if nothing awaits it."""
+        future = gather(*awaitables, **options)
+        if isinstance(future.get_loop(), ReplayingLoop):
+            _keep_unless_successful(unawaited, future, call_site().location)
+        return future
 
     @functools.wraps(as_completed)
     def in_order(fs: Iterable[Any], **options: Any) -> Any:
         """The original starts coroutines in the order of a set."""
         return as_completed([asyncio.ensure_future(item) for item in dict.fromkeys(fs)], **options)
 
-    vars(asyncio)["as_completed"] = in_order
+    vars(asyncio).update(as_completed=in_order, gather=watched)
     vars(asyncio.tasks)["_GatheringFuture"] = _GatheringFuture
 
     def replace_factory(owner: Any) -> None:
         original = owner.new_event_loop
-        owner.new_event_loop = lambda *policy: create_loop() if active_tracer.get() else original(*policy)
+        owner.new_event_loop = lambda *policy: ReplayingLoop(scheduler, unawaited) if active_tracer.get() else original(*policy)
 
     replace_factory(asyncio)
     replace_factory(asyncio.events)
     if policy := vars(asyncio.events).get("BaseDefaultEventLoopPolicy"):  # Until Python 3.13, `get_event_loop` creates a loop with it.
         replace_factory(policy)
+    return unawaited

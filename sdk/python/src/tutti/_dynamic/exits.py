@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
-from types import TracebackType
+from collections.abc import Iterator
 from typing import NoReturn
 
 from tutti._api.endings import Reschedule, outcome_output
@@ -40,19 +41,14 @@ def reject(problem: str, location: str = "") -> NoReturn:
     abort(DefinitionError(problem, location or call_site().location))
 
 
-class Uncatchable:
+@contextlib.contextmanager
+def uncatchable(action: str) -> Iterator[None]:
     """Around Tutti's own work. A plain call would not have its errors, so the workflow function must not be able to handle them."""
-
-    def __init__(self, action: str) -> None:
-        self._action = action
-
-    def __enter__(self) -> None:
-        pass
-
-    def __exit__(self, cls: object, error: BaseException | None, traceback: TracebackType | None) -> None:
-        if isinstance(error, TuttiError):
-            located = DefinitionError(f"cannot {self._action}: {getattr(error, 'message', error)}", call_site().location)
-            located.__context__ = error  # It tells whether the platform has failed.
-            abort(located)
-        if error:
-            abort(error)
+    try:
+        yield
+    except TuttiError as error:
+        located = DefinitionError(f"cannot {action}: {getattr(error, 'message', error)}", call_site().location)
+        located.__context__ = error  # It tells whether the platform has failed.
+        abort(located)
+    except BaseException as error:
+        abort(error)

@@ -20,7 +20,7 @@ from tutti._api.control import LoopOptions, each, loop_items
 from tutti._api.endings import Skip
 from tutti._api.options import check_options
 from tutti._compile.loop_rewrite import FAILURE_OPTIONS
-from tutti._dynamic.exits import Uncatchable, reject
+from tutti._dynamic.exits import reject, uncatchable
 from tutti._dynamic.fibers import Fiber, ThreadState, is_bound, read_thread_state
 from tutti._dynamic.scheduler import Scheduler
 from tutti._dynamic.sites import call_site
@@ -108,7 +108,7 @@ class Loop:
         return each(*self._lists, **self._options)
 
     def _check_options(self, options: dict[str, Any]) -> None:
-        with Uncatchable("start tutti.each"):
+        with uncatchable("start tutti.each"):
             check_options(options, LoopOptions)
         if self._tolerates and "max_failures" in options:
             reject("skip_failed and fill_failed run all iterations, so they cannot be combined with max_failures")
@@ -191,7 +191,7 @@ class Loop:
                     scheduler.wait_for_any(fiber.waiter for fiber in running.values())
                     continue
                 self._iterations.append(iteration := Iteration(self._fills))
-                with Uncatchable("start an iteration"):
+                with uncatchable("start an iteration"):
                     running[index] = Fiber(index, functools.partial(body, iteration, items[index]), state)
             running[index].resume()
             if not running[index].waiter:

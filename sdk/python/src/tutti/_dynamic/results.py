@@ -5,18 +5,20 @@ from __future__ import annotations
 import base64
 import contextlib
 import re
+from collections.abc import Callable
 from typing import Any
 
 from tutti._api.endings import Skip
-from tutti._dynamic.child_skips import outcome_of_subworkflow, result_step
+from tutti._dynamic.child_skips import result_step
 from tutti._dynamic.closure import Closure
-from tutti._dynamic.exits import Uncatchable
-from tutti._dynamic.identity import Origins
+from tutti._dynamic.exits import reject, uncatchable
+from tutti._dynamic.fibers import current_fiber
+from tutti._dynamic.scheduler import Operation
 from tutti._dynamic.server import Json
 from tutti._dynamic.values import ResultCodec
-from tutti._runtime.call import BYTES, CHANGES_OUTPUT
+from tutti._files.calls import take_changes
+from tutti._runtime.call import BYTES, CHANGES_OUTPUT, CacheKeyError
 from tutti._runtime.exceptions import EXCEPTION_OUTPUT, load_exception
-from tutti._runtime.server import StepServer
 from tutti._trace.graph import Node
 from tutti._values.codec import Codec, build_record
 from tutti._values.exact import EXACT
@@ -48,15 +50,48 @@ def _exception_of(node: Node, outcome: Json, codec: Codec) -> BaseException | No
     return CallFailed(f"{summary}: {message}" if message else summary, status)
 
 
-class ResultReader:
-    def __init__(self, server: StepServer, origins: Origins) -> None:
-        self._server = server
-        self._trusted = ResultCodec(server, origins)
+class Call:
+    """What the driver keeps of a call. Only its future has the result, so that the memory is freed with the future."""
 
-    def read(self, node: Node, outcome: Json) -> Any:
+    def __init__(self, node: Node, operation: Operation, codec: ResultCodec, take_generators: Callable[[Json], None] | None) -> None:
+        self.node = node
+        self.operation = operation
+        self.is_checked = False  # The workflow function has asked for the outcome, or canceled the call.
+        self._trusted = codec
+        self._take_generators = take_generators
+        self._has_effects = True
+        self._error: BaseException | None = None
+
+    def take_effects(self, closure: Closure | None = None) -> None:
+        """Applies its changes to files, random generators and the caller's variables, once."""
+        assert self.operation.outcome
+        if not self._has_effects:
+            return
+        outputs = self.operation.outcome.get("outputs") or {}
+        with uncatchable(f"finish the call of {self.node.name}"):
+            take_changes(self.node.kind, self.operation.outcome, current_fiber.get())
+            if self._take_generators:
+                self._take_generators(outputs)
+            if closure and (raw := outputs.get(CHANGES_OUTPUT)):
+                closure.apply(from_param(raw, BYTES, self._trusted))
+        self._take_generators, self._has_effects = None, False
+
+    @property
+    def error(self) -> BaseException | None:
+        assert self.operation.outcome
+        if self._error is None and self.operation.has_failed:
+            with uncatchable(f"read the exception of {self.node.name}"):
+                self._error = _exception_of(self.node, self.operation.outcome, self._trusted)
+            if isinstance(self._error, CacheKeyError):
+                reject(f"{self.node.name}: {self._error}", self.node.location)
+        return self._error
+
+    def read_result(self) -> Any:
+        node, outcome = self.node, self.operation.outcome
+        assert outcome
         if node.schema == NONE or outcome["status"] != "SUCCEEDED":
             return None
-        outcome = result_step(self._server, outcome["child"]) if node.kind == "workflow" else outcome
+        outcome = result_step(self._trusted.store, outcome["child"]) if node.kind == "workflow" else outcome
         outputs = outcome.get("workflow_result") or outcome.get("outputs") or {}
         names = node.schema.names if node.kind == "job" else ("value",)
         for name in (*names, EXACT):
@@ -64,21 +99,7 @@ class ResultReader:
                 raise EncodingError(f"the output {name} contains a secret, which was replaced by ***")
             if name not in outputs and name != EXACT:
                 raise EncodingError(f"the step did not report the output {name}")
-        codec = self._trusted if node.kind in ("python", "workflow") else Codec(self._server)
+        codec = self._trusted if node.kind in ("python", "workflow") else Codec(self._trusted.store)
         if node.kind == "job":
             return build_record(node.schema, {name: from_param(outputs[name], node.schema.fields[name], codec) for name in names}, validate=False)
         return from_param(outputs["value"], node.schema, codec, outputs.get(EXACT))
-
-    def exception(self, node: Node, outcome: Json) -> BaseException | None:
-        with Uncatchable(f"read the exception of {node.name}"):
-            return _exception_of(node, outcome, self._trusted)
-
-    def final_outcome(self, node: Node, outcome: Json) -> Json:
-        if node.kind != "workflow":
-            return outcome
-        with Uncatchable(f"finish the call of {node.name}"):
-            return outcome_of_subworkflow(self._server, outcome)
-
-    def apply_changes(self, closure: Closure, outcome: Json) -> None:
-        if raw := (outcome.get("outputs") or {}).get(CHANGES_OUTPUT):
-            closure.apply(from_param(raw, BYTES, self._trusted))

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NoReturn
 
-from tutti._dynamic.exits import Uncatchable, reject
+from tutti._dynamic.exits import reject, uncatchable
 from tutti._dynamic.fibers import current_fiber, current_lane
 from tutti._dynamic.history import Event, History, diverge
 from tutti._dynamic.parking import Parking, exit_cause
@@ -293,11 +293,11 @@ class Scheduler:
         kept = kept_by_restart(log := latest_effective_log(self._logs), succeeded, self._restarts_like_traced)
         # A call in the handler of a failure is not expected again.
         superseded = succeeded - kept - {event.value for event in log if event.kind == "call" and (event.undoes or not event.is_cleanup)}
-        with Uncatchable("record the plan of a restart"):
+        with uncatchable("record the plan of a restart"):
             self._server.send_restart_plan(repeated=succeeded - kept - superseded, handled=kept - succeeded, superseded=superseded)
 
     def send(self) -> None:
-        with Uncatchable("start a call"):
+        with uncatchable("start a call"):
             self._server.send(self.history.unstored_chunks())
         self._sent_at = time.monotonic()
 
@@ -324,7 +324,7 @@ class Scheduler:
             delay, state = self._seconds_to_timer(), self._parking.state()
             if delay > _SEND_INTERVAL_SECONDS or self._server.queued or time.monotonic() - self._sent_at > 1:
                 self.send()
-            with Uncatchable("wait for a call"):
+            with uncatchable("wait for a call"):
                 keys = self._server.poll(min(delay, poll_seconds))
             for key in keys:
                 self._finish(self._unfinished.pop(key), self._server.finished[key])

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from tutti._api.location import is_user_file
 from tutti._dynamic.fibers import stack
+from tutti._trace.source import source_of
 
 _LOOPS = (ast.For, ast.AsyncFor, ast.While, ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 
@@ -28,11 +29,11 @@ def project_location(path: str, line: int) -> str:
     return f"{path.removeprefix(os.environ.get('TUTTI_BUNDLE', '') + os.sep)}:{line}"[-120:]
 
 
-@functools.cache
-def _guarded_statements(path: str) -> list[Any]:
-    source = "".join(linecache.getlines(path))
-    return [node for node in ast.walk(ast.parse(source if "finally" in source or "with" in source else ""))
-            if isinstance(node, (ast.With, ast.AsyncWith)) or getattr(node, "finalbody", None)]
+@functools.lru_cache(maxsize=4096)
+def _nodes_around(path: str, line: int) -> list[Any]:
+    """The statements and expressions, outermost first."""
+    return [node for node in ast.walk(source_of(path).statement_at(line) or ast.Pass())
+            if getattr(node, "lineno", 0) <= line <= (getattr(node, "end_lineno", None) or -1)]
 
 
 @functools.lru_cache(maxsize=4096)
@@ -41,7 +42,7 @@ def _site(code: CodeType, line: int, calls_exit: bool) -> Site:
         return bool(line >= node.finalbody[0].lineno if hasattr(node, "finalbody") else calls_exit and node is enclosing[-1])
 
     path = code.co_filename
-    enclosing = [node for node in _guarded_statements(path) if node.lineno <= line <= node.end_lineno]
+    enclosing = [node for node in _nodes_around(path, line) if isinstance(node, (ast.With, ast.AsyncWith)) or getattr(node, "finalbody", None)]
     return Site(project_location(path, line), f"{code.co_name}: {linecache.getline(path, line).strip()}", any(map(is_left, enclosing)),
                 tuple((f"{path}:{node.lineno}", is_left(node)) for node in enclosing), not linecache.getline(path, line))
 
@@ -65,13 +66,7 @@ def call_site(innermost: FrameType | None = None) -> Site:
                                                     is_opaque=is_opaque or not sites or any(site.is_opaque for site in sites))
 
 
-@functools.cache
-def _loops(path: str) -> list[range]:
-    tree = ast.parse("".join(linecache.getlines(path)))
-    return [range(node.lineno, (node.end_lineno or 0) + 1) for node in ast.walk(tree) if isinstance(node, _LOOPS)]
-
-
-def enclosing_loops() -> set[tuple[str, int]]:
-    """Each is a file and a number."""
-    return {(frame.f_code.co_filename, number) for frame in stack() if is_workflow_code(frame)
-            for number, lines in enumerate(_loops(frame.f_code.co_filename)) if frame.f_lineno in lines}
+def enclosing_loops() -> set[tuple[str, int, int]]:
+    """Each is a file, a line and a column."""
+    return {(frame.f_code.co_filename, node.lineno, node.col_offset) for frame in stack() if is_workflow_code(frame)
+            for node in _nodes_around(frame.f_code.co_filename, frame.f_lineno) if isinstance(node, _LOOPS)}

@@ -28,7 +28,7 @@ class UuidGuard:
     def __init__(self, histories: list[History], succeeded: Container[str], bundle: str) -> None:
         self._reads: list[Event] = []
         self._last_read: Event | None = None
-        self._loops_of_read: set[tuple[str, int]] = set()
+        self._loops_of_read: set[tuple[str, int, int]] = set()
         self._is_per_item = False
         self._owners: dict[str, Event] = {}  # For a UUID from a line that reads several: the successful call right after it.
         self._values: set[str] = set()  # Of the UUIDs that this restart has read.

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from tutti._dynamic.identity import Identity, Origins, is_local_file, name_in_bundle
+from tutti._runtime.server import StepServer
 from tutti._values.codec import Codec
 from tutti._values.encoder import Encoder
 from tutti._values.packing import Packer
@@ -84,10 +85,12 @@ class ArgumentCodec(Codec):
 class ResultCodec(Codec):
     """For the results of Python steps."""
 
-    def __init__(self, store: BlobStore, origins: Origins) -> None:
+    store: StepServer
+
+    def __init__(self, store: StepServer, origins: Origins) -> None:
         super().__init__(store, trust=True)
-        self._origins = origins
+        self.origins = origins
 
     def _decode_blob(self, tree: Any, schema: Schema) -> Any:
-        self._origins.add(value := super()._decode_blob(tree, schema), tree)
+        self.origins.add(value := super()._decode_blob(tree, schema), tree)
         return value

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import importlib
-from collections.abc import Callable, Iterator, Mapping
+import pickle
+import zlib
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from tutti._api.context import current
@@ -28,7 +31,8 @@ class CacheKeyError(Fatal):
     """A cached step has used something that its key does not cover. A plain call has no such error, so the caller cannot handle it."""
 
 
-def with_state(raw: str, codec: Codec, run: Callable[[], dict[str, Param]], report: dict[str, Param] | None = None) -> dict[str, Param]:
+@contextlib.contextmanager
+def caller_state(raw: str, codec: Codec, report: dict[str, Param] | None = None) -> Iterator[None]:
     """`raw` has the functions and classes that cannot be imported, the globals that the workflow function has changed or deleted, and the
     states of its random generators. `report` gets the output with the changes to the caller's variables, also if the step raises.
     If it already has that output, from before a reschedule, the step continues with those changes."""
@@ -36,7 +40,8 @@ def with_state(raw: str, codec: Codec, run: Callable[[], dict[str, Param]], repo
     register(objects)
     process_seeds().restore(generators)
     if not changed and not functions:
-        return run()
+        yield
+        return
     from tutti._dynamic.closure import Closure
     from tutti._trace.heap import MISSING, Variable
 
@@ -50,7 +55,7 @@ def with_state(raw: str, codec: Codec, run: Callable[[], dict[str, Param]], repo
             variable.write(0, values[0] if values else MISSING)
             restore.callback(variable.write, 0, variable.values[0])
         try:
-            return run()
+            yield
         finally:
             restore.close()
             if report is not None and (data := closure.changes()):
@@ -61,20 +66,12 @@ def with_state(raw: str, codec: Codec, run: Callable[[], dict[str, Param]], repo
 
 def read_generators(outputs: Mapping[str, Any]) -> dict[str, tuple[Any, bool]]:
     """The state of each seeded generator that a call has used, and whether the call has set the seed itself."""
-    import base64
-    import pickle
-    import zlib
-
     return dict(pickle.loads(zlib.decompress(base64.b64decode(text))).get("generators", {})) if (text := outputs.get(EFFECTS_OUTPUT)) else {}
 
 
 @contextlib.contextmanager
 def reporting_generators(report: dict[str, Param]) -> Iterator[None]:
     """Adds the output for `read_generators`. If `report` has it from before a reschedule, the step continues with those states."""
-    import base64
-    import pickle
-    import zlib
-
     seeds = process_seeds()
     states, counts = seeds.states(), seeds.counts.copy()
     for name, (state, has_own_seed) in read_generators({name: param["value"] for name, param in report.items()}).items():

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
+import pickle
 import sys
 from types import MemberDescriptorType
 from typing import Any
@@ -20,8 +22,6 @@ _PART_BYTES_MAX = 4000
 
 
 def _dumps(value: Any) -> bytes:
-    import pickle
-
     data: bytes = sys.modules.get("cloudpickle", pickle).dumps(value)
     return data
 
@@ -35,7 +35,6 @@ def _native_fields(error: BaseException) -> dict[str, Any]:
 
 def _form(error: BaseException, secrets: Secrets, bytes_max: int) -> Any:
     """Leaves out the parts that are large, contain a secret or cannot be pickled. Many classes cannot be created from their `args`."""
-    import pickle
 
     def is_storable(value: Any, limit: int = _PART_BYTES_MAX) -> bool:
         with contextlib.suppress(Exception):
@@ -69,8 +68,6 @@ class _Member:
 
 def exception_outputs(error: BaseException, codec: Codec) -> dict[str, Param]:
     """The output is base64, or JSON that refers to a blob."""
-    import base64
-
     if len(data := _dumps(_form(error, codec.secrets, _BLOB_BYTES_MAX))) > _INLINE_BYTES_MAX:
         with contextlib.suppress(TuttiError):  # The step may have no access to its server.
             return {EXCEPTION_OUTPUT: tree_to_param(codec.encode(data, BYTES), BYTES, codec, inline=False)}
@@ -80,8 +77,6 @@ def exception_outputs(error: BaseException, codec: Codec) -> dict[str, Param]:
 
 def load_exception(data: bytes, message: str) -> BaseException:
     """`message` is that of the step, in which the server has masked secrets. It replaces `args` that were left out."""
-    import pickle
-
     source, args, attributes, fields = pickle.loads(data)
     error: BaseException = source
     if not isinstance(source, BaseException):

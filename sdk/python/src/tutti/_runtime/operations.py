@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import base64
+import io
+import logging
 import operator
+import pickle
 import sys
-from collections.abc import Iterator, MappingView
+from collections.abc import Callable, Coroutine, Iterator, MappingView
 from typing import Any
 
 from tutti._values.names import resolve
@@ -40,11 +44,25 @@ def call(function: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
     return list(result) if isinstance(result, (Iterator, MappingView)) else result  # type: ignore[arg-type]
 
 
+def invoke(function: Callable[..., Any], arguments: dict[str, Any], bind: bool) -> Any:
+    """Runs a step or a workflow function to its end. `bind` is for one that does not take all its arguments by name."""
+    if bind:
+        import inspect
+
+        bound = inspect.signature(function).bind_partial()
+        bound.arguments.update(arguments)
+        result = function(*bound.args, **bound.kwargs)
+    else:
+        result = function(**arguments)
+    if isinstance(result, Coroutine):
+        import asyncio
+
+        return asyncio.run(result)
+    return result
+
+
 def unpickle(data: str, parts: list[Any]) -> Any:
     """The pickle is a part of the definition, like the code."""
-    import base64
-    import io
-    import pickle
 
     class Unpickler(pickle.Unpickler):
         def persistent_load(self, key: int | str) -> Any:
@@ -92,7 +110,5 @@ def show(to_stderr: bool, /, *values: Any, **options: Any) -> None:
 
 
 def log(name: str, level: int, *message: Any) -> None:
-    import logging
-
     logging.basicConfig(level=logging.INFO)
     logging.getLogger(name).log(level, *message)

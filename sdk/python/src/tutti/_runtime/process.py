@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import logging
 import os
 import signal
 import sys
@@ -61,8 +62,6 @@ def unwinding_on_sigterm() -> Iterator[None]:
 @functools.cache  # In a reused interpreter, a module may have changed these settings when it was imported.
 def show_log_records() -> None:
     """Adds no handler to the root logger, which would turn the step's own `logging.basicConfig` into a no-op."""
-    import logging
-
     if logging.root.handlers:
         return
     logging.root.setLevel(min(logging.root.level, logging.INFO))

@@ -9,17 +9,18 @@ import io
 import json
 import os
 import sys
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from typing import Any
 
 from tutti._api.context import current, set_process_context
 from tutti._api.endings import Ending, Skip, outcome_output
 from tutti._files.step import StepFiles
-from tutti._runtime.call import STATE_INPUT, carry_outputs, reporting_generators, take_carried_outputs, with_state
+from tutti._runtime.call import STATE_INPUT, caller_state, carry_outputs, reporting_generators, take_carried_outputs
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.exceptions import exception_outputs
 from tutti._runtime.leftovers import Leftovers
 from tutti._runtime.observer import Observer
+from tutti._runtime.operations import invoke
 from tutti._runtime.plan import Evaluator, identity, is_input
 from tutti._runtime.process import StepStopped, show_log_records, unwinding_on_sigterm
 from tutti._runtime.retries import limit_retries
@@ -48,7 +49,7 @@ def warm_up() -> None:
     for module in ("_api.step", "_workflow", "_api.control", "_api.signals", "_api.job", "_values.signature", "_http.blobs", "_values.items",
                    "_values.summary", "_files.upload"):
         importlib.import_module(f"tutti.{module}")
-    for module in ("atexit", "base64", "encodings.idna", "hashlib", "logging", "pickle", "shutil", "tempfile"):
+    for module in ("atexit", "encodings.idna", "hashlib", "shutil", "tempfile"):
         importlib.import_module(module)
     show_log_records()
 
@@ -62,7 +63,7 @@ def rehearse() -> None:
     plan = json.loads('{"args": {"value": ["input", "value", "int", "trusted"]}, "returns": "int"}')
     with unwinding_on_sigterm():
         function = package.step(_load("tutti._runtime.plan:identity")).function
-        _OUTPUT_ENCODER.encode(_run_planned(function, plan, {"value": 1}, server, codec, Summaries(plan, {}, codec.secrets)))
+        _OUTPUT_ENCODER.encode(_run_function(function, plan, {"value": 1}, server, codec, Summaries(plan, {}, codec.secrets)))
     _print_losses(codec, plan)
 
 
@@ -114,21 +115,6 @@ def import_modules(plan: dict[str, Any]) -> None:
             print(f"warning: the step runs without the top-level code of {module}: {error!r}", file=sys.stderr)
 
 
-def _imported(params: dict[str, Any], plan: dict[str, Any]) -> contextlib.AbstractContextManager[None]:
-    """The context of a step whose modules are imported."""
-    if "cached" in plan and "TUTTI_CACHE_KEY" in os.environ:
-        from tutti._cache.guard import guarding
-
-        def load() -> None:
-            import_modules(plan)
-            _load(plan.get("function", params["python"]["function"]))
-
-        return guarding(plan["cached"], load)
-    if "driver" not in plan:
-        import_modules(plan)
-    return contextlib.nullcontext()
-
-
 def _call(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[str, Any], encode: Callable[[Any], dict[str, Param]],
           summaries: Summaries | None = None) -> dict[str, Param]:
     """Returns the outputs. `sys.exit(0)` counts as `return None`, so that a missing result fails this step and not a later one."""
@@ -165,29 +151,13 @@ def _observe(function: Callable[..., Any], arguments: dict[str, Any], plan: dict
         warn("global_changed", message)
     returns_closure = "call" in plan and "<locals>" in function.__qualname__
     if not plan or "driver" in plan or function is identity or not (observer := _try_check(Observer, function, arguments, watch, returns_closure)):
-        return _invoke(function, arguments, plan.get("bind", False))
+        return invoke(function, arguments, plan.get("bind", False))
     try:
-        result = _invoke(function, arguments, plan.get("bind", False))
+        result = invoke(function, arguments, plan.get("bind", False))
     except (Exception, Ending):
         _try_check(observer.finish, has_result=True)
         raise
     _try_check(observer.finish, has_result=result is not None and result is not True)
-    return result
-
-
-def _invoke(function: Callable[..., Any], arguments: dict[str, Any], bind: bool) -> Any:
-    if bind:
-        import inspect
-
-        bound = inspect.signature(function).bind_partial()
-        bound.arguments.update(arguments)
-        result = function(*bound.args, **bound.kwargs)
-    else:
-        result = function(**arguments)
-    if isinstance(result, Coroutine):
-        import asyncio
-
-        return asyncio.run(result)
     return result
 
 
@@ -232,8 +202,14 @@ def _check_no_upload_path(outputs: dict[str, Param], inputs: dict[str, Any], ser
                                 'Pass the argument as in input_files={"in.csv": argument}, or pass only its .name')
 
 
-def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec,
-                 summaries: Summaries) -> dict[str, Param]:
+def _run_function(function: Callable[..., Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec,
+                  summaries: Summaries) -> dict[str, Param]:
+    if not plan:  # A step from a YAML or JSON definition has none, so the function's annotations decide.
+        from tutti._values.handler import decode_arguments, encode_result
+
+        arguments = decode_arguments(function, inputs, codec, strict=True)
+        return _call(function, arguments, {}, lambda result: encode_result(function, result, codec, exact=False), summaries)
+
     def encode(result: Any) -> dict[str, Param]:
         try:
             outputs = _outputs(result, plan, codec)
@@ -250,28 +226,32 @@ def _run_planned(function: Callable[..., Any], plan: dict[str, Any], inputs: dic
     return _call(function, _planned_arguments(plan, inputs, server), plan, encode, summaries)
 
 
-def _run_declared(function: Callable[..., Any], inputs: dict[str, Any], codec: Codec, summaries: Summaries) -> dict[str, Param]:
-    """A step from a YAML or JSON definition has no plan, so the function's annotations decide."""
-    from tutti._values.handler import decode_arguments, encode_result
-
-    arguments = decode_arguments(function, inputs, codec, strict=True)
-    return _call(function, arguments, {}, lambda result: encode_result(function, result, codec, exact=False), summaries)
-
-
-def _run(params: dict[str, Any], plan: dict[str, Any], inputs: dict[str, Any], server: StepServer, codec: Codec,
-         summaries: Summaries) -> dict[str, Param]:
+def _enter_function(stack: contextlib.ExitStack, params: dict[str, Any], plan: dict[str, Any], codec: Codec,
+                    changes: dict[str, Param]) -> Callable[..., Any]:
+    """Imports the function, and adds the contexts of its call to `stack`. `changes` gets the outputs that a dynamic call has however it ends."""
     name = plan.get("function", params["python"]["function"])
+
+    def load() -> Callable[..., Any]:
+        import_modules(plan)
+        return _load(name)
+
     if "driver" in plan:
         from tutti._dynamic.driver import driving
 
-        with driving(params, plan["driver"], codec.secrets) as driver:
-            import_modules(plan)
-            return _run_planned(driver.wrap(_load(name)), plan, inputs, server, codec, summaries)
+        return stack.enter_context(driving(params, plan["driver"], codec.secrets))(load())
+    if "cached" in plan and "TUTTI_CACHE_KEY" in os.environ:
+        from tutti._cache.guard import guarding
+
+        stack.enter_context(guarding(plan["cached"], load))
+    else:
+        import_modules(plan)
+    if "call" in plan and (state := (params["python"].get("args") or {}).get(STATE_INPUT)):
+        stack.enter_context(caller_state(state, codec, changes))
     function = _load(name)
+    if "call" in plan:
+        stack.enter_context(reporting_generators(changes))
     _check_cached_imports(params)
-    outputs = _run_planned(function, plan, inputs, server, codec, summaries) if plan else _run_declared(function, inputs, codec, summaries)
-    _check_cached_imports(params)
-    return outputs
+    return function
 
 
 def _check_cached_imports(params: dict[str, Any]) -> None:
@@ -279,24 +259,6 @@ def _check_cached_imports(params: dict[str, Any]) -> None:
         from tutti._cache.node_imports import reject_node_imports
 
         reject_node_imports(params)
-
-
-def _run_call(run: Callable[[], dict[str, Param]], params: dict[str, Any], plan: dict[str, Any], codec: Codec,
-              changes: dict[str, Param]) -> dict[str, Param]:
-    """For a step that a dynamic workflow has called. `changes` gets the outputs that it has however it ends."""
-    state = (params["python"].get("args") or {}).get(STATE_INPUT)
-
-    def observed() -> dict[str, Param]:
-        _load(plan.get("function", params["python"]["function"]))
-        with reporting_generators(changes):
-            return run()
-
-    try:
-        with _imported(params, plan):
-            return with_state(state, codec, observed, changes) if state else observed()
-    except (Exception, Skip) as error:
-        changes |= {} if hasattr(error, "tutti_platform") else exception_outputs(error, codec)
-        raise
 
 
 def _explain_missing_file(error: Exception) -> None:
@@ -366,14 +328,17 @@ def _run_step(params: dict[str, Any]) -> None:
     files = StepFiles(plan.get("files", ()), StepServer(), codec.secrets, patterns)
     changes = take_carried_outputs() if plan.keys() & {"call", "files"} else {}
     try:
-        with summaries, unwinding_on_sigterm():
+        with unwinding_on_sigterm():
             files.receive(inputs, changes)
-            run = functools.partial(_run, params, plan, inputs, server, codec, summaries)
-            if "call" in plan:
-                outputs = _run_call(run, params, plan, codec, changes)
-            else:
-                with _imported(params, plan):
-                    outputs = run()
+            try:
+                with contextlib.ExitStack() as stack:
+                    outputs = _run_function(_enter_function(stack, params, plan, codec, changes), plan, inputs, server, codec, summaries)
+                    _check_cached_imports(params)
+            except BaseException as error:
+                if "call" in plan and isinstance(error, (Exception, Skip)) and not hasattr(error, "tutti_platform"):
+                    changes |= exception_outputs(error, codec)
+                summaries.report(has_failed=True)
+                raise
         outcome = {"skip_downstream": context._skipped_steps} if context._skipped_steps else None
     except Ending as ending:
         _check_skip(ending.outcome, plan)

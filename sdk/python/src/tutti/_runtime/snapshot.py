@@ -12,7 +12,6 @@ import types
 import warnings
 import zlib
 from collections import defaultdict
-from collections.abc import Sized
 from typing import Any
 
 from tutti._api.location import is_user_file
@@ -199,5 +198,5 @@ class Snapshot:
 
 def length_of(value: Any) -> int | None:
     with contextlib.suppress(Exception):
-        return len(value) if isinstance(value, Sized) else None
+        return len(value)
     return None

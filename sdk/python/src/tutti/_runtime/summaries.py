@@ -38,8 +38,6 @@ def _summarize(value: Any) -> dict[str, Any]:
 
 
 class Summaries:
-    """As a context manager, it reports when the function raises an exception."""
-
     def __init__(self, plan: dict[str, Any], inputs: dict[str, Any], secrets: Secrets) -> None:
         self._plans = plan.get("args", {})
         self._inputs = inputs
@@ -49,13 +47,6 @@ class Summaries:
         self._result: dict[str, Any] | None = None
         self._is_needed = False
         self._pid = os.getpid()
-
-    def __enter__(self) -> None:
-        pass
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind is not None:
-            self.report(has_failed=True)
 
     def note_arguments(self, arguments: dict[str, Any]) -> None:
         """Call this before the function can change them."""

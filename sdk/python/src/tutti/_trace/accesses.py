@@ -194,15 +194,10 @@ def _global(namespace: dict[str, Any], name: str) -> Binding:
     return Binding(namespace[name], ((id(namespace), name),), name, True)
 
 
-def accesses_of(function: Any) -> list[Access]:
-    return accesses_of_all([(function, None)])
-
-
-def accesses_of_all(functions: list[tuple[FunctionType, type | None]]) -> list[Access]:
+def accesses_of(function: Any, cls: type | None = None) -> list[Access]:
     """In a method, its class stands for the first argument."""
     reader = Reader(into_steps=True)
-    for function, cls in functions:
-        reader.function(function, {0: Binding(cls, ((id(cls), None),), cls.__name__, True)} if cls else {})
+    reader.function(function, {0: Binding(cls, ((id(cls), None),), cls.__name__, True)} if cls else {})
     return reader.accesses
 
 

@@ -13,7 +13,7 @@ from tutti._trace.heap import has_placeholders, placeholders_in
 from tutti._trace.loops import Each, Pending, as_list, chained_iterators, collect, loop_over
 from tutti._trace.ownership import is_own_function
 from tutti._trace.placeholder import Placeholder, Spread, is_open, is_tuple, is_unknown, ungrouped
-from tutti._trace.tracer import OPERATIONS, Tracer, view_method
+from tutti._trace.tracer import OPERATIONS, Tracer, current_tracer, view_method
 
 Call = Callable[[], Any]
 Prepare = Callable[[Tracer, Any, tuple[Any, ...], dict[str, Any]], Call]
@@ -21,9 +21,9 @@ Prepare = Callable[[Tracer, Any, tuple[Any, ...], dict[str, Any]], Call]
 EXACT_TYPES = {"int": int, "float": float, "bool": bool, "str": str, "list": list}
 
 
-def lift(tracer: Tracer, value: Any) -> Any:
-    """A placeholder in place of a container whose length is not known."""
-    if not is_open(value):
+def lift(value: Any) -> Any:
+    """A placeholder in place of a container whose length is not known. Precedes each test for truth."""
+    if (tracer := current_tracer()) is None or not is_open(value):
         return value
     tracer.aliases.note(expr := tracer.expression(value), [value], kept=[value])
     return Placeholder(expr)
@@ -35,8 +35,10 @@ def is_own_iterable(value: Any) -> bool:
     return isinstance(method, FunctionType) and is_own_function(method) and not hasattr(type(value), "keys")
 
 
-def entries(tracer: Tracer, value: Any) -> Any:
+def entries(value: Any) -> Any:
     """What `*value` adds to a list."""
+    if (tracer := current_tracer()) is None:
+        return value
     if isinstance(value, Placeholder) and not is_tuple(value):
         return [Spread(Placeholder(value._expr))]
     if is_open(value) and not isinstance(value, (list, tuple)):
@@ -64,7 +66,7 @@ def _any_or_all(tracer: Tracer, is_any: bool, items: Any) -> Any:
                                  "Collect the results in a list first")
             if len(tracer.scopes) > depth or rest:
                 rest.append(item)
-            elif bool(lift(tracer, item)) == is_any:
+            elif bool(lift(item)) == is_any:
                 return is_any
     if rest:
         tracer.spent |= iterators
@@ -72,14 +74,14 @@ def _any_or_all(tracer: Tracer, is_any: bool, items: Any) -> Any:
 
 
 def _deque(tracer: Tracer, iterable: Any = (), maxlen: Any = None) -> Any:
-    items = list(entries(tracer, iterable))
+    items = list(entries(iterable))
     if is_unknown(maxlen) or (maxlen and is_open(items)):
         return tracer.invoke("collections:deque", (items, maxlen))
     return deque(items, maxlen)
 
 
 def _user_list(tracer: Tracer, iterable: Any) -> Any:
-    items = list(entries(tracer, iterable))
+    items = list(entries(iterable))
     return tracer.invoke("collections:UserList", (items,)) if is_open(items) else UserList(items)
 
 
@@ -103,18 +105,18 @@ def special(tracer: Tracer, name: str, args: tuple[Any, ...], kwargs: dict[str, 
     if name == "collections:UserList" and len(args) == 1 and (isinstance(args[0], Iterator) or is_unknown(args[0])):
         return functools.partial(_user_list, tracer, args[0])
     if name == "builtins:bool":
-        return functools.partial(bool, lift(tracer, args[0]))
+        return functools.partial(bool, lift(args[0]))
     if name == "builtins:map" and len(args) == 2:
         return lambda: (apply(args[0], item) for item in loop_over(tracer, args[1]))
     if name == "builtins:map" and len(args) > 2:
         return lambda: (apply(args[0], *row) for row in loop_over(tracer, apply(zip, *args[1:])))
     if name == "itertools:starmap" and len(args) == 2:
-        return lambda: (apply(args[0], *entries(tracer, row)) for row in loop_over(tracer, args[1]))
+        return lambda: (apply(args[0], *entries(row)) for row in loop_over(tracer, args[1]))
     if name == "itertools:compress" and len(args) == 2:
-        return lambda: (row[0] for row in loop_over(tracer, apply(zip, *args)) if lift(tracer, row[1]))
+        return lambda: (row[0] for row in loop_over(tracer, apply(zip, *args)) if lift(row[1]))
     if name in ("builtins:filter", "itertools:filterfalse") and len(args) == 2:
         return lambda: (item for item in loop_over(tracer, args[1])
-                        if bool(lift(tracer, item if args[0] is None else apply(args[0], item))) == (name == "builtins:filter"))
+                        if bool(lift(item if args[0] is None else apply(args[0], item))) == (name == "builtins:filter"))
     if name == "itertools:chain" or (name == "itertools:chain.from_iterable" and len(args) == 1):
         return lambda: (item for items in loop_over(tracer, args if name.endswith("chain") else args[0]) for item in loop_over(tracer, items))
     return None
@@ -146,13 +148,13 @@ def container_method(tracer: Tracer, call: functools.partial[Any], receiver: Any
     if name in ("copy", "clear", "_replace", "_asdict") or (name == "insert" and args and type(args[0]) is int and args[0] == 0):
         return call
     if name == "extend" and len(args) == 1:
-        return functools.partial(call.func, entries(tracer, args[0]))
+        return functools.partial(call.func, entries(args[0]))
     if name in ("sort", "reverse") and is_open(receiver) and kwargs.get("key") is None:
         ordered = tracer.invoke("builtins:sorted" if name == "sort" else "builtins:reversed", (receiver,), kwargs)
         return functools.partial(receiver.__setitem__, slice(None), [Spread(ordered)])
     has_empty_default = name in ("get", "setdefault") and len(args) == 2 and type(args[1]) is list and not args[1]
     if has_empty_default and is_open(receiver) and not has_placeholders((args[0], list(receiver))):
-        return lambda: ungrouped(call()) if name == "setdefault" else lift(tracer, ungrouped(call()))
+        return lambda: ungrouped(call()) if name == "setdefault" else lift(ungrouped(call()))
     if is_open(receiver) or (name == "sort" and kwargs.get("key") is None and has_open_parts(receiver)):
         return None
     if name in ("items", "keys", "values", "reverse", "sort", "popitem", "popleft"):

@@ -10,7 +10,7 @@ import inspect
 from dataclasses import replace
 from types import FrameType
 
-from tutti._trace.expr import Gather, Output
+from tutti._trace.expr import sources_of
 from tutti._trace.frames import error_at
 from tutti._trace.graph import Node
 from tutti._trace.tracer import Tracer
@@ -86,8 +86,7 @@ def check_cleanups(nodes: list[Node], default_failure_mode: str) -> None:
     """Rejects what would keep a cleanup from running."""
     has_cleanup = any(node.kind == "marker" for node in nodes)
     for node in nodes if has_cleanup else ():
-        reads = [part.node if isinstance(part, Output) else part.loop for expr in (*node.args.values(), node.condition) if expr is not None
-                 for part in expr.walk() if isinstance(part, (Output, Gather))]
+        reads = sources_of(*node.args.values(), *filter(None, [node.condition]))
         if any(node.cleans_up & read.inside for read in reads):
             raise DefinitionError(DEPENDS_ON_BODY, node.location)
         if node.inside and node.kind == "job" and node.target.type == "Approval":

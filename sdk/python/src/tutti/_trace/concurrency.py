@@ -60,10 +60,3 @@ def joblib_call(tracer: Tracer, parallel: Any, tasks: Any, prepare: Prepare) -> 
     if has_placeholders(tasks) or any(isinstance(task[0], Configurable) for task in tasks):
         raise error_here(OTHER_THREAD, is_final=True)
     return parallel(tasks)
-
-
-def check_awaited(tracer: Tracer, value: Any) -> None:
-    """A task may have called its steps before the `try` that waits for it."""
-    tasks = [value, *getattr(value, "_children", ())] if tracer.step_tasks else []
-    if any(task is known for task in tasks for known in tracer.step_tasks) and any(map(tracer.tries, tracer.frames())):
-        raise error_here(f"`try` cannot catch the failure of a step, which runs later. {CATCH_IN_STEP}")

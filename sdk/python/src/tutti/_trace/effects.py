@@ -126,12 +126,16 @@ def changed_message(name: str) -> str:
     return f"the workflow function changes {name} when it is pushed, which no step sees. Pass values as arguments"
 
 
-def note_assignment(tracer: Tracer, target: Any) -> None:
+def assigned(target: Any) -> Any:
+    """Precedes the assignment to an attribute or an item."""
+    if (tracer := current_tracer()) is None:
+        return target
     if isinstance(target, ModuleType) and not is_own_module(target):
         tracer.warn(changed_message(f"the module {target.__name__}"))
     elif id(target) in tracer.shared.program.objects:
         tracer.assigned.add(id(target))
         tracer.shared.program.assigned.add(id(target))
+    return target
 
 
 def watched_statement(tracer: Tracer, call: Callable[[], Any]) -> Callable[[], Any]:

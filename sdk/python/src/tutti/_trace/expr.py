@@ -239,6 +239,11 @@ class Select(Compound):
         return schema if len(branches) == 2 or schema.kind == "list" else common_schema([schema, list_of(ANY)])
 
 
+def sources_of(*exprs: Expr) -> set[Node]:
+    """The steps and the loops whose results the expressions read."""
+    return {part.loop if isinstance(part, Gather) else part.node for expr in exprs for part in expr.walk() if isinstance(part, (Gather, Output))}
+
+
 def _is_plain(schema: Schema) -> bool:
     """Data frames, arrays and unknown classes may compare element by element."""
     return schema.kind not in ("any", "pickle", "pandas", "polars", "numpy", "arrow")

@@ -82,10 +82,12 @@ def freeze(function: Callable[..., Any]) -> Any:
 class _ObjectPickler(pickle.Pickler):
     """Leaves out placeholders, and the user's classes and functions, which a step finds by name."""
 
-    def __init__(self, buffer: io.BytesIO) -> None:
-        super().__init__(buffer, _PROTOCOL)
+    def __init__(self, value: Any) -> None:
+        super().__init__(buffer := io.BytesIO(), _PROTOCOL)
         self.parts: list[Any] = []
         self.names: list[str] = []
+        self.dump(value)
+        self.data = buffer.getvalue()
 
     def persistent_id(self, value: Any) -> int | str | None:
         if is_unknown(value):
@@ -100,22 +102,14 @@ class _ObjectPickler(pickle.Pickler):
         return self.names[-1]
 
 
-def _object_bytes(value: Any) -> bytes:
-    buffer = io.BytesIO()
-    _ObjectPickler(buffer).dump(value)
-    return buffer.getvalue()
-
-
 def pickled(value: Any, schema: Schema, capture: Callable[[Any], Expr]) -> Pickled:
-    buffer = io.BytesIO()
-    pickler = _ObjectPickler(buffer)
     try:
-        pickler.dump(value)
-        if buffer.tell() > _OBJECT_BYTES_MAX:
+        pickler = _ObjectPickler(value)
+        if len(pickler.data) > _OBJECT_BYTES_MAX:
             raise ValueError(f"it has more than {_OBJECT_BYTES_MAX // 1024} KiB")
     except DefinitionError:
         raise
     except Exception as error:
         raise error_here(f"cannot pass this {type(value).__name__} to a step: {error}. Create the value in a step", is_final=True) from None
-    return Pickled(tuple(map(capture, pickler.parts)), value_digest(value, _object_bytes), schema,
-                   base64.b64encode(buffer.getvalue()).decode(), tuple(pickler.names))
+    return Pickled(tuple(map(capture, pickler.parts)), value_digest(value, lambda part: _ObjectPickler(part).data), schema,
+                   base64.b64encode(pickler.data).decode(), tuple(pickler.names))

@@ -14,7 +14,7 @@ from typing import Any
 
 from tutti._trace.accesses import definition_of
 from tutti._trace.recompile import original
-from tutti._trace.source import source_of
+from tutti._trace.source import enclosing_tries, source_of
 
 
 def can_swallow(manager: Any, method: str = "__exit__") -> bool:
@@ -67,6 +67,5 @@ def catching_library(frame: FrameType) -> str:
     if module == "contextlib" and code.co_name == "inner":
         return "this decorator" if _decorator_can_swallow(frame.f_locals["self"]) else ""
     package = module.partition(".")[0]
-    source = source_of(code.co_filename) if package not in sys.stdlib_module_names else None
-    is_in_function = source and any(line > code.co_firstlineno for line, _ in source.tries.get(frame.f_lineno, ()))
-    return package if source and is_in_function and frame.f_lineno in source.caught_lines else ""
+    is_in_try = package not in sys.stdlib_module_names and enclosing_tries(frame)
+    return package if is_in_try and frame.f_lineno in source_of(code.co_filename).caught_lines else ""

@@ -12,17 +12,19 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from types import FunctionType
 from typing import Any
 
-from tutti._trace import builtin_calls, cleanups, concurrency, effects, library, loop_variables
+from tutti._trace import builtin_calls, cleanups, effects, library, loop_variables
 from tutti._trace.aliases import is_part_of_operand
+from tutti._trace.builtin_calls import entries, lift
+from tutti._trace.effects import assigned
 from tutti._trace.expr import Invocation, Item, PartlyChanged, Pickled, Unknown
 from tutti._trace.frames import error_here
 from tutti._trace.heap import contents, has_placeholders
 from tutti._trace.loops import chained_iterators, collect, loop_over
-from tutti._trace.managers import AsyncManaged, Managed
+from tutti._trace.managers import Managed
 from tutti._trace.ownership import is_own_class
 from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown, ungrouped
 from tutti._trace.result_types import item_schema
-from tutti._trace.tracer import OPERATIONS, Tracer, current_tracer, selected_key
+from tutti._trace.tracer import CATCH_IN_STEP, OPERATIONS, Tracer, current_tracer, selected_key
 from tutti._values.schema import STR, Schema, list_of
 
 _CONVERSIONS: dict[int, Callable[[Any], str]] = {ord("s"): str, ord("r"): repr, ord("a"): ascii}
@@ -42,13 +44,6 @@ def prepare_statement(function: Any, /, *args: Any, **kwargs: Any) -> Callable[[
     return effects.watched_statement(tracer, call) if (tracer := current_tracer()) else call
 
 
-def assigned(target: Any) -> Any:
-    """Precedes the assignment to an attribute."""
-    if tracer := current_tracer():
-        effects.note_assignment(tracer, target)
-    return target
-
-
 def after_loop(value: Any, name: str) -> Any:
     """Reading a variable fails if only a loop without iterations would have set it."""
     tracer = current_tracer()
@@ -65,21 +60,8 @@ def after_assignment(*names: str) -> None:
             loop_variables.note_assignment(tracer, name)
 
 
-def lift(value: Any) -> Any:
-    """Precedes each test for truth."""
-    return builtin_calls.lift(tracer, value) if (tracer := current_tracer()) else value
-
-
-def entries(value: Any) -> Any:
-    return builtin_calls.entries(tracer, value) if (tracer := current_tracer()) else value
-
-
-def managed(manager: Any) -> Any:
-    return Managed(tracer, manager) if (tracer := current_tracer()) else manager
-
-
-def managed_async(manager: Any) -> Any:
-    return AsyncManaged(tracer, manager) if (tracer := current_tracer()) else manager
+def managed(manager: Any, method: str) -> Any:
+    return Managed(tracer, manager, method) if (tracer := current_tracer()) else manager
 
 
 def at_try(event: str, line: int) -> None:
@@ -88,8 +70,11 @@ def at_try(event: str, line: int) -> None:
 
 
 def awaited(value: Any) -> Any:
-    if tracer := current_tracer():
-        concurrency.check_awaited(tracer, value)
+    """A task may have called its steps before the `try` that waits for it."""
+    if (tracer := current_tracer()) and tracer.step_tasks:
+        tasks = [value, *getattr(value, "_children", ())]
+        if any(task is known for task in tasks for known in tracer.step_tasks) and any(map(tracer.tries, tracer.frames())):
+            raise error_here(f"`try` cannot catch the failure of a step, which runs later. {CATCH_IN_STEP}")
     return value
 
 
@@ -302,14 +287,6 @@ class Items:
         if not self._is_known(key, "delitem"):
             raise error_here(f"cannot delete this item: its position {UNKNOWN.removeprefix('this value ')}. Filter with a comprehension")
         del self._target[key]
-
-
-class _Key:
-    def __getitem__(self, key: Any) -> Any:
-        return key
-
-
-KEY = _Key()
 
 
 def internals(value: Any, name: str) -> Any:

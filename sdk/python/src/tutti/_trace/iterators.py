@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from types import GeneratorType
 from typing import Any
 
-from tutti._trace.expr import Collection, Expr, Gather, Output, Splice
+from tutti._trace.expr import Collection, Expr, Gather, Splice, sources_of
 from tutti._trace.frames import error_here
 from tutti._trace.graph import Node
 from tutti._trace.loops import Each, Pending, as_list, chained_iterators, check_iterator, collect, loop_over
@@ -37,18 +37,14 @@ def _in_order_of(expr: Expr) -> set[Node]:
     return {loop for part in gathers for loop in (_in_order_of(part.parts[1]) if part.loop.is_inline else {part.loop})}
 
 
-def _sources(expr: Expr) -> set[Node]:
-    return {part.loop if isinstance(part, Gather) else part.node for part in expr.walk() if isinstance(part, (Gather, Output))}
-
-
 def _check_alignment(tracer: Tracer, lists: list[Expr]) -> None:
     """A list that is computed from the results lacks the same iterations. Any other does not."""
     for loop, items in tracer.skipping.items():
         derived = {loop}
         for call in (call for scope in tracer.scopes for call in scope.calls):
-            derived |= {call.node} if any(_sources(expr) & derived for _, expr in call.args) else set()
-        others = [expr for expr in lists if not _sources(expr) & derived]
-        if any(loop in _in_order_of(result) or (loop in _sources(result) and expr in items) for result in lists for expr in others):
+            derived |= {call.node} if any(sources_of(expr) & derived for _, expr in call.args) else set()
+        others = [expr for expr in lists if not sources_of(expr) & derived]
+        if any(loop in _in_order_of(result) or (loop in sources_of(result) and expr in items) for result in lists for expr in others):
             raise error_here("skip_failed and IGNORE_FAILURE leave out the results of failed iterations, so they would be paired with the "
                              "wrong items. Use fill_failed=True, which puts None in their place", is_final=bool(loop.options.get("skip_failed")))
 

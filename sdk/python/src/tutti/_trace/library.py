@@ -181,7 +181,7 @@ def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any,
     args = tuple(map(argument, args))
     call = functools.partial(function, *args, **kwargs)
     if (key := kwargs.get("key")) is not None and (name in _COMPARING or (receiver and name == "sort")):
-        call = functools.partial(call, key=lambda item: builtin_calls.lift(tracer, prepare(tracer, key, (item,), {})()))
+        call = functools.partial(call, key=lambda item: builtin_calls.lift(prepare(tracer, key, (item,), {})()))
     is_container = receiver and isinstance(receiver[0], (list, dict, tuple, deque, MappingProxyType))
     if is_container and (method := builtin_calls.container_method(tracer, call, receiver[0], name)):
         return method
@@ -198,7 +198,7 @@ def _library_call(tracer: Tracer, function: Any, name: str, receiver: tuple[Any,
     if isinstance(function, type) and (issubclass(function, BaseException) or hasattr(function, "__dataclass_fields__")):
         return call
     if module in ("operator", "_operator") and not name.startswith("_operator:is_"):
-        return functools.partial(function, *(builtin_calls.lift(tracer, arg) for arg in args))
+        return functools.partial(function, *(builtin_calls.lift(arg) for arg in args))
     python = function.__func__ if isinstance(function, MethodType) else function
     if isinstance(python, FunctionType) and module not in sys.stdlib_module_names and not is_package_file(python.__code__.co_filename) \
             and tracer.shared.program.rewrite(python):

@@ -20,7 +20,7 @@ from tutti._trace.frames import error_at
 from tutti._trace.frozen import dumps
 from tutti._trace.graph import Node
 from tutti._trace.heap import ATOMS, MISSING, Place, Route, Variable, placeholders_in, walk
-from tutti._trace.library_state import is_library_object, state_of
+from tutti._trace.library_state import LibraryObject, is_library_object
 from tutti._trace.placeholder import Placeholder, Spread, ungrouped
 from tutti._trace.presets import WHOLE, Presets, Slot
 from tutti._trace.tracer import LEAVES_LOOP, Tracer
@@ -58,7 +58,7 @@ class LoopState:
         self.objects = {id(value): value for _, value in found}
         self._places = {route: place for route, place in found if isinstance(place, Place)}
         self._before = {route: (place.keys, place.values) for route, place in self._places.items()}
-        self._library_objects = [(route, value, state_of(value)) for route, value in found if is_library_object(value)]
+        self._library_objects = [(route, LibraryObject(value)) for route, value in found if is_library_object(value)]
         self._changes = tracer.shared.changes[loop]
         self._extended: dict[tuple[Route, Hashable], tuple[Place, bool]] = {}  # What each starts a pass with, and whether its key is new.
 
@@ -124,9 +124,9 @@ class LoopState:
 
     def finish_pass(self) -> dict[Route, list[Any]]:
         """Notes what the body has changed, and returns the entries that it has added to each list and dict."""
-        for route, value, state in self._library_objects:
-            if state_of(value) != state:
-                raise error_at(f"this loop changes the {type(value).__name__} in {_name(route)}, but its iterations are independent. Create "
+        for route, older in self._library_objects:
+            if older.has_changed():
+                raise error_at(f"this loop changes the {type(older.target).__name__} in {_name(route)}, but its iterations are independent. Create "
                                "the object in the loop or in a step, or collect the values in a list", self._loop.location)
         added: dict[Route, list[Any]] = {}
         found: set[tuple[Hashable, ...]] = set()
@@ -149,9 +149,7 @@ class LoopState:
                 found |= {(route, *change) for change in self._compare(route, place, added.setdefault(route, []))}
         if presets:
             presets.add(stored)
-        if not found <= self._changes:
-            self._changes |= found
-            self._tracer.shared.has_learned = True
+        self._tracer.shared.learn(self._changes, *found)
         return added
 
     def _constants(self, presets: Presets, route: Route, place: Place) -> set[Slot]:

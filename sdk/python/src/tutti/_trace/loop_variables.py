@@ -22,11 +22,6 @@ def _owner(tracer: Tracer, name: str) -> FrameType | None:
     return next((frame for frame in tracer.frames() if name not in frame.f_code.co_freevars), None)
 
 
-def _learn(tracer: Tracer, facts: set[Any], fact: Any) -> None:
-    tracer.shared.has_learned |= fact not in facts
-    facts.add(fact)
-
-
 def _use(tracer: Tracer, kind: str, frame: FrameType, name: str) -> tuple[str, str]:
     """Where an iteration may read what an earlier one has assigned, a digest tells whether their branches had the same value."""
     if (frame.f_code, name) not in tracer.shared.carried_variables:
@@ -63,16 +58,16 @@ def note_read(tracer: Tracer, name: str, value: Any) -> None:
     entry = tracer.loop_variables.get((frame, name)) if frame else None
     if frame is None or entry is None or entry[0] is not value or (isinstance(value, Placeholder) and isinstance(value._expr, Unknown)):
         return
-    _learn(tracer, tracer.shared.checked_variables, (frame.f_code, name))
+    tracer.shared.learn(tracer.shared.checked_variables, (frame.f_code, name))
     if _is_assigned(tracer, frame, name) or not any((frame, name) in scope.uses for scope in tracer.scopes):
         return
     if not _assigning_loops(tracer, frame, name):
         _check(tracer, frame, name, _use(tracer, READ, frame, name))
         return
-    _learn(tracer, tracer.shared.carried_variables, (frame.f_code, name))
+    tracer.shared.learn(tracer.shared.carried_variables, (frame.f_code, name))
     for scope in tracer.scopes:
         if scope.loop and id(frame) in scope.older:
-            _learn(tracer, tracer.shared.reading_loops, (scope.loop, frame.f_code, name))
+            tracer.shared.learn(tracer.shared.reading_loops, (scope.loop, frame.f_code, name))
     tracer.scopes[-1].uses.setdefault((frame, name), []).append(_use(tracer, READ, frame, name))
     _check(tracer, frame, name)
 
@@ -88,7 +83,7 @@ def _uses_of_loop(tracer: Tracer, loop: Node, lists: tuple[Expr, ...], frame: Fr
     first = next((index for index, use in enumerate(uses) if use is ASSIGNMENT), None)
     assignment = _use(tracer, ASSIGNMENT, frame, name)
     forms = tracer.shared.variable_uses[loop].setdefault((frame.f_code, name), set())
-    _learn(tracer, forms, assignment[1] if first == 0 else None)
+    tracer.shared.learn(forms, assignment[1] if first == 0 else None)
     if None in forms or len(forms - {""}) > 1:
         return tracer.spread(loop, uses if first is None else [*uses[:first], assignment], ("uses", name), lists if loop.is_inline else ())
     if all(map(_is_never_empty, lists)):
@@ -122,7 +117,7 @@ def finish_repeat(tracer: Tracer, body: Scope) -> None:
     assert body.loop
     known = tracer.shared.variable_uses[body.loop]
     for frame, name in body.uses:
-        _learn(tracer, known.setdefault((frame.f_code, name), set()), None)
+        tracer.shared.learn(known.setdefault((frame.f_code, name), set()), None)
     for frame in tracer.frames():
         for name in (name for code, name in known if code is frame.f_code):
             tracer.scopes[-1].uses.setdefault((frame, name), []).append(ASSIGNMENT)

@@ -144,9 +144,8 @@ def _check_expressions(tracer: Tracer, loop: Node, added: Any) -> None:
         if isinstance(part, Spread):
             pending += placeholders_in(part._entries)
             scope.unchecked = {key: value for key, value in scope.unchecked.items() if value is not part}
-    if len(scope.unchecked) < count and loop not in tracer.shared.fallible_loops:
-        tracer.shared.fallible_loops.add(loop)
-        tracer.shared.has_learned = True
+    if len(scope.unchecked) < count:
+        tracer.shared.learn(tracer.shared.fallible_loops, loop)
     tracer.check_expressions()
 
 

@@ -6,18 +6,17 @@ import contextlib
 from types import MethodType
 from typing import Any
 
-from tutti._trace.frames import user_location
+from tutti._trace.frames import error_at, user_location
 from tutti._trace.handlers import can_swallow
 from tutti._trace.ownership import is_own_class
-from tutti._trace.source import acting_tries
-from tutti._trace.tracer import Manager, Tracer
+from tutti._trace.tracer import CATCH_IN_STEP, Tracer
 
 
 def _reaction(tracer: Tracer, manager: Any, method: str = "__exit__") -> tuple[bool, bool]:
     """Whether an entered manager can swallow an exception, and whether its exit runs after one."""
     if isinstance(manager, (contextlib._GeneratorContextManager, contextlib._AsyncGeneratorContextManager)):
         frame = getattr(manager.gen, "gi_frame", None) or getattr(manager.gen, "ag_frame", None)
-        tries = [] if not frame else tracer.tries(frame) if frame.f_code in tracer.shared.program.unread_code else acting_tries(frame)
+        tries = tracer.tries(frame, only_acting=True) if frame else []
         return any(tries), bool(tries)
     if type(manager) in (contextlib.ExitStack, contextlib.AsyncExitStack):
         exits = [leave for _, leave in vars(manager)["_exit_callbacks"]]
@@ -26,31 +25,39 @@ def _reaction(tracer: Tracer, manager: Any, method: str = "__exit__") -> tuple[b
     return not hasattr(type(manager), method) or can_swallow(manager, method), True
 
 
-class _Wrapper:
-    _exit: str
+class Managed:
+    """Stands for the context manager of a `with` or an `async with`. `method` is the name of its exit."""
 
-    def __init__(self, tracer: Tracer, manager: Any) -> None:
-        if not hasattr(type(manager), self._exit):
+    def __init__(self, tracer: Tracer, manager: Any, method: str = "__exit__") -> None:
+        if not hasattr(type(manager), method):
             raise TypeError(f"{type(manager).__name__!r} object does not support the context manager protocol")
         if is_own_class(type(manager)):
             tracer.shared.program.adopt(type(manager))
-        self._tracer, self._manager = tracer, manager
-        self._state = Manager(user_location(), lambda: _reaction(tracer, manager, self._exit)[0])
-        if isinstance(manager, contextlib._GeneratorContextManager):
-            self._state.frame = getattr(manager.gen, "gi_frame", None)
+        self._tracer, self._manager, self._method = tracer, manager, method
+        self._location = user_location()
+        self._frame = getattr(manager.gen, "gi_frame", None) if isinstance(manager, contextlib._GeneratorContextManager) else None
+        self._has_calls = False
+
+    def _check_block(self, what: str, is_step: bool) -> None:
+        if _reaction(self._tracer, self._manager, self._method)[0]:
+            raise error_at(f"this context manager cannot catch the failure of {what}. {CATCH_IN_STEP}", self._location)
+        self._has_calls = True
 
     def note_entered(self) -> None:
-        self._tracer.managers.append(self._state)
+        self._tracer.managers[self] = self._check_block
 
-    def note_exiting(self) -> None:
-        self._state.is_exiting, self._state.exits_on_failure = True, _reaction(self._tracer, self._manager, self._exit)[1]
+    def start_exit(self) -> contextlib.ExitStack:
+        """Close the result when the manager has exited."""
+        follows_failure = self._has_calls and _reaction(self._tracer, self._manager, self._method)[1]
 
-    def note_exited(self) -> None:
-        self._tracer.managers[:] = [state for state in self._tracer.managers if state is not self._state]
+        def check(what: str, is_step: bool) -> None:
+            if is_step and follows_failure and not self._tracer.try_blocks.protect(self._frame, with_cleanups=True):
+                raise error_at("this context manager calls a step when it exits, which would not run after a failure in the block. "
+                               "Use `try` and `finally`, or give that step to the workflow as on_exit=", self._location)
 
-
-class Managed(_Wrapper):
-    _exit = "__exit__"
+        self._tracer.managers[self] = check
+        (exiting := contextlib.ExitStack()).callback(self._tracer.managers.pop, self)
+        return exiting
 
     def __enter__(self) -> Any:
         value = type(self._manager).__enter__(self._manager)
@@ -58,15 +65,8 @@ class Managed(_Wrapper):
         return value
 
     def __exit__(self, *failure: Any) -> Any:
-        self.note_exiting()
-        try:
+        with self.start_exit():
             return type(self._manager).__exit__(self._manager, *failure)
-        finally:
-            self.note_exited()
-
-
-class AsyncManaged(_Wrapper):
-    _exit = "__aexit__"
 
     async def __aenter__(self) -> Any:
         value = await type(self._manager).__aenter__(self._manager)
@@ -74,8 +74,5 @@ class AsyncManaged(_Wrapper):
         return value
 
     async def __aexit__(self, *failure: Any) -> Any:
-        self.note_exiting()
-        try:
+        with self.start_exit():
             return await type(self._manager).__aexit__(self._manager, *failure)
-        finally:
-            self.note_exited()

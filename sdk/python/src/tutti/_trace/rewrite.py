@@ -167,8 +167,7 @@ class Rewriter(ast.NodeTransformer):
         if isinstance(target, (ast.Attribute, ast.Subscript)):
             target.value = once(target.value, f"_tutti_target_{node.lineno}")
         if isinstance(target, ast.Subscript):
-            key = ast.Subscript(ast.Attribute(ast.Constant(INTERCEPT), "KEY", ast.Load()), target.slice, ast.Load())
-            target.slice = once(key, f"_tutti_key_{node.lineno}")
+            target.slice = once(target.slice, f"_tutti_key_{node.lineno}")
         current: ast.expr = type(target)(**{**dict(ast.iter_fields(target)), "ctx": ast.Load()})
         if isinstance(target, ast.Name) and target in self._after_loops:
             current = _hook("after_loop", node, current, target.id)
@@ -204,7 +203,7 @@ class Rewriter(ast.NodeTransformer):
     def _with(self, node: ast.With | ast.AsyncWith) -> ast.AST:
         self.generic_visit(node)
         for item in node.items:
-            item.context_expr = _hook("managed" if isinstance(node, ast.With) else "managed_async", item.context_expr, item.context_expr)
+            item.context_expr = _hook("managed", item.context_expr, item.context_expr, "__exit__" if isinstance(node, ast.With) else "__aexit__")
         return node
 
     visit_With = visit_AsyncWith = _with

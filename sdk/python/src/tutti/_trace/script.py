@@ -7,9 +7,9 @@ import inspect
 import os
 import sys
 import traceback
-from types import FunctionType, ModuleType
+from types import ModuleType
 
-from tutti._trace.accesses import Access, accesses_in, accesses_of_all
+from tutti._trace.accesses import Access, accesses_in, accesses_of
 from tutti._trace.frames import is_user_file
 from tutti._trace.source import source_of
 
@@ -62,12 +62,12 @@ def _decorator_calls(statements: list[ast.stmt]) -> list[ast.stmt]:
     return [ast.Expr(ast.Call(decorator, [], [])) for node in pending for decorator in getattr(node, "decorator_list", ())]
 
 
-def _class_hooks(module: ModuleType) -> list[tuple[FunctionType, type | None]]:
-    """The methods that have run because the module defines a class, each with that class."""
+def _class_hook_accesses(module: ModuleType) -> list[Access]:
+    """Those of the methods that have run because the module defines a class."""
     classes = [value for value in vars(module).values() if issubclass(type(value), type) and value.__module__ == module.__name__]
-    return [(getattr(hook, "__func__", hook), cls) for cls in classes
+    return [access for cls in classes
             for owners, names in ((cls.__mro__[1:], ("__init_subclass__",)), (inspect.getmro(type(cls)), ("__new__", "__init__")))
-            for owner in owners for name in names if (hook := vars(owner).get(name))]
+            for owner in owners for name in names if (hook := vars(owner).get(name)) for access in accesses_of(getattr(hook, "__func__", hook), cls)]
 
 
 def import_changes(name: str) -> list[Access]:
@@ -76,5 +76,5 @@ def import_changes(name: str) -> list[Access]:
         return []
     statements = [statement for statement in source_of(path).statements if not _is_guard(statement)]
     module = sys.modules[name]
-    accesses = accesses_in(statements + _decorator_calls(statements), module) + accesses_of_all(_class_hooks(module))
+    accesses = accesses_in(statements + _decorator_calls(statements), module) + _class_hook_accesses(module)
     return [access for access in accesses if access.kind != "read" and access.slots[-1][0] != id(vars(module))]

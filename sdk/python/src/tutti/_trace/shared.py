@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Hashable
 from dataclasses import dataclass, field
 from types import CodeType
+from typing import Any
 
 from tutti._project.editions import Edition
 from tutti._trace.graph import Node
@@ -44,6 +45,10 @@ class Shared:
     threads: set[threading.Thread] = field(default_factory=lambda: set(threading.enumerate()))
     _types: dict[Hashable, Schema] = field(default_factory=dict)
     _seen_types: dict[Hashable, set[Schema]] = field(default_factory=dict)
+
+    def learn(self, known: set[Any], *facts: Hashable) -> None:
+        self.has_learned |= not known.issuperset(facts)
+        known.update(facts)
 
     def common_type(self, key: Hashable, schemas: list[Schema]) -> Schema:
         """A type that fits what all paths report for the key."""

@@ -76,17 +76,14 @@ def source_of(path: str) -> Source:
     return _parse("" if is_package_file(path) else "".join(linecache.getlines(path)))
 
 
-def enclosing_tries(frame: FrameType) -> list[bool]:
-    """For each `try` that would see an exception in the frame, whether it has handlers. One around the function's definition would not."""
-    tries = source_of(frame.f_code.co_filename).tries.get(frame.f_lineno, ())
-    return [has_handlers for line, has_handlers in tries if line > frame.f_code.co_firstlineno]
+def enclosing_tries(frame: FrameType, only_acting: bool = False) -> list[bool]:
+    """For each `try` that would see an exception in the frame, whether it has handlers. One around the function's definition would not.
 
-
-def acting_tries(frame: FrameType) -> list[bool]:
-    """Like `enclosing_tries`, but a handler that only logs and raises counts as none."""
+    With `only_acting`, a handler that only logs and raises counts as none."""
     source = source_of(frame.f_code.co_filename)
-    return [has_handlers and line not in source.reporting for line, has_handlers in source.tries.get(frame.f_lineno, ())
-            if line > frame.f_code.co_firstlineno and source.reporting.get(line, True)]
+    reporting = source.reporting if only_acting else {}
+    return [has_handlers and line not in reporting for line, has_handlers in source.tries.get(frame.f_lineno, ())
+            if line > frame.f_code.co_firstlineno and reporting.get(line, True)]
 
 
 def compiled_tries(frame: FrameType) -> list[bool]:

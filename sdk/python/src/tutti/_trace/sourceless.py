@@ -99,8 +99,7 @@ def watching(tracer: Tracer) -> Iterator[None]:
                 managers[id(manager)] = Managed(tracer, manager)
                 finish = managers[id(manager)].note_entered
             elif entered := managers.pop(id(manager), None):
-                entered.note_exiting()
-                finish = entered.note_exited
+                finish = entered.start_exit().close
 
         def on_event(frame: FrameType, event: str, _: Any) -> Any:
             if event == "return" and finish:

@@ -65,18 +65,6 @@ class Scope:
     older_tasks: set[Any] = field(default_factory=other_tasks)  # Those of asyncio that run beside the loop.
 
 
-@dataclass
-class Manager:
-    """A `with` statement that the trace is in."""
-
-    location: str
-    can_swallow: Callable[[], bool]
-    frame: FrameType | None = None  # Of its generator.
-    exits_on_failure: bool = False
-    has_calls: bool = False
-    is_exiting: bool = False
-
-
 class Tracer:
     """Answers the first tests of unknown values with `answers`, and all further ones with True."""
 
@@ -90,7 +78,7 @@ class Tracer:
         self.decisions: dict[Expr, bool] = {}
         self.decision_locations: list[str] = []
         self.branches: list[tuple[FrameType, range]] = []  # The lines that run only because of a decision.
-        self.managers: list[Manager] = []
+        self.managers: dict[object, Callable[[str, bool], None]] = {}  # The `with` statements that it is in, each with its check of a failure.
         self.collecting: list[list[Any]] = []  # The lists that comprehensions are filling.
         self.skipping: dict[Node, list[Expr]] = {}  # The items of the loops that leave out failed iterations.
         self.aliases = Aliases()
@@ -123,8 +111,8 @@ class Tracer:
         return [frame for frame in calling_frames(self._root) if is_rewritten(frame.f_code) or is_user_file(frame.f_code.co_filename)
                 or frame.f_code.co_filename == "<string>" or frame.f_back is self._root]
 
-    def tries(self, frame: FrameType) -> list[bool]:
-        return compiled_tries(frame) if frame.f_code in self.shared.program.unread_code else enclosing_tries(frame)
+    def tries(self, frame: FrameType, only_acting: bool = False) -> list[bool]:
+        return compiled_tries(frame) if frame.f_code in self.shared.program.unread_code else enclosing_tries(frame, only_acting)
 
     def warn(self, message: str, location: str = "") -> None:
         self.shared.warnings[location or user_location(), message] = None
@@ -235,14 +223,8 @@ class Tracer:
                                format_location(frame.f_code.co_filename, frame.f_lineno))
         if is_step and (name := next(filter(None, map(catching_library, calling_frames(self._root))), "")):
             raise error_here(f"{name} cannot catch the failure of {what}. {CATCH_IN_STEP}")
-        for manager in self.managers:
-            if not manager.is_exiting and manager.can_swallow():
-                raise error_at(f"this context manager cannot catch the failure of {what}. {CATCH_IN_STEP}", manager.location)
-            if is_step and manager.is_exiting and manager.exits_on_failure and manager.has_calls \
-                    and not self.try_blocks.protect_exit(manager.frame):
-                raise error_at("this context manager calls a step when it exits, which would not run after a failure in the block. "
-                               "Use `try` and `finally`, or give that step to the workflow as on_exit=", manager.location)
-            manager.has_calls |= not manager.is_exiting
+        for check in self.managers.values():
+            check(what, is_step)
         self.try_blocks.note_operation(is_step)
 
     def node(self, kind: Kind, name: str, identity: Hashable, **fields: Any) -> Node:

@@ -47,19 +47,13 @@ class TryBlocks:
         self._failure = failure
         self.open: list[Block] = []
 
-    def protect(self, frame: FrameType) -> int:
-        """A step is called below the frame. Returns how many `try` statements of the frame can handle that."""
-        blocks = [block for block in self.open if block.frame is frame and block.cleanup_index is None]
-        for block in blocks:
-            self._require_markers(block)
-        return len(blocks)
+    def protect(self, frame: FrameType | None, with_cleanups: bool = False) -> int:
+        """A step is called below the frame. Returns how many `try` statements of the frame can handle that.
 
-    def protect_exit(self, frame: FrameType | None) -> bool:
-        """A step is called while a context manager exits. Returns whether the `finally` of its generator handles that."""
-        blocks = [block for block in self.open if block.frame is frame]
-        for block in blocks:
-            self._require_markers(block)
-        return bool(blocks)
+        `with_cleanups` is for the generator of a context manager that exits, which can already be in its `finally`."""
+        sites = [block.site for block in self.open if block.frame is frame and (with_cleanups or block.cleanup_index is None)]
+        self._shared.learn(self._shared.cleanup_sites, *sites)
+        return len(sites)
 
     def note_operation(self, is_step: bool) -> None:
         """For each step, and each expression that can fail in the run."""
@@ -67,7 +61,7 @@ class TryBlocks:
             if block.cleanup_index is None:
                 block.can_fail = True
             elif is_step and block.can_fail and not block.frame.f_code.co_flags & inspect.CO_GENERATOR:
-                self._require_markers(block)
+                self._shared.learn(self._shared.cleanup_sites, block.site)
         if bodies := self._bodies():
             self.failure_points.append(bodies)
             if len(self.failure_points) - 1 == self._failure:
@@ -85,8 +79,3 @@ class TryBlocks:
 
     def find(self, frame: FrameType, line: int) -> Block | None:
         return next((block for block in reversed(self.open) if block.frame is frame and block.line == line), None)
-
-    def _require_markers(self, block: Block) -> None:
-        shared = self._shared
-        shared.has_learned |= block.site not in shared.cleanup_sites
-        shared.cleanup_sites.add(block.site)
