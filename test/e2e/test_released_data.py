@@ -93,7 +93,8 @@ def differences(old, new, place):
 
 def check_responses(node, responses):
     found = []
-    for path, old in responses.items():
+    # Unfinished runs come first, because their leases expire.
+    for path, old in sorted(responses.items(), key=lambda item: "/open-" not in item[0]):
         response = node.call("GET", path)
         assert response.status == 200, (path, response.body)
         found += differences(old, response.body.decode() if isinstance(old, str) else response.json, path)

@@ -33,7 +33,7 @@ TEST_CASE("memory that was given up is not made from rows that are older than it
   deps.rows = rows;
   auto keeper = system.spawn(fake_keeper, &told);
   auto entity = spawn_entity(system, std::make_shared<const entity_deps>(deps),
-                             engine::template_entity("etl"), 1, 1, keeper);
+                             engine::output_data_entity("etl", "7"), 1, 1, keeper);
   std::uint64_t number = 0;
   auto ask = [&](engine::message_ptr what, std::uint64_t applied) -> const wire::commit& {
     const auto before = told.commits.size();
@@ -44,21 +44,21 @@ TEST_CASE("memory that was given up is not made from rows that are older than it
     REQUIRE(told.commits.size() == before + 1);
     return told.commits.back();
   };
-  engine::put_job_template put;
-  put.what.definition.emplace().version = "v1";
+  const engine::put_output_data put{};
   auto written = ask(engine::make_message(put), 0).todo.rows;
   REQUIRE_FALSE(written.empty());
   fails = true;
   CHECK(ask(engine::make_message(put), 0).failure.has_value());
   // The keeper delivers it again when more is applied.
-  const auto remove = engine::make_message(engine::remove_job_template{});
+  const auto remove = engine::make_message(engine::ask_output_data{});
   CHECK(ask(remove, 0).again);
   for (auto& row : written)
     rows->items[row.key] = row.value.value_or("");
   auto& last = ask(remove, 1);
   CHECK_FALSE(last.again);
-  REQUIRE(last.todo.answer);
-  CHECK(std::get<engine::templates_removed>(*last.todo.answer).count == 1);
+  CHECK(std::ranges::any_of(last.todo.rows, [&](const auto& row) {
+    return !row.value && rows->items.contains(row.key);
+  }));
 }
 
 namespace {
