@@ -28,6 +28,7 @@ from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
 from tutti._trace.frames import warn_at
 from tutti._trace.graph import Node
+from tutti._trace.outside import clock_default
 from tutti._values.exact import UNTRUSTED
 from tutti._values.names import PICKLED_MODULE, name_of
 from tutti._values.params import RESERVED_NAMES, escape
@@ -202,7 +203,8 @@ class StepWriter:
             plan |= self._entry.plan(node.target.function, own_module, "cache" in step)
             if self._entry.always is None and "imports" not in plan:
                 self._code.omitted.update(self._entry.missed_modules(self._entry.module, own_module))
-            watch = {"reread": node.reread, "follows_seed": node.follows_seed,
+            watch = {"reread": node.reread, "follows_seed": node.follows_seed, "unkeyed_files": node.unkeyed_files,
+                     "unkeyed_clock": "cache" in step and bool(clock_default(node.target.function, [*node.args, *ignored_arguments(node.options)])),
                      "warnings": sorted(node.warnings | self._entry.missed_state(node.target.function))}
             plan |= {"watch": {name: value for name, value in watch.items() if value}} if any(watch.values()) else {}
             check_ignored_arguments(node.options, node.target.function)

@@ -150,7 +150,7 @@ class Dispatcher:
         if kind == "python":
             node.reread = self._reread_arguments(function, values)
             values = values | file_inputs(called, bound, self.edition.keys_path_arguments,
-                                          lambda value: any(map(is_on_node, paths_in(value))), self._warn)
+                                          lambda value: any(map(is_on_node, paths_in(value))), functools.partial(warn, "cache_incomplete"))
         return self._start(node, called.id if kind == "workflow" else called.step_type if kind == "worker" else None, values, site)
 
     def _reread_arguments(self, function: Any, values: Mapping[str, Any]) -> dict[str, str]:

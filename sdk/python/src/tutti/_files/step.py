@@ -131,6 +131,8 @@ class StepFiles:
         _warn_about_losses({name: cause for name, cause in losses.items() if not is_among(f"{root}/{name}", kept)})
         for name, change in changes.items():
             self.directory.settle(name, change)
+            if is_among(f"{root}/{name}", returned):  # Whoever gets the result has the content.
+                changes[name] = change._replace(is_read=True)
         self.add({name: change._replace(is_declared=is_among(f"{root}/{name}", declared)) for name, change in changes.items()})
 
     def saved_state(self, store: BlobStore) -> str:

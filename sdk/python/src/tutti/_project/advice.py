@@ -14,11 +14,13 @@ from types import FunctionType
 from typing import Any
 
 from tutti._api.step import Step
+from tutti._compile.definition import Compiled
 from tutti._compile.dynamic import reachable
 from tutti._compile.entry_module import EntryModule
+from tutti._compile.plan import plan_text
 from tutti._project.env_file import parse_env_file
 from tutti._project.text_files import read_text
-from tutti._project.variables import find_env_file, looks_confidential, reason_to_skip
+from tutti._project.variables import VARIABLES_MAX, find_env_file, looks_confidential, reason_to_skip
 from tutti._trace.frames import format_location, function_location, warn_at
 from tutti._trace.outside import clock_default
 from tutti._trace.script import user_file_of
@@ -83,8 +85,21 @@ def warn_about_omitted_code(entry: EntryModule, callers: Collection[str], functi
         warn_at(problem, location)
 
 
-def omitted_variables(root: str, path: str | None, sources: Collection[str], bundled: Collection[str], definition: str) -> list[str]:
-    """For the .env file that `load_dotenv` finds. Variables that the `definition` names are taken to be set."""
+def _check_in_run(compiled: Compiled, names: list[str]) -> None:
+    """Makes a step warn unless its node or image sets the variables. One that runs in every run stands for the others."""
+    options = [getattr(found, "_options", {}) for found in reachable(compiled.workflow.function)]  # Dynamic calls are not in the definition.
+    names = [name for name in names if not any(name in own.get(option, ()) for own in options for option in ("env", "secrets"))]
+    calls = [params for params, _ in compiled.code.calls] if names else []
+    first = compiled.definition["workflow"]["steps"][0].get("step", {})
+    for params in [params for params in calls if params is first.get("params") and "cache" not in first] or calls:
+        runner = params["python"]["value"]["runner"]
+        plan = json.loads(runner["value"])
+        plan.setdefault("watch", {})["variables"] = names[:VARIABLES_MAX]
+        runner["value"] = plan_text(plan)
+
+
+def omitted_variables(root: str, path: str | None, sources: Collection[str], bundled: Collection[str], compiled: Compiled) -> list[str]:
+    """For the .env file that `load_dotenv` finds. Variables that the definition names are taken to be set, and it gets a check of the others."""
     file = find_env_file(os.path.dirname(path) if path else root)
     if not file or str(file) in bundled:
         return []
@@ -94,12 +109,14 @@ def omitted_variables(root: str, path: str | None, sources: Collection[str], bun
         values = parse_env_file(read_text(str(file)), str(file), os.environ)
     except TuttiError as error:
         return [f"{error}. Steps do not get the variables of this file; correct it, and run {command}"] if reads_file else []
+    definition = json.dumps(compiled.definition)
     # Without a library, the file may be loaded by the shell or an editor.
     read = [name for name in values if not reason_to_skip(name) and (reads_file or re.search(f"[\"']{name}[\"']".encode(), code))]
     warnings = [f"the definition contains the value of {name} from {file}, which all viewers can read. Read the variable inside the step"
                 for name in read if len(value := values[name]) >= _LEAKED_CHARS_MIN and looks_confidential(name, "")
                 and json.dumps(value)[1:-1] in definition]
     if names := [name for name in read if f'"{name}":' not in definition]:
+        _check_in_run(compiled, names)
         listed = ", ".join(names[:_NAMED_MAX]) + (" and more" if len(names) > _NAMED_MAX else "")
         warnings.append(f"{file} is not in the bundle, so steps do not get {listed} from it. Run {command}, and push again")
     if b"dotenv_values(" in code and b"os.environ" not in code:

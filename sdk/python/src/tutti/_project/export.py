@@ -268,7 +268,7 @@ class Bundler:
         environment, warnings = describe_environment(lock, required, [*roots, *shipped], _images(compiled, lock is not None))
         warnings += [f"{module} is outside the project {root}, so the nodes must have it. To ship it, set edition=2"
                      for module in local if not shipped and not lock]
-        warnings += omitted_variables(root, path, imports.files, bundle.files, json.dumps(compiled.definition))
+        warnings += omitted_variables(root, path, imports.files, bundle.files, compiled)
         warnings += relocate_paths(compiled, root, imports.files, bundle.files)
         warnings += _describe_cached_code(compiled, bundle)
         _describe_checkpoint_code(compiled, bundle, imports.files)

@@ -146,9 +146,24 @@ def _try_check(action: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         print(f"warning: cannot check whether the step changes its arguments or globals: {error!r}", file=sys.stderr)
 
 
-def _observe(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[str, Any]) -> Any:
-    for message in (watch := plan.get("watch", {})).get("warnings", ()):
+def _warn_about_inputs(watch: dict[str, Any], arguments: dict[str, Any]) -> None:
+    """For what the push has found missing from the step or from its cache key. A cache hit repeats these warnings."""
+    for message in watch.get("warnings", ()):
         warn("global_changed", message)
+    if names := [name for name in watch.get("variables", ()) if name not in os.environ]:
+        warn("env_missing", f"steps run without {', '.join(names[:5])} from .env, which is not uploaded. Run `tutti secret import`, and push again")
+    if watch.get("unkeyed_clock"):
+        warn("cache_incomplete", "a default reads the clock, but is not in the cache key, so a hit has an old result. Pass the time as an argument")
+    if "unkeyed_files" in watch and "TUTTI_CACHE_KEY" in os.environ:
+        from tutti._cache.files import is_on_node, paths_in
+
+        paths = list(paths_in(arguments))
+        if not paths or any(map(is_on_node, paths)):  # Without any, the Path is a default.
+            warn("cache_incomplete", watch["unkeyed_files"])
+
+
+def _observe(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[str, Any]) -> Any:
+    _warn_about_inputs(watch := plan.get("watch", {}), arguments)
     returns_closure = "call" in plan and "<locals>" in function.__qualname__
     if not plan or "driver" in plan or function is identity or not (observer := _try_check(Observer, function, arguments, watch, returns_closure)):
         return invoke(function, arguments, plan.get("bind", False))
@@ -275,7 +290,8 @@ def _explain_missing_module(error: Exception) -> None:
         is_locked = bundle and any(os.path.exists(os.path.join(bundle, name)) for name in ("pylock.toml", "uv.lock"))
         error.msg += (". The step runs with the packages of the project's lock; add it there with `uv add`, or to requirements.txt" if is_locked else
                       f". The step runs with {sys.executable}; install it there, or lock the project's dependencies with `uv lock`. In edition 2, "
-                      "steps also use requirements.txt. They use the server's virtual environment only without a sandbox")
+                      "steps also get requirements.txt, and the local modules that the push has imported. They use the server's virtual "
+                      "environment only without a sandbox")
 
 
 def _print_losses(codec: Codec, plan: dict[str, Any]) -> None:

@@ -8,7 +8,7 @@ import functools
 import inspect
 import logging
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from typing import Any
 
 from tutti._files.push_reads import READS_FILE, inspects_files
@@ -29,11 +29,13 @@ _LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warning": logging.WARN
            "exception": logging.ERROR, "success": logging.INFO}
 
 
-def clock_default(function: Callable[..., Any]) -> str:
-    """The location of a default that reads the clock, or empty."""
+def clock_default(function: Callable[..., Any], passed: Container[str] = ()) -> str:
+    """The location of a default that reads the clock, or empty. Those of the `passed` arguments do not count."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     if code and isinstance(node := definition_of(code), (ast.FunctionDef, ast.AsyncFunctionDef)):
-        for part in (part for default in (*node.args.defaults, *node.args.kw_defaults) if default for part in ast.walk(default)):
+        defaults = zip(reversed(node.args.posonlyargs + node.args.args + node.args.kwonlyargs),
+                       reversed([*node.args.defaults, *node.args.kw_defaults]), strict=False)
+        for part in (part for name, default in defaults if default and name.arg not in passed for part in ast.walk(default)):
             if isinstance(part, ast.Call) and isinstance(part.func, ast.Attribute) and part.func.attr in CLOCK_METHODS:
                 return format_location(code.co_filename, part.lineno)
     return ""

@@ -71,11 +71,11 @@ class Recorder(Tracer):
         except TypeError as error:
             raise error_here(f"cannot call {function.__name__}: {error}", is_final=True) from None
         arguments = self._arguments(bound.arguments)
-        frozen = None
+        frozen, unkeyed = None, list[str]()
         if kind == "python":
             check_step_state(self, function, getattr(called, "_bound", ()), name, dict(called._options))
             frozen = freeze(function)
-            arguments |= self._arguments(file_inputs(called, bound, self.shared.edition.keys_path_arguments, self._names_file, self.warn))
+            arguments |= self._arguments(file_inputs(called, bound, self.shared.edition.keys_path_arguments, self._names_file, unkeyed.append))
         elif isinstance(called, DeclaredWorkflow):
             for step in [value for _, value in walk([called], into_steps=True) if isinstance(value, Step) and is_importable(value.function)]:
                 check_step_state(self, step.function, (), name, {**called.settings.get("step_defaults", {}), **step._options})
@@ -87,6 +87,9 @@ class Recorder(Tracer):
                         identity=identity, ordered=schema == NONE)
         if kind == "python":
             node.reread |= {name: use for name, use in reread_arguments(bound.arguments, self.frames()).items() if node.reread.get(name) != "value"}
+            if unkeyed:
+                node.unkeyed_files = unkeyed[0]
+                self.warn(node.unkeyed_files)
             node.follows_seed |= self._follows_seed(function)
             names = functools.partial(reachable_names, function, *map(type, bound.arguments.values()))
             node.warnings |= {self.shared.program.settings.warning_for(node.options, names, self.environment.keys() - changed_variables(self))} - {""}

@@ -1,0 +1,50 @@
+"""A run shows what its steps or their cache keys lack, because whoever starts it has not seen the push."""
+
+import pytest
+from harness import PATIENCE
+from projects import BOTH_MODES
+
+CACHED = """
+import datetime
+@tutti.step(cache="1h")
+def fetch(directory: Path, until=datetime.datetime.now()): return os.urandom(8).hex()
+@tutti.step(cache="1h")
+def dated(until=datetime.datetime.now(), *, limit=1): ...
+def main(directory: Path = OUT):
+    dated("2026-01-01")
+    return fetch(directory)
+"""
+RETURNED = """
+@tutti.step
+def write() -> Path:
+    for name in ("returned.csv", "left.csv"):
+        Path(name).write_text("x")
+    return Path("returned.csv")
+@tutti.step
+def key(path: Path): return str(path)
+def main(): return key(write())
+"""
+
+
+@BOTH_MODES
+def test_a_run_names_the_variables_that_its_steps_lack(node, project, dynamic):
+    source = "@tutti.step(env={'OWN': '1'})\ndef read(): return os.getenv('TARGET', 'dev')\ndef main(): return read() + read()"
+    run = node.start(project(source, {".env": "TARGET=prod\nOWN=2"}, dynamic=dynamic))
+    assert run.result(PATIENCE) == "devdev"
+    (warning,) = run.warnings()
+    assert (warning["reason"], "without TARGET from .env" in warning["message"]) == ("env_missing", True)
+
+
+@BOTH_MODES
+@pytest.mark.filterwarnings("ignore::tutti.errors.DefinitionWarning")
+def test_a_cache_hit_names_what_its_key_lacks(node, project, dynamic):
+    first = node.start(workflow := project(CACHED, dynamic=dynamic)).result(PATIENCE)
+    assert (run := node.start(workflow.id)).result(PATIENCE) == first
+    assert [warning["reason"] for warning in run.warnings()] == ["cache_incomplete"] * 2
+
+
+@BOTH_MODES
+def test_a_returned_file_is_not_lost(node, project, dynamic):
+    run = node.start(project(RETURNED, dynamic=dynamic, edition=2))
+    assert run.result(PATIENCE) == "returned.csv"
+    assert ["left.csv" in str(run.warnings()), "returned.csv" in str(run.warnings())] == [True, False]
