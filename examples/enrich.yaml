@@ -9,7 +9,8 @@ workflow:
   jobs:
     - job:
         id: lookup
-        type: enrich
+        type: worker
+        sub_type: enrich
     - job:
         id: report
         type: shell

@@ -19,6 +19,7 @@ struct edition {
   /// A Python step with a bundle starts in a copy of that bundle.
   bool copies_bundle = false;
   /// Steps with a template in Maestro's form are `strict_template`, and run their `type_version`.
+  /// An unknown `type` is a missing template, not a type for workers.
   bool checks_templates = false;
   /// A trial of a project's workflow runs in the user's personal environment.
   bool has_personal_trials = false;

@@ -389,6 +389,8 @@ private:
         x_.step.sub_type = *type;
         take_template_version(*found, here);
       }
+    if (!found && in_.defaults.checks_templates && model::reads_as_worker_type(*type))
+      return finish_unknown_template(*type, here);
     if (!found && !version_ && model::reads_as_worker_type(*type)) {
       found = step_type::worker;
       if (!in_.find_template)
@@ -407,14 +409,33 @@ private:
                           *type, job_type_words(), error_reason::unknown_step_type);
   }
 
+  /// Without a server, the name is taken for a template. That of a project's template has a dot.
+  void finish_unknown_template(const std::string& name, const path& where) {
+    x_.step.type = step_type::template_;
+    x_.step.sub_type = name;
+    x_.step.sub_type_version = version_;
+    const auto for_workers = "; for a worker, write type: worker and sub_type: " + name;
+    if (in_.find_template)
+      in_.out.add_unknown(type_->at(), where,
+                          "unknown step type or job template " + quoted(name)
+                            + (version_
+                                 ? " in version " + quoted(*version_)
+                                 : "; list the templates with 'tutti template list'" + for_workers),
+                          name, job_type_words(), error_reason::unknown_step_type);
+    else if (name.find('.') == std::string::npos)
+      in_.out.hint(type_->at(), where,
+                   "only the server knows whether " + quoted(name) + " is a job template"
+                     + for_workers);
+  }
+
   /// In Maestro, `type_version` only selects the step type.
   void take_template_version(step_type type, const path& where) {
     if (type == step_type::template_ || in_.defaults.checks_templates)
       x_.step.sub_type_version = version_;
     else if (version_.value_or("default") != "default" && !item_.value.find("sub_type_version"))
       in_.out.hint(type_->at(), where,
-                   "type_version does not select the version that runs; add sub_type_version",
-                   {}, error_reason::template_not_found);
+                   "type_version does not select the version that runs; add sub_type_version", {},
+                   error_reason::template_not_found);
   }
 
   void infer_type() {

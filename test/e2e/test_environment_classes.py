@@ -162,7 +162,7 @@ def test_a_class_gets_a_connection_while_it_is_granted(project):
 def test_environments_leave_slots_and_storage_to_production(project):
     project.declare({"pr-*": {"max_stored_bytes": "1MB"}})
     project.write({"w.yaml": flow("type: shell, script: head -c 600000 /dev/zero > out, output_files: [out]"),
-                   "jobs.yaml": flow("type: enrich}, job: {id: b, type: enrich", name="jobs")})
+                   "jobs.yaml": flow("type: worker, sub_type: enrich}, job: {id: b, type: worker, sub_type: enrich", name="jobs")})
     project.tutti("push .")
     project.tutti("project set NAME --max-slots 2")
     for number in (1, 2):

@@ -67,6 +67,7 @@ def test_a_fix_reaches_another_project_and_a_breaking_change_names_it(node):
                   "w.yaml": document("workflow", own, f"job: {{id: a, type: {name}_all}}")})
     user = document("workflow", trim, f"job: {{id: a, type: {name}, params: {{keep_days: 3650}}}}")
     assert "[keep_day] is not declared" in fin.deploy({"w.yaml": user.replace("keep_days", "keep_day")}, code=4)
+    assert "unknown step type or job template" in fin.deploy({"w.yaml": user.replace(".purge", ".prge")}, code=4)
     fin.deploy({"w.yaml": user})
     assert "one 3650" in run_log(node, trim)
     sales.deploy({"code/purge.sh": "echo two $keep_days"})
@@ -112,6 +113,44 @@ def test_files_outputs_loops_subworkflows_and_hooks(node):
                         "dag: sequential\n  on_success: {job: {type: notify, params: {word: $run_status}}}"))
     assert "xxxx 2" in run_log(node, "whole")
     assert [node.tutti("logs", "child", n, "a", "-o", "text").stdout for n in (1, 2)] == ["child p0\n", "child SUCCEEDED\n"]
+
+
+def test_commands_name_a_job_as_call_and_job(node):
+    jobs = ("job: {id: write, type: shell, script: printf rows > f, output_files: [f]}, "
+            f"job: {{id: audit, type: shell, script: echo checked; exit 3, {NO_RETRY}}}")
+    push(node, document("template", "audited", jobs, "dag: sequential"))
+    push(node, document("workflow", "load", "job: {id: call, type: audited}"))
+
+    def text(*words, code=0):
+        output = text_of(node.tutti(*words, "-o", "text", code=code))
+        assert "iteration" not in output
+        assert "call[1]" not in output
+        return output
+
+    text("run", "load", code=1)
+    assert "load/1/call/audit: FATALLY_FAILED" in text("errors", "load")
+    assert "at step audit" in text("why", "load", 1)
+    assert text("logs", "load", 1, "call/audit") == "checked\n"
+    assert text("logs", "load", 1, "call") == "[call/audit] checked\n"
+    assert "call/write" in text("files", "load", 1)
+    push(node, document("template", "audited", jobs.replace("exit 3", "true"), "dag: sequential"))
+    assert "keeps its revision" in text("restart", "load", 1, "--dry-run")
+    restart = ("restart", "load", 1, "call/audit", "--version", "latest")
+    plan = json.loads(node.tutti(*restart, "--dry-run").stdout)
+    assert [step["effect"] for step in plan["run"]["steps"][0]["child_run"]["steps"]] == ["KEEP", "RUN"]
+    text(*restart, "--plan", plan["plan_id"])
+    text("watch", "load", 1)
+
+
+def test_a_project_names_its_own_signal_and_validates_without_a_server(node):
+    team = Team(node)
+    push(node, document("template", "sender", "job: {id: a, type: shell, script: touch f, output_files: [f], announce: {$signal: {day: 1}}}",
+                        "param_schema: {signal: {type: string}}"))
+    jobs = (f"job: {{id: call, type: sender, params: {{signal: {team.name}/orders}}}}, "
+            "job: {id: read, type: shell, script: cat f, input_files: {f: call/a/f}}")
+    team.deploy({"w.yaml": document("workflow", f"{team.name}.load", jobs, "dag: sequential")})
+    assert "call/a" in team.tutti("usages", "signal", f"{team.name}/orders")
+    team.tutti("validate", "--strict", team.directory)
 
 
 def test_the_jobs_of_a_template_need_the_roles_of_jobs_in_place(node):

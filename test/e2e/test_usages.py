@@ -62,6 +62,7 @@ def test_an_owner_learns_whose_workflows_depend_on_an_object_and_no_more(teams, 
     for user, count in ((teams.viewer, 1), (teams.stranger, int(kind == "template"))):
         page = user.get(path)
         assert (page.get("restricted_count", 0), "fin" in json.dumps(page)) == (count, False)
+        assert page.get("visible_only", False) == (count == 0)
 
 
 def test_lineage_crosses_teams_and_names_the_unblocked_steps(node, teams):

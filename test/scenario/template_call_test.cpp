@@ -198,6 +198,10 @@ TEST_CASE("a revision that does not fit a call fails its step before any job") {
     CHECK(w.run() == "FAILED");
     CHECK(w.step_tells("a", message));
     CHECK(w.jobs.empty());
+    store_jobs(w, "params: {days: 30}, " + saying("fixed"));
+    REQUIRE(w.restart() == "CREATED");
+    w.done("say", jobs_of_call(w));
+    CHECK(w.step_param("a", "said") == "\"fixed\"");
   }
 }
 

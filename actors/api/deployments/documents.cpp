@@ -20,6 +20,7 @@
 #include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/workflow/bundles.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/stored.hpp"
 #include "runtime/model/template_calls.hpp"
 #include "runtime/model/trial_ids.hpp"
@@ -425,6 +426,20 @@ private:
     return model::from_json<model::workflow_create_request>(body);
   }
 
+  /// Without a server, the templates of other projects are assumed to exist.
+  result<model::workflow_create_request> read_yaml_request(const manifest_document& document,
+                                                           const engine::template_reader& templates,
+                                                           std::vector<dsl::mistake>& hints) const {
+    if (draft_.stored_templates || !edition_of_document(document).checks_templates)
+      return read_yaml_with_templates(document.text, templates, hints);
+    const auto type_of = [&](std::string_view name, std::string_view version) {
+      if (const auto own = templates(name, version); own && *own && (*own)->definition)
+        return (*own)->definition->step_type;
+      return model::reads_as_worker_type(name) ? assume_template(name, version) : std::nullopt;
+    };
+    return read_yaml_definition(document.text, type_of, &hints);
+  }
+
   status read_workflow(manifest_document& document, engine::project_object& object) {
     std::vector<dsl::mistake> hints;
     const auto templates = [&](std::string_view job_type, std::string_view version) {
@@ -433,9 +448,8 @@ private:
         document.uses_templates = true;
       return found;
     };
-    auto body = TUTTI_TRY(document.is_json
-                            ? read_json_request(document, object, hints)
-                            : read_yaml_with_templates(document.text, templates, hints));
+    auto body = TUTTI_TRY(document.is_json ? read_json_request(document, object, hints)
+                                           : read_yaml_request(document, templates, hints));
     auto source = TUTTI_TRY(take_version_source(
       document.is_json ? std::string_view{} : document.text, std::nullopt, body));
     if (const auto* written = draft_.manifest.sources.find(document.source_digest))

@@ -168,6 +168,7 @@ engine::views::json_result list_usages(const api_deps& deps, const request& req,
   const auto level = disclosure_of(deps, req, query.kind, query.name);
   engine::views::dependents_reader index{rows};
   auto page = TUTTI_TRY(engine::views::read_usages(index, query, level, selection.filter));
+  page.visible_only = level == engine::views::survey::disclosure::none;
   if (query.cursor.empty()) {
     other_credential_users others;
     TUTTI_TRY(others.load(deps, index.unrestricted().from, query.kind));

@@ -10,6 +10,7 @@
 #include "runtime/model/json.hpp"
 #include "runtime/model/projects/project.hpp"
 #include "runtime/model/template_calls.hpp"
+#include "runtime/params/interpolate.hpp"
 #include "runtime/params/references.hpp"
 
 #include <fmt/format.h>
@@ -48,6 +49,41 @@ struct link_frame {
     return inner;
   }
 };
+
+/// For a param whose value was copied into the jobs, so that a run cannot override it.
+void make_link_constant(model::template_link& link, const std::string& param,
+                        const std::string& value) {
+  link.params.set(param, model::make_param(model::value{value})).mode = model::param_mode::constant;
+}
+
+/// A signal name that starts with a reference would need a role on all signals, so a constant
+/// argument is put in its place.
+void bind_signal_prefix(std::string& name, const model::step& step, const link_frame& frame,
+                        model::template_link& link) {
+  const auto references = params::references_in(name);
+  if (references.empty() || (step.params && step.params->contains(references.front())))
+    return;
+  const auto& param = references.front();
+  const auto prefix = name.starts_with("${") ? "${" + param + "}" : "$" + param;
+  if (const auto* value = frame.constants.find(param); value && name.starts_with(prefix)) {
+    name.replace(0, prefix.size(), *value);
+    make_link_constant(link, param, *value);
+  }
+}
+
+void bind_signal_prefixes(std::vector<model::step>& steps, const link_frame& frame,
+                          model::template_link& link) {
+  for (auto& step : steps) {
+    if (step.signal_outputs)
+      for (auto& signal : *step.signal_outputs)
+        bind_signal_prefix(signal.name, step, frame, link);
+    if (step.signal_dependencies)
+      for (auto& signal : *step.signal_dependencies)
+        bind_signal_prefix(signal.name, step, frame, link);
+    if (step.steps)
+      bind_signal_prefixes(*step.steps, frame.inside_loop(step), link);
+  }
+}
 
 status check_call_keys(const model::step& call) {
   // A hook gets a retry policy by default.
@@ -234,10 +270,10 @@ private:
         return bad_request(fmt::format("the param [{}] names a connection or a secret, so it must "
                                        "be a string without references",
                                        param));
-      link.params.set(param, model::make_param(model::value{*name})).mode
-        = model::param_mode::constant;
+      make_link_constant(link, param, *name);
       return *name;
     }));
+    bind_signal_prefixes(*call.steps, frame, link);
     TUTTI_TRY(frame.credentials.check(*call.steps));
     return link_level(*call.steps, frame, nullptr);
   }

@@ -179,8 +179,9 @@ void planned_step::describe(response_fields<planned_step>& out) {
   out.field("params", &self::params, "Only for a step that runs.");
   out.field("iterations", &self::iterations);
   out.field("calls", &self::calls);
-  out.field("child_run", &self::below,
-            "Its subworkflow, or the one iteration that the action names.");
+  out.field(
+    "child_run", &self::below,
+    "Its subworkflow, the jobs of its template, or the one iteration that the action names.");
 }
 
 void planned_param::describe(response_fields<planned_param>& out) {

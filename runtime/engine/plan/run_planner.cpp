@@ -260,7 +260,11 @@ status run_planner::describe_runs_below(planned_step& step, step_memory& attempt
   if (params.is_complete && !is_loop)
     return describe_child(step, attempt);
   status ok = unit{};
-  if (params.is_complete) {
+  if (attempt.definition().job_template) {
+    if (params.is_complete && step_count_ <= nested_steps_max)
+      return describe_template(step, attempt);
+    add_sentence(step, "The jobs of its template are not listed.");
+  } else if (params.is_complete) {
     ok = step.type == model::step_type::foreach ? describe_foreach(step, attempt)
                                                 : describe_while(step, attempt);
   } else if (is_loop) {
@@ -300,6 +304,22 @@ status run_planner::describe_foreach(planned_step& step, step_memory& attempt) {
   launch_target(attempt, around, orders);
   const auto found = engine_.follow(std::move(orders.sends));
   return found ? describe_below(step, *found) : found.error();
+}
+
+status run_planner::describe_template(planned_step& step, step_memory& attempt) {
+  const auto around = engine_.surroundings_of(attempt.id);
+  std::string discarded;
+  auto call = begin_repeat(attempt, around, discarded);
+  if (!call) {
+    warn_of_failure(step, call.error());
+    return unit{};
+  }
+  add_sentence(step, discarded);
+  attempt.state.repeat = std::move(*call);
+  outcome launch;
+  TUTTI_TRY(launch_next(attempt, scope_of_attempt(attempt, around, {}), around, launch));
+  const auto found = TUTTI_TRY(engine_.follow(std::move(launch.sends)));
+  return describe_below(step, found);
 }
 
 status run_planner::describe_while(planned_step& step, const step_memory& attempt) {

@@ -52,6 +52,7 @@ private:
   status add_reach(const planned_step& step, const step_memory& attempt,
                    const model::param_map& known);
   status describe_foreach(planned_step& step, step_memory& attempt);
+  status describe_template(planned_step& step, step_memory& attempt);
   status describe_while(planned_step& step, const step_memory& attempt);
   status describe_calls(planned_step& step, const step_memory& attempt);
   status describe_child(planned_step& step, const step_memory& attempt);

@@ -1,5 +1,6 @@
 #include "runtime/engine/restart/restart_spec.hpp"
 
+#include "runtime/access/step_rights.hpp"
 #include "runtime/engine/graph/restart_path.hpp"
 #include "runtime/engine/params/changed_params.hpp"
 #include "runtime/engine/params/param_lists.hpp"
@@ -108,6 +109,37 @@ result<model::param_map> evaluate_restart_params(const run_spec& spec, const run
   return params::evaluate_workflow_params(inputs, around.now);
 }
 
+bool is_broken_call(const model::step& call) {
+  const auto has_problem = [](const model::step* step) {
+    return step->job_template && !step->job_template->problem.empty();
+  };
+  return has_problem(&call) || std::ranges::any_of(access::all_steps(*call.steps), has_problem);
+}
+
+/// A restart keeps the revisions of its templates, but a broken call has none to keep.
+void repair_broken_calls(run_spec& spec, const std::vector<model::step>& current) {
+  for (auto& call : spec.relinked_calls)
+    if (const auto next = std::ranges::find(current, call.id, &model::step::id);
+        next != current.end() && is_broken_call(call))
+      call = *next;
+}
+
+void warn_about_changed_templates(run_spec& spec, const model::workflow& kept,
+                                  const std::vector<model::step>& current) {
+  const auto steps = access::all_steps(kept.steps);
+  for (const auto& call : current) {
+    const auto* earlier = find_carried(spec, call.id);
+    const auto has_same_jobs = [&](const model::step* step) {
+      return step->id == call.id && step->steps == call.steps;
+    };
+    if (!(earlier && model::is_complete(earlier->status))
+        && std::ranges::none_of(steps, has_same_jobs))
+      spec.warnings.push_back("The template of step [" + std::string{call.id}
+                              + "] has changed, but the run keeps its revision. To use the change, "
+                                "restart with --version latest.");
+  }
+}
+
 } // namespace
 
 result<restart_decision> build_restart(const run_ptr& last, const std::vector<carried_step>& view,
@@ -129,8 +161,11 @@ result<restart_decision> build_restart(const run_ptr& last, const std::vector<ca
   const auto& old = previous.workflow->workflow;
   const auto& definition = request.version ? *request.version->definition : old;
   TUTTI_TRY(take_version(spec, request));
+  const auto current_calls = TUTTI_TRY(relink_for_run(definition, around));
   if (request.version)
-    spec.relinked_calls = TUTTI_TRY(relink_for_run(definition, around));
+    spec.relinked_calls = current_calls;
+  else
+    repair_broken_calls(spec, current_calls);
   take_restart_request(spec, previous, request, around.now);
   TUTTI_TRY(keep_checked_inputs(spec, previous.spec, request, definition));
   spec.timeout_ms = 0;
@@ -155,10 +190,12 @@ result<restart_decision> build_restart(const run_ptr& last, const std::vector<ca
   TUTTI_TRY(set_timeout(spec, definition, around.now));
   auto workflow = TUTTI_TRY(request.version ? compile(definition) : previous.workflow);
   input.next = std::make_shared<const run_context>(std::move(spec), std::move(workflow), nullptr);
+  const auto linked = input.next->workflow;
   const auto difference = TUTTI_TRY(load_restart_difference(std::move(input), *around.rows));
   auto decision = decide_restart(difference);
   TUTTI_TRY(decision.check());
   decision.spec.warnings = restart_warnings(difference, decision);
+  warn_about_changed_templates(decision.spec, linked->workflow, current_calls);
   return decision;
 }
 

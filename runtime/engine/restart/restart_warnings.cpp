@@ -84,7 +84,12 @@ private:
     add(kept & diff_.edited,
         "Version {1} changes the completed steps [{0}], but they keep their results. To run them "
         "again, restart them by name or from the beginning.");
-    const auto loops = continued - diff_.other_calls;
+    const auto calls
+      = continued.where([&](auto at) { return steps_[at].job_template.has_value(); });
+    add(calls & diff_.edited_loops,
+        "The templates of the steps [{0}] have changed, but their completed jobs keep their "
+        "results. To run all jobs again, restart the step from the beginning.");
+    const auto loops = continued - diff_.other_calls - calls;
     add(loops & diff_.extended_loops,
         "Version {1} adds steps to the loops [{0}], but iterations that are kept do not run them. "
         "To run them in all iterations, restart the loop from the beginning.");

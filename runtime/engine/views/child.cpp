@@ -41,10 +41,9 @@ std::string child_text(const child_state& child) {
 
 std::string while_text(const while_state& loop) {
   if (!loop.template_name.empty())
-    return "the template " + loop.template_name + " is still running, as instance " + loop.inline_id
-           + "/1";
-  return "iteration " + std::to_string(loop.last) + " of the while loop, instance "
-         + loop.inline_id + "/" + std::to_string(loop.last) + ", is still running";
+    return "the template " + loop.template_name + " is still running";
+  return "iteration " + std::to_string(loop.last) + " of the while loop, instance " + loop.inline_id
+         + "/" + std::to_string(loop.last) + ", is still running";
 }
 
 } // namespace

@@ -29,9 +29,8 @@ std::string step_text(const iteration_look& look, std::size_t at) {
   auto& state = look.attempts[at];
   auto& run = look.view->name;
   auto number = std::to_string(run.instance_id);
-  auto out = is_inline(run.workflow_id)
-               ? "iteration " + number
-               : "workflow instance " + run.workflow_id + "/" + number;
+  auto out = is_inline(run.workflow_id) ? "iteration " + number
+                                        : "workflow instance " + run.workflow_id + "/" + number;
   out += ", step [" + look.view->steps()[at].id + "] is "
          + std::string{to_string(state.state.status)};
   auto why = failure_message(state);
@@ -112,6 +111,9 @@ std::string first_failure(const shard_reader& from, const foreach_state& loop) {
 std::string failure_below(const shard_reader& from, const step_state& attempt) {
   if (attempt.loop)
     return first_failure(from, *attempt.loop);
+  // The failure message of a template call already has its cause.
+  if (attempt.repeat && !attempt.repeat->template_name.empty() && !attempt.cause_below.empty())
+    return {};
   const auto below = run_below(attempt);
   return below ? failure_in(from, *below) : std::string{};
 }

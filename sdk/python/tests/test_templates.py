@@ -50,3 +50,13 @@ def test_a_template_takes_results_and_returns_outputs(node, workflow):
     subprocess.run([BIN / "tutti", "push", "-", "--server", node.url], input=TEMPLATE, text=True, timeout=PATIENCE, check=True)
     node.push(workflow)
     assert node.start(workflow).result(PATIENCE) == "42 in $US"
+
+
+@tutti.workflow(edition=2)
+def missing_template() -> None:
+    tutti.job("Shell", template="missing")(script="true")
+
+
+def test_edition_2_rejects_a_mismatch_with_maestros_form(node):
+    with pytest.raises(tutti.TuttiError, match="does not exist"):
+        node.push(missing_template)

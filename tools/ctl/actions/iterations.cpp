@@ -168,7 +168,7 @@ result<step_place> implied_loop(const server_link& link, step_place in) {
       loops.push_back(x.place.step.step_id);
   if (loops.empty())
     for (const auto& x : elements_of(*progress, "steps"))
-      if (is_loop_step(x))
+      if (is_loop_step(x) && member(x, "template").is_null())
         loops.push_back(text_of(x, "step_id"));
   if (loops.size() != 1)
     return error{ec::bad_request,
@@ -182,6 +182,15 @@ result<step_place> implied_loop(const server_link& link, step_place in) {
 bool ends_in_loop(const server_link& link, const nested_address& asked) {
   const auto place = find_step_place(link, asked);
   return place && link.get(place->path() + "/iterations?first=1");
+}
+
+bool ends_in_job_of_call(const server_link& link, nested_address named) {
+  named.parts.pop_back();
+  if (named.parts.back().where)
+    return false;
+  const auto parent = find_step_place(link, named);
+  const auto page = parent ? find_iterations(link, *parent, "") : parent.error();
+  return page && !member(elements_of(*page, "elements").front(), "template").is_null();
 }
 
 exit_code act_on_many(const command& x, const invocation& call, const step_place& named,
@@ -230,6 +239,14 @@ exit_code act_on_match(const command& x, invocation& call, const step_place& loo
   return act_on_one(x, call, place);
 }
 
+/// `ID INSTANCE CALL/JOB`
+bool names_job_of_call(const command& target, const arguments& args) {
+  if (args.words.size() > 3 || target.arguments.usage.find("STEP") == std::string_view::npos)
+    return false;
+  const auto named = read_nested_address(args.words);
+  return named && named->parts.size() > 1;
+}
+
 } // namespace
 
 std::vector<flag> with_iteration_flags(std::vector<flag> flags) {
@@ -257,7 +274,7 @@ bool names_iterations(const command& x, const arguments& given) {
     return word.find('[') != std::string::npos;
   };
   return x.arguments.usage.find("INSTANCE") != std::string_view::npos && !given.words.empty()
-         && (has_iteration_flag(x, given)
+         && (has_iteration_flag(x, given) || names_job_of_call(x, given)
              || std::any_of(given.words.begin(), given.words.end(), has_bracket));
 }
 
@@ -271,7 +288,8 @@ exit_code act_on_iterations(const command& x, invocation call) {
   const auto by_flags = has_iteration_flag(x, call.given);
   std::string inner_step;
   if (x.name == "logs" && parts.size() > 1 && !parts.back().where
-      && !(by_flags && ends_in_loop(call.link(), *asked))) {
+      && (by_flags ? !ends_in_loop(call.link(), *asked)
+                   : !ends_in_job_of_call(call.link(), *asked))) {
     inner_step = parts.back().step_id;
     parts.pop_back();
   }

@@ -74,7 +74,7 @@ private:
       const run_name own{text_of(iteration, "workflow_id"),
                          number_of(iteration, "workflow_instance_id"),
                          number_of(iteration, "workflow_run_id")};
-      const auto prefix = shown + "[" + one_line(text_of(iteration, "name")) + "]/";
+      const auto prefix = step_place{{}, shown}.below(iteration, "").shown + "/";
       if (auto added = own.run_id == 0 ? status{unit{}} : add_run(own, prefix);
           !added && added.error().code != ec::not_found)
         return added;

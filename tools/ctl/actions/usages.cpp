@@ -37,12 +37,14 @@ result<json_value> get_usages(const invocation& call, const std::string& kind,
   boost::json::array others;
   std::int64_t restricted_count = 0;
   auto is_incomplete = false;
+  auto is_visible_only = false;
   for (std::string cursor;;) {
     const auto page = TUTTI_TRY(link.get(target + client::percent_encode(cursor)));
     std::ranges::copy(elements_of(page, "elements"), std::back_inserter(elements));
     std::ranges::copy(elements_of(page, "others"), std::back_inserter(others));
     restricted_count += number_of(page, "restricted_count");
     is_incomplete = is_incomplete || member(page, "incomplete") == true;
+    is_visible_only = member(page, "visible_only") == true;
     const auto& info = member(page, "page_info");
     if (member(info, "has_next_page") != true || text_of(info, "end_cursor") == cursor)
       break;
@@ -51,6 +53,7 @@ result<json_value> get_usages(const invocation& call, const std::string& kind,
   return json_value(boost::json::object{{"elements", std::move(elements)},
                                         {"others", std::move(others)},
                                         {"restricted_count", restricted_count},
+                                        {"visible_only", is_visible_only},
                                         {"incomplete", is_incomplete}});
 }
 
@@ -80,6 +83,9 @@ std::string usages_page(const invocation& call, const table& shown, const json_v
     page += "Not listed: " + counted(count, "dependent") + " that you cannot view.\n";
   if (member(usages, "incomplete") == true)
     page += "The list may be incomplete: a run has computed more names than the server keeps.\n";
+  if (member(usages, "visible_only") == true)
+    page += "You have no role on " + one_line(name)
+            + ", so only workflows that you can view are listed.\n";
   if (!page.empty())
     return page;
   return call.given.has("event") ? "The event has unblocked no step.\n"

@@ -9,7 +9,7 @@ namespace {
 
 /// Null for a step that is no loop, has not begun its loop, or has no failed iteration.
 result<json_value> failures_of_step(const server_link& link, const failed_step& x) {
-  if (!is_loop_step(x.progress))
+  if (!is_loop_step(x.progress) || !member(x.progress, "template").is_null())
     return json_value{};
   auto failures = link.get(x.place.path() + "/failures");
   if (failures ? number_of(*failures, "failed") == 0 : failures.error().code == ec::not_found)

@@ -50,8 +50,9 @@ std::string step_place::path() const {
 }
 
 step_place step_place::below(const json_value& iteration, const std::string& step_id) const {
+  const auto is_call = !member(iteration, "template").is_null();
   return {.step = {text_of(iteration, "workflow_id"), number_of(iteration, "iteration"), step_id},
-          .shown = shown + "[" + printable(text_of(iteration, "name")) + "]"
+          .shown = shown + (is_call ? "" : "[" + printable(text_of(iteration, "name")) + "]")
                    + (step_id.empty() ? "" : "/" + step_id)};
 }
 

@@ -65,8 +65,29 @@ std::string traceback_of_cause(const server_link& link, const step_place& loop,
                       text_of(failed, "step_id"));
 }
 
-/// Adds `traceback` to the first steps and causes that have one. Each costs up to four requests.
-void add_tracebacks(const server_link& link, const run_name& run, std::vector<failed_step>& steps) {
+/// Replaces each failed call of a template by its failed jobs, if it has any.
+// NOLINTNEXTLINE(misc-no-recursion): the nesting of calls is limited
+result<std::vector<failed_step>> find_failed_jobs(const server_link& link, const step_place& in) {
+  const auto steps = TUTTI_TRY(find_failed_steps(link, in));
+  std::vector<failed_step> found;
+  for (const auto& step : steps) {
+    const auto inline_id = text_of(member(step.progress, "while"), "inline_workflow_id");
+    std::vector<failed_step> jobs;
+    if (!inline_id.empty() && !member(step.progress, "template").is_null())
+      if (auto inner = find_failed_jobs(link, {{inline_id, 1, ""}, step.place.shown}))
+        jobs = std::move(*inner);
+    if (jobs.empty())
+      found.push_back(step);
+    for (auto& job : jobs) {
+      job.progress.at("step_id") = step.place.step.step_id + "/" + text_of(job.progress, "step_id");
+      found.push_back(std::move(job));
+    }
+  }
+  return found;
+}
+
+/// Adds `traceback` to the first steps and causes that have one. Each costs up to five requests.
+void add_tracebacks(const server_link& link, std::vector<failed_step>& steps) {
   int remaining = 20;
   const auto add = [](json_value& to, const std::string& traceback) {
     if (to.is_object() && !traceback.empty())
@@ -75,7 +96,8 @@ void add_tracebacks(const server_link& link, const run_name& run, std::vector<fa
   for (auto& step : steps) {
     const auto& id = step.place.step.step_id;
     if (step.failures.is_null() && remaining-- > 0)
-      add(step.progress, traceback_of(link, run_with_step(link, run, id), id));
+      if (const auto run = latest_run(link, step.place.step))
+        add(step.progress, traceback_of(link, run_with_step(link, *run, id), id));
     if (elements_of(step.failures, "groups").empty())
       continue;
     for (auto& cause : step.failures.at("groups").as_array())
@@ -111,13 +133,10 @@ exit_code handle_errors(const invocation& call) {
   const auto place = place_of_errors(link, *asked);
   if (!place)
     return report(call, place.error(), "tutti ps --all");
-  auto failed = find_failed_steps(link, *place);
+  auto failed = find_failed_jobs(link, *place);
   if (!failed)
     return report(call, failed.error(), "tutti get " + asked->root.workflow_id);
-  const auto run = latest_run(link, place->step);
-  if (!run)
-    return report(call, run.error());
-  add_tracebacks(link, *run, *failed);
+  add_tracebacks(link, *failed);
   boost::json::array steps;
   std::string page;
   for (const auto& x : *failed) {

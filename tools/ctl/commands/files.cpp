@@ -1,5 +1,6 @@
 #include "config/options/values.hpp"
 #include "tools/ctl/actions/run_files.hpp"
+#include "tools/ctl/api/template_calls.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -24,21 +25,40 @@ status check_files_flags(const arguments& given, const address& target) {
   return unit{};
 }
 
-result<json_value> list_addressed_files(const invocation& call, const server_link& link,
-                                        const address& target) {
-  const auto run = instance_path(target.workflow_id, target.instance_id) + "/runs/"
-                   + (call.given.has("run") ? call.given.text("run") : "latest");
-  if (target.step_id.empty())
-    return list_run_files(call, link, run);
-  const auto attempt = call.given.text("attempt");
-  return link.get(run + "/steps/" + client::percent_encode(target.step_id) + "/files"
-                  + (attempt.empty() || attempt == "latest" ? "" : "?attempt=" + attempt));
+// NOLINTNEXTLINE(misc-no-recursion): the nesting of calls is limited
+status add_files_of_calls(const server_link& link, const std::string& run,
+                          const std::string& step_id, const std::string& prefix,
+                          boost::json::array& files) {
+  const auto calls = TUTTI_TRY(find_template_calls(link, run, step_id));
+  for (const auto& [id, jobs] : calls) {
+    const auto path = prefix + id + "/";
+    const auto response = TUTTI_TRY(link.get(jobs.path() + "/files"));
+    for (const auto& file : elements_of(response, "files"))
+      files.emplace_back(file).at("step_id") = path + text_of(file, "step_id");
+    TUTTI_TRY(add_files_of_calls(link, jobs.path(), "", path, files));
+  }
+  return unit{};
 }
 
-boost::json::array matching_files(const json_value& response,
+result<boost::json::array> list_addressed_files(const invocation& call, const server_link& link,
+                                                const address& target) {
+  const auto run = instance_path(target.workflow_id, target.instance_id) + "/runs/"
+                   + (call.given.has("run") ? call.given.text("run") : "latest");
+  const auto attempt = call.given.text("attempt");
+  const auto of_step = run + "/steps/" + client::percent_encode(target.step_id) + "/files"
+                       + (attempt.empty() || attempt == "latest" ? "" : "?attempt=" + attempt);
+  const auto response = TUTTI_TRY(target.step_id.empty() ? list_run_files(call, link, run)
+                                                         : link.get(of_step));
+  auto files = elements_of(response, "files");
+  if (attempt.empty() && (target.step_id.empty() || files.empty()))
+    TUTTI_TRY(add_files_of_calls(link, run, target.step_id, "", files));
+  return files;
+}
+
+boost::json::array matching_files(const boost::json::array& all,
                                   const std::vector<std::string>& patterns) {
   boost::json::array files;
-  for (const auto& file : elements_of(response, "files")) {
+  for (const auto& file : all) {
     const auto name = text_of(file, "name");
     const auto matches = [&](const std::string& pattern) {
       return pattern == name || ::fnmatch(pattern.c_str(), name.c_str(), FNM_LEADING_DIR) == 0;
@@ -91,7 +111,8 @@ exit_code handle_files(const invocation& call) {
   if (directory == "-")
     return print_single_file(call, link, files);
   if (!directory.empty())
-    if (const auto saved = save_run_files(call, link, files, directory, target->step_id.empty());
+    if (const auto saved = save_run_files(call, link, files, directory,
+                                          text_of(files.front(), "step_id") != target->step_id);
         !saved)
       return report(call, saved.error());
   print(call, boost::json::object{{"files", files}}, files_page(files, call.how));

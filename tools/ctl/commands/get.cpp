@@ -2,6 +2,7 @@
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/api/locate.hpp"
+#include "tools/ctl/api/template_calls.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 #include "tools/ctl/output/pages.hpp"
@@ -32,13 +33,36 @@ std::string earlier_run_note(const invocation& call, const address& asked, const
          + text_of(step, "workflow_run_id") + "\n";
 }
 
+/// Empty unless the step has started the jobs of a template.
+std::string template_jobs_table(const invocation& call, const address& named,
+                                const json_value& step) {
+  if (call.json || member(member(member(step, "definition"), "while"), "job_template").is_null())
+    return {};
+  const run_name run{named.workflow_id, named.instance_id, number_of(step, "workflow_run_id")};
+  const auto calls = find_template_calls(call.link(), run.path(), named.step_id);
+  if (calls && calls->empty())
+    return {};
+  const auto progress = calls ? call.link().get(calls->front().jobs.path() + "/progress")
+                              : calls.error();
+  if (!progress)
+    return "\nCannot list the jobs: " + one_line(progress.error().message) + "\n";
+  table jobs{.head = {"STATUS", "STEP", "MESSAGE"}, .rows = {}, .status_column = 0};
+  for (const auto& job : elements_of(*progress, "steps"))
+    jobs.rows.push_back({text_of(job, "status"),
+                         one_line(named.step_id + "/" + text_of(job, "step_id")), message_of(job)});
+  return "\nJobs\n" + render(jobs, call.how);
+}
+
 exit_code get_step(const invocation& call, const address& asked) {
   const auto step = call.link().get(step_path(asked));
   const auto note = step ? earlier_run_note(call, asked, *step) : std::string{};
   if (call.json && !note.empty())
     call.err() << "tutti: " << note;
   return show(
-    call, step, [&](const json_value& x) { return note + step_page(x, wall_clock_ms(), call.how); },
+    call, step,
+    [&](const json_value& x) {
+      return note + step_page(x, wall_clock_ms(), call.how) + template_jobs_table(call, asked, x);
+    },
     "tutti get " + asked.workflow_id + " " + std::to_string(asked.instance_id));
 }
 

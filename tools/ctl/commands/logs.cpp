@@ -2,10 +2,9 @@
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/actions/run_log.hpp"
 #include "tools/ctl/actions/step_log.hpp"
+#include "tools/ctl/api/template_calls.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
-
-#include <algorithm>
 
 namespace tutti::ctl {
 
@@ -18,11 +17,7 @@ status print_log_of_step(const invocation& call, const server_link& link, const 
   if (printed || printed.error().code != ec::not_found || call.given.has("follow")
       || call.given.has("attempt"))
     return printed;
-  const auto progress = link.get(run.path() + "/progress");
-  if (!progress || std::ranges::none_of(elements_of(*progress, "steps"), [&](const auto& step) {
-        return text_of(step, "step_id") == step_id && !text_of(step, "template").empty()
-               && !member(step, "while").is_null();
-      }))
+  if (const auto calls = find_template_calls(link, run.path(), step_id); !calls || calls->empty())
     return printed;
   auto of_jobs = call;
   of_jobs.given.flags["step"] = {step_id};

@@ -50,7 +50,7 @@ command workers_command() {
     .name = "workers",
     .group = command_group::monitor,
     .summary = "list connected workers and waiting jobs",
-    .help = "  A worker is a service that runs the jobs of a step type, such as 'type: enrich'.\n",
+    .help = "  A worker is a service that runs the jobs of a step type, such as 'enrich'.\n",
     .examples = "  tutti workers\n",
     .run = handle_workers,
   };

@@ -82,7 +82,7 @@ void add_planned_step(table& steps, const json_value& step) {
 }
 
 /// `parent` names the step that the run belongs to; it is empty at the top.
-std::string run_plan_page(const json_value& run, const std::string& parent, const look& how) {
+std::string run_plan_heading(const json_value& run, const std::string& parent) {
   auto page = (parent.empty() ? "" : "In step " + parent + ": ") + plan_run_label(run)
               + (member(run, "is_new") == true ? " (new)" : "") + ", version "
               + one_line(text_of(run, "workflow_version_id"));
@@ -92,13 +92,22 @@ std::string run_plan_page(const json_value& run, const std::string& parent, cons
   page += "\n";
   for (const auto& param : elements_of(run, "params"))
     page += "  " + planned_param_text(param) + "\n";
+  return page;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the depth of a plan is limited
+std::string run_plan_page(const json_value& run, const std::string& parent, const look& how,
+                          bool is_template = false) {
+  const auto page = is_template ? "Jobs of step " + parent + ":\n" : run_plan_heading(run, parent);
   table steps{.head = {"STEP", "STATUS", "EFFECT", "DETAILS"}, .rows = {}, .status_column = 1};
   std::string children;
   for (const auto& step : elements_of(run, "steps")) {
     add_planned_step(steps, step);
     if (const auto& child = member(step, "child_run"); child.is_object())
-      children += run_plan_page(
-        child, (parent.empty() ? "" : parent + "/") + one_line(text_of(step, "step_id")), how);
+      children
+        += run_plan_page(child,
+                         (parent.empty() ? "" : parent + "/") + one_line(text_of(step, "step_id")),
+                         how, member(step, "step_type") == "while");
   }
   wrap_last_column(steps, how);
   return page + render(steps, how) + "\n" + children;

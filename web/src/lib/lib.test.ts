@@ -36,6 +36,9 @@ test('a name and its address mean the same place', () => {
   const place = { workflow: 'w', instance: 212, path: ['fit', 'file=a/b,n=1', 'model'] };
   expect(parsePlace(placeName(place))).toEqual(place);
   expect(placeHref({ ...place, run: 2 })).toBe('/w/w/212.2/fit/file=a%2Fb,n=1/model');
+  expect(placeName({ workflow: 'w', instance: 1, path: ['call', 'jobs', 'each', '2', 'a'] })).toBe(
+    'w/1/call/each[2]/a',
+  );
   expect(parsePlace('sales/daily')).toBeUndefined();
 });
 

@@ -37,6 +37,9 @@ export interface Place {
   path: string[];
 }
 
+/** Follows the call of a template in a path, where a loop has its iteration. */
+export const JOBS = 'jobs';
+
 /** The top-level run of a place. */
 export const runAt = ({ workflow, instance, run }: Place) => ({
   workflow_id: workflow,
@@ -80,11 +83,13 @@ export const runHref = (run: Omit<RunRef, 'workflow_run_id'>, step?: string, que
     query,
   );
 
-/** The words that name a place to `tutti`: `W 212 fit[store=318] model`. */
+/** The words that name a place to `tutti`: `W 212 fit[store=318] model`, or `W 212 call/job`. */
 export function placeWords({ workflow, renamedTo, instance, path }: Place) {
-  const steps = path.flatMap((step, i) =>
-    i % 2 ? [] : i + 1 < path.length ? `${step}[${path[i + 1]}]` : step,
-  );
+  const steps: string[] = [];
+  for (const [i, part] of path.entries()) {
+    if (i % 2 === 0) steps.push(path[i - 1] === JOBS ? `${steps.pop()}/${part}` : part);
+    else if (part !== JOBS) steps.push(`${steps.pop()}[${part}]`);
+  }
   return [renamedTo ?? workflow, String(instance), ...steps];
 }
 

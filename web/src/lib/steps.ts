@@ -4,7 +4,10 @@ import { withoutColors } from './format';
 /** The steps of a definition, each with a type. */
 export const unwrapSteps = (steps: Step[]) =>
   steps.flatMap((wrapped) =>
-    Object.entries(wrapped).map(([kind, step]) => ({ ...step, type: step.type ?? kind })),
+    Object.entries(wrapped).map(([kind, step]) => ({
+      ...step,
+      type: step.job_template ? 'template' : (step.type ?? kind),
+    })),
   );
 
 /** These are steps of larger workflows, which the editor adds. */
@@ -38,6 +41,10 @@ export const idColumnPx = (steps: { step_id: string }[], least: number) =>
   Math.min(300, Math.max(least, ...steps.map(({ step_id }) => 8.2 * step_id.length)));
 
 export const isLoop = (type: string) => /^(foreach|while)$/i.test(type);
+
+/** Of a loop or a template call, also if an earlier run has completed it. */
+export const hasStartedBody = (step: StepProgress) =>
+  !!(step.foreach ?? step.while ?? (!step.attempt && step.start_time));
 
 export const runsProcess = (type: string) =>
   /^(shell|notebook|kubernetes|jar|python|sql|spark|dbt|copy)$/i.test(type);

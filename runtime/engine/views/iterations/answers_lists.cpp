@@ -59,6 +59,8 @@ public:
                        {"status", code_names[static_cast<std::size_t>(now)]},
                        {"workflow_id", loop_.inline_id},
                        {"workflow_instance_id", number}};
+      if (const auto& call = loop_.attempt.repeat; call && !call->template_name.empty())
+        one["template"] = call->template_name;
       if (now != code::not_created)
         TUTTI_TRY(add_run(one, number));
       out.push_back(std::move(one));

@@ -101,6 +101,10 @@ void usages_response::describe(response_fields<usages_response>& out) {
     .omit_empty();
   out.field("incomplete", &self::incomplete,
             "A run has computed more names of this kind than the index keeps.");
+  out
+    .field("visible_only", &self::visible_only,
+           "The caller has no role on the object, so other dependents are not counted.")
+    .omit_empty();
   out.field("missing_shards", &self::missing_shards).ref("MissingShards");
 }
 

@@ -34,6 +34,7 @@ struct usages_response {
   std::vector<other_user> others{};
   std::int64_t restricted_count = 0;
   bool incomplete = false;
+  bool visible_only = false;
   std::string cursor{};                               ///< empty on the last page
   std::size_t visits = 0;                             ///< not in the JSON
   std::optional<boost::json::value> missing_shards{}; ///< the route adds it

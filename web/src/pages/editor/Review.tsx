@@ -69,7 +69,12 @@ export function Preview({ workflow, stale }: { workflow?: Workflow; stale: boole
     const kind = step.steps
       ? `Loop, ${plural(step.steps.length, 'step')}`
       : (step.sub_type ?? typeWord(step.type));
-    return { id: step.id, tag: step.tag, icon: <TypeIcon type={step.type} />, detail: kind };
+    return {
+      id: step.id,
+      tag: step.tag,
+      icon: <TypeIcon type={step.type} />,
+      detail: step.job_template?.name ?? kind,
+    };
   });
   return (
     <Panel title="Graph" aside={stale ? 'last valid version' : 'updates as you type'}>

@@ -14,7 +14,7 @@ import {
   workflowHref,
   type Place,
 } from '../../lib/links';
-import { isLoop } from '../../lib/steps';
+import { hasStartedBody, isLoop } from '../../lib/steps';
 import { useStoredId } from '../../lib/storedId';
 import { useSegments, useUrlQuery, type UrlQuery } from '../../lib/url';
 import { Loaded } from '../../ui/states';
@@ -35,8 +35,7 @@ const placeQuery = (place: Place) =>
   });
 
 function showsLoop({ step }: StepView, view?: string) {
-  const begun = step.foreach ?? step.while ?? (!step.attempt && step.start_time);
-  return isLoop(step.type) && !step.template && !!begun && view !== 'step';
+  return isLoop(step.type) && !step.template && hasStartedBody(step) && view !== 'step';
 }
 
 /** False for what is known to be no loop, as after a click on the page of its run. */

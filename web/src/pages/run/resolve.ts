@@ -1,7 +1,7 @@
 import { get } from '../../api/client';
 import { runPath, stepPath, type RunPath } from '../../api/routes';
 import type { Iteration, Progress, StepProgress } from '../../api/types';
-import { runAt, type Place } from '../../lib/links';
+import { JOBS, runAt, type Place } from '../../lib/links';
 
 /** What a place stands for. */
 export interface RunView {
@@ -63,9 +63,14 @@ export async function resolve(named: Place, signal: AbortSignal): Promise<RunVie
     }
     if (!step) throw new Error(`This run has no step ${id}.`);
     if (where === undefined) return { place, run, loop, step, superseded };
+    if (step.template) {
+      // The server names the jobs as iteration 1, and `call/job` does not name them at all.
+      const rest = place.path.slice(where === JOBS || where === '1' ? i + 2 : i + 1);
+      place = { ...place, path: [...place.path.slice(0, i + 1), JOBS, ...rest] };
+    }
     const found = await get(
       `${stepPath(run, step.step_id)}/iterations`,
-      { where, first: 1 },
+      { where: step.template ? '1' : where, first: 1 },
       signal,
     );
     const [iteration] = found.elements;

@@ -2,9 +2,9 @@ import './step.css';
 import { Page } from '../../frame/Page';
 import { cli } from '../../lib/cli';
 import { plural } from '../../lib/format';
-import { below, placeCrumbs, placeHref, placeWords } from '../../lib/links';
+import { below, JOBS, placeCrumbs, placeHref, placeWords } from '../../lib/links';
 import { shownStepStatus } from '../../lib/status';
-import { typeWord } from '../../lib/steps';
+import { hasStartedBody, typeWord } from '../../lib/steps';
 import { useUrlQuery } from '../../lib/url';
 import { Description } from '../../ui/Description';
 import { Empty, Loaded } from '../../ui/states';
@@ -66,8 +66,8 @@ export default function StepPage(view: StepView) {
             </>
           )}
         </span>
-        {step.template && step.while && (
-          <a className="btn" href={placeHref(below(place, '1'))}>
+        {step.template && hasStartedBody(step) && (
+          <a className="btn" href={placeHref(below(place, JOBS))}>
             Open the jobs
           </a>
         )}

@@ -67,7 +67,12 @@ function Children({ place, run, step, superseded }: StepView) {
         <StepFact run={run} step={step} />
       </div>
       <a className="btn" href={placeHref(place)}>
-        Open {step.foreach ? plural(step.foreach.total, 'iteration') : 'iterations'}
+        Open{' '}
+        {step.foreach
+          ? plural(step.foreach.total, 'iteration')
+          : step.template
+            ? 'the call'
+            : 'iterations'}
       </a>
     </div>
   );

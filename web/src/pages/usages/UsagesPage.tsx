@@ -88,11 +88,17 @@ function UsageList({ page }: { page: Usages }) {
         </table>
       ) : (
         !restricted_count &&
+        !page.visible_only &&
         !page_info.has_next_page && (
           <Empty title="No usages">A computed name appears once a run has evaluated it.</Empty>
         )
       )}
       {restricted_count && <p className="pad soft">You cannot view some dependents.</p>}
+      {page.visible_only && (
+        <p className="pad soft">
+          You have no role on this object, so only workflows that you can view are listed.
+        </p>
+      )}
       {incomplete && (
         <p className="pad soft">
           The list may be incomplete: a run has computed more names than the server keeps.

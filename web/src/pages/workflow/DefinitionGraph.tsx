@@ -22,9 +22,13 @@ export function DefinitionGraph({
   const way = longestWay(edges, medians);
   const newest = grid?.runs[0];
   const begun = new Set(grid?.steps.filter((_, i) => newest?.cells[i]).map((step) => step.step_id));
-  const nodes = steps.map(({ id, type, sub_type, params, concurrency, tag, title }): GraphNode => {
+  const nodes = steps.map((step): GraphNode => {
+    const { id, type, params, concurrency, tag, title } = step;
     const median = medians.get(id);
-    const usual = median === undefined ? (sub_type ?? typeWord(type)) : duration(median);
+    const usual =
+      median === undefined
+        ? (step.job_template?.name ?? step.sub_type ?? typeWord(type))
+        : duration(median);
     const href =
       newest && begun.has(id) ? runHref({ ...newest, workflow_id: workflow.id }, id) : undefined;
     const node = { id, href, tag, title, icon: <TypeIcon type={type} /> };

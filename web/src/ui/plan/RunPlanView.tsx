@@ -104,7 +104,7 @@ function Step({ step }: { step: PlannedStep }) {
       {!!calls?.latest.length && <Calls {...calls} />}
       {child_run && (
         <div className="child">
-          <Heading run={child_run} />
+          {step.step_type !== 'while' && <Heading run={child_run} />}
           <Contents run={child_run} />
         </div>
       )}

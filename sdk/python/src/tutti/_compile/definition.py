@@ -91,10 +91,10 @@ def _connect(steps: dict[Node, Json], gates: dict[Node, Json], upstream: dict[No
                 add_edge(gates[source], gates.get(node, step))
 
 
-def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions, code: CodeReferences, entry: EntryModule) -> list[Json]:
+def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions, code: CodeReferences, entry: EntryModule, edition: Edition) -> list[Json]:
     files = Wiring(nodes, code.runs_in_project)
     reads = Reads(assign_names(nodes := files.nodes, arguments))
-    writer = StepWriter(reads, defaults, code, files, entry)
+    writer = StepWriter(reads, defaults, code, files, entry, edition)
     written = {node: writer.write(node) for node in nodes}
     gates = {node: writer.write_gate(node) for node in nodes if node.condition is not None}
     writer.finish_plans()
@@ -150,7 +150,7 @@ def _write_graph(workflow: DeclaredWorkflow, arguments: dict[str, Argument], edi
     nodes = lower(nodes + hooks, list(arguments))
     entry, path = EntryModule.of(workflow), user_file_of(workflow.function.__module__)
     code = CodeReferences(edition.runs_in_project, workflow_module=entry.name or (path and module_of_file(path)[1]))
-    steps = _write_steps(nodes, list(arguments), workflow.settings.get("step_defaults", {}), code, entry)
+    steps = _write_steps(nodes, list(arguments), workflow.settings.get("step_defaults", {}), code, entry, edition)
     return nodes, steps, code
 
 

@@ -20,10 +20,11 @@ from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, may_be_nan, state_code
 from tutti._compile.resources import RESOURCE_OPTIONS, compatible_defaults
 from tutti._compile.sel import render
-from tutti._compile.step_options import CALLER_TYPES, applies, apply_step_options, duration_json, reuses_interpreter
+from tutti._compile.step_options import CALLER_TYPES, CALLER_TYPES, applies, apply_step_options, duration_json, reuses_interpreter
 from tutti._files.wiring import Wiring
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._runtime.retries import exception_names
+from tutti._project.editions import Edition
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
 from tutti._trace.frames import warn_at
@@ -56,12 +57,13 @@ def _argument_schemas(node: Node) -> list[Schema]:
 
 
 class StepWriter:
-    def __init__(self, reads: Reads, defaults: Mapping[str, Any], code: CodeReferences, files: Wiring, entry: EntryModule) -> None:
+    def __init__(self, reads: Reads, defaults: Mapping[str, Any], code: CodeReferences, files: Wiring, entry: EntryModule, edition: Edition) -> None:
         self.plans: dict[Node, tuple[Json, Json]] = {}  # The plan of each Python step, and the parameter that will hold it.
         self._reads = reads
         self._defaults = defaults
         self._code = code
         self._entry = entry
+        self._edition = edition
         self._gathered = gathered_steps(files.nodes)
         self._files = files
 
@@ -244,6 +246,8 @@ class StepWriter:
                 step["params"][name] = _map({key: {"type": "STRING", "value": value} for key, value in param["value"].items()})
         if job.type == "Notebook" and "notebook" in step["params"]:  # Otherwise it would not get an empty string, or an argument named owner.
             step["params"]["notebook"]["strict"] = True
+        if self._edition.checks_templates and "sub_type" in step and job.type.lower() not in ("worker", *CALLER_TYPES):
+            step["strict_template"] = True
         if job.bundle:
             self._code.bundled_params.append(step["params"])
         return self._with_options(step, job.type, node)

@@ -94,7 +94,7 @@ class CallCompiler:
         if len(nodes := lower([node, *hooks], list(self._arguments))) > 1 + len(hooks):
             raise EncodingError("only a Python step can take such an argument. Pass plain data, such as a dict or a dataclass")
         code, files = CodeReferences(self.edition.runs_in_project), Wiring(nodes, self.edition.runs_in_project, state_for_call())
-        writer = StepWriter(Reads(assign_names(nodes, self._arguments)), self._defaults, code, files, self._entry)
+        writer = StepWriter(Reads(assign_names(nodes, self._arguments)), self._defaults, code, files, self._entry, self.edition)
         (kind, step), *hook_steps = map(writer.write, nodes)
         node.args = {}
         modules = [self._module] if self._module else []

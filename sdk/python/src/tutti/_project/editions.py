@@ -29,6 +29,7 @@ class Edition(NamedTuple):
     restarts_like_traced: bool  # Otherwise a cleanup in a dynamic workflow undoes all calls since the last savepoint.
     installs_requirements: bool  # requirements.txt and .python-version select the environment.
     uses_active_environment: bool  # Without a lock, steps use the virtual environment that the server was started in.
+    checks_templates: bool  # A mismatch with a template in Maestro's form is an error.
     strict_warnings: bool  # The warnings of a push fail `tutti validate --strict`.
     imports_in_steps: bool  # The default of the option import_in_steps.
     relocates_paths: bool  # An absolute path of a project file in a traced argument leads into the bundle.
