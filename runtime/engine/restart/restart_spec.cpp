@@ -12,6 +12,7 @@
 #include "runtime/engine/restart/restart_warnings.hpp"
 #include "runtime/engine/restart/version_change.hpp"
 #include "runtime/engine/state/child_run.hpp"
+#include "runtime/engine/state/earlier_runs.hpp"
 #include "runtime/engine/state/scheduled_dates.hpp"
 #include "runtime/params/alerting.hpp"
 

@@ -1,3 +1,5 @@
+#include "runtime/dsl/template_reader.hpp"
+#include "runtime/engine/params/template_link.hpp"
 #include "runtime/engine/plan/prepare.hpp"
 #include "test/scenario/support/world.hpp"
 #include "tools/sim/features/plan_comparison.hpp"
@@ -498,6 +500,7 @@ public:
   plan_generator(world& w, std::uint64_t seed, bool with_rules)
     : w_(w),
       with_rules_(with_rules),
+      with_template_(!with_rules && seed % 4 == 1),
       name_("wf" + std::to_string(seed)),
       random_(seed) {}
 
@@ -542,7 +545,9 @@ private:
     std::string jobs;
     for (auto at = 0; at < step_count_; ++at) {
       const auto id = fmt::format("s{}", at);
-      if (at == loop_at_)
+      if (at == loop_at_ && with_template_)
+        jobs += fmt::format("job: {{id: {}, type: pair, q: $p, {}}}, ", id, transitions(at));
+      else if (at == loop_at_)
         jobs += fmt::format(
           "foreach: {{id: {}, concurrency: {}, q: $p, ranges: {{i: {{from: 1, to: {}}}}}, "
           "jobs: [{}], {}}}, ",
@@ -555,8 +560,31 @@ private:
         jobs += work(id, std::string{dice(6) == 0 ? "if: \"p != 'b'\", " : ""}
                            + "q: own, seen: $path $q, " + transitions(at));
     }
+    if (with_template_)
+      return push_with_template(jobs);
     w_.push(graph_of(jobs, "p: a\n    path: /data/$p"), {.workflow = name_, .rules = rules_});
     rules_.clear();
+  }
+
+  void push_with_template(const std::string& jobs) {
+    const auto pair = dsl::read_template("tutti: 2\ntemplate: {id: pair, params: {q: none}, jobs: ["
+                                         + work("x", "params: {seen: $q}, transition: [y]")
+                                         + work("y") + "]}");
+    REQUIRE(w_.ask(engine::template_entity("pair"),
+                   engine::put_job_template{{{}, pair.value().definition}}));
+    const auto type_of = [](auto name, auto) {
+      return name == "pair" ? std::optional{model::step_type::template_} : std::nullopt;
+    };
+    auto request
+      = dsl::read_workflow(
+          fmt::format("workflow: {{id: {}, owner: ana, p: a, path: /data/$p, jobs: [{}]}}", name_,
+                      jobs),
+          type_of)
+          .value();
+    const auto rows = w_.reader();
+    REQUIRE(engine::link_templates(request.workflow, {engine::views::templates_of(rows)}));
+    REQUIRE(
+      w_.ask(engine::workflow_entity(name_), engine::push_definition{request, {"ana", {}, false}}));
   }
 
   /// Ends open jobs in a random order. Some fail.
@@ -591,8 +619,9 @@ private:
   /// The latest runs of the instance, its iterations and its children.
   std::vector<run_at> latest_runs() {
     std::vector<run_at> out{latest(name_, 1)};
-    if (const auto loop = attempt_of(out[0], fmt::format("s{}", loop_at_)).loop)
-      inline_id_ = loop->inline_id;
+    if (const auto step = attempt_of(out[0], fmt::format("s{}", loop_at_));
+        step.loop || step.repeat)
+      inline_id_ = step.loop ? step.loop->inline_id : step.repeat->inline_id;
     for (std::int64_t i = 1; i <= 4; ++i)
       for (const auto& workflow : {inline_id_, name_ + "-child"})
         if (!workflow.empty() && latest(workflow, i).run != 0)
@@ -637,6 +666,7 @@ private:
 
   world& w_;
   bool with_rules_;
+  bool with_template_;
   std::set<int> has_parent_;
   std::map<std::string, model::trigger_rule> rules_;
   std::string name_;
