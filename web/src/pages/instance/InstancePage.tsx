@@ -98,8 +98,8 @@ export default function InstancePage(view: RunView) {
     run.steps.find((step) => step.status === 'RUNNING') ??
     run.steps.findLast((step) => step.start_time);
   // The causes of a loop's failures are on its own page.
-  const hrefOf = ({ step_id, type }: StepProgress) =>
-    tab === 'graph' && !isLoop(type)
+  const hrefOf = ({ step_id, type, template }: StepProgress) =>
+    tab === 'graph' && (!!template || !isLoop(type))
       ? hrefWith(panelQuery(step_id))
       : placeHref(below(place, step_id));
   const focused = () =>

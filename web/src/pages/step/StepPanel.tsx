@@ -1,10 +1,10 @@
 import { Icon } from '../../frame/Icon';
 import { useCommands } from '../../lib/commands';
 import { duration, plural } from '../../lib/format';
-import { placeHref } from '../../lib/links';
+import { below, JOBS, placeHref } from '../../lib/links';
 import { conditionsOf, isGenerated } from '../../lib/outline';
 import { shownStepStatus } from '../../lib/status';
-import { isLoop, typeWord } from '../../lib/steps';
+import { hasStartedBody, isLoop, typeWord } from '../../lib/steps';
 import { hrefWith, keyIn, setQuery, useUrlQuery } from '../../lib/url';
 import { Description } from '../../ui/Description';
 import { Empty, Loaded } from '../../ui/states';
@@ -60,6 +60,16 @@ function Children({ place, run, step, superseded }: StepView) {
       </a>
     );
   }
+  if (step.template)
+    return (
+      hasStartedBody(step) && (
+        <div className="iterations row">
+          <a className="btn" href={placeHref(below(place, JOBS))}>
+            Open the jobs
+          </a>
+        </div>
+      )
+    );
   if (!isLoop(step.type) || !step.start_time) return null;
   return (
     <div className="iterations row">
@@ -67,12 +77,7 @@ function Children({ place, run, step, superseded }: StepView) {
         <StepFact run={run} step={step} />
       </div>
       <a className="btn" href={placeHref(place)}>
-        Open{' '}
-        {step.foreach
-          ? plural(step.foreach.total, 'iteration')
-          : step.template
-            ? 'the call'
-            : 'iterations'}
+        Open {step.foreach ? plural(step.foreach.total, 'iteration') : 'iterations'}
       </a>
     </div>
   );
@@ -99,7 +104,7 @@ export function StepPanel({ view, isExplained, canClose }: Props) {
   return (
     <section className="step-panel p-step" aria-label={`Step ${step.step_id}`}>
       <header className="row">
-        <TypeIcon type={step.type} />
+        <TypeIcon type={step.template ? 'template' : step.type} />
         <div className="grow">
           <h2>{title}</h2>
           <p className="note">
