@@ -20,7 +20,7 @@ from tutti._compile.plan import PlanWriter, gathered_steps, plan_text
 from tutti._compile.reads import GATE_PARAM, Reads, may_be_nan, state_code
 from tutti._compile.resources import RESOURCE_OPTIONS, compatible_defaults
 from tutti._compile.sel import render
-from tutti._compile.step_options import CALLER_TYPES, CALLER_TYPES, applies, apply_step_options, duration_json, reuses_interpreter
+from tutti._compile.step_options import CALLER_TYPES, applies, apply_step_options, duration_json, reuses_interpreter
 from tutti._files.wiring import Wiring
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._runtime.retries import exception_names
