@@ -91,7 +91,8 @@ def _connect(steps: dict[Node, Json], gates: dict[Node, Json], upstream: dict[No
                 add_edge(gates[source], gates.get(node, step))
 
 
-def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions, code: CodeReferences, entry: EntryModule, edition: Edition) -> list[Json]:
+def _write_steps(nodes: list[Node], arguments: list[str], defaults: StepOptions, code: CodeReferences, entry: EntryModule,
+                 edition: Edition) -> list[Json]:
     files = Wiring(nodes, code.runs_in_project)
     reads = Reads(assign_names(nodes := files.nodes, arguments))
     writer = StepWriter(reads, defaults, code, files, entry, edition)

@@ -22,9 +22,9 @@ from tutti._compile.resources import RESOURCE_OPTIONS, compatible_defaults
 from tutti._compile.sel import render
 from tutti._compile.step_options import CALLER_TYPES, applies, apply_step_options, duration_json, reuses_interpreter
 from tutti._files.wiring import Wiring
+from tutti._project.editions import Edition
 from tutti._runtime.context import CONTEXT_FIELDS, CONTEXT_PARAM, RUN_PARAM
 from tutti._runtime.retries import exception_names
-from tutti._project.editions import Edition
 from tutti._trace.computable import Leaf, as_leaf
 from tutti._trace.expr import Collection, Expr, Item, Literal, Output
 from tutti._trace.frames import warn_at
