@@ -5,6 +5,7 @@
 #include "actors/node/runner_setup.hpp"
 #include "actors/node/security/credential_part.hpp"
 #include "actors/security/authorization/checks.hpp"
+#include "actors/security/authorization/connection_tags.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "config/options/owner_weights.hpp"
@@ -29,7 +30,12 @@ std::shared_ptr<const engine::engine_options> node::engine_options() const {
   limits->identity_token_max_lifetime_ms = options_.identity_token_max_lifetime_ms;
   limits->public_url = [part = credentials_] { return part->public_url(); };
   limits->restricted_step_types = split_list(options_.restricted_step_types);
-  limits->require_of_user = [records = records_](const auto& user, const auto& right) {
+  limits->require_of_user = [records = records_](const std::string& user,
+                                                 const access::right& right) -> status {
+    // No connection has a colon in its name, so only the check of a tag matches.
+    if (right.on == access::resource::connection
+        && TUTTI_TRY(http::is_unclaimed_connection_tag(*records, right.name)))
+      return unit{};
     return http::require_of_user(*records, user, right);
   };
   limits->retention = {.max_age_ms = options_.run_retention_ms == 0 ? model::forever_ms

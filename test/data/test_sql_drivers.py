@@ -399,9 +399,12 @@ def test_a_missing_comma_does_not_join_two_params(step):
 
 @ALL_KINDS
 @pytest.mark.parametrize("params", [{"names": ["a", "b"]}, {"tutti_json_names": '[["a", "b"]]'}])
-def test_a_list_among_the_items_of_in_is_not_compared_as_a_string(step, params):
+def test_a_list_among_the_items_of_in_is_not_compared_as_a_string(step, kind, params):
     for items in (":names, 'c'", "lower('C'), :names", ":names, :names"):
-        step.failure(f"delete from t where s not in ({items})", params)
+        if kind == "sqlite":
+            assert step.value(f"select 'b' in (:no, :no, {items}, :no) and 'b' not in (:no, :no) as v", params | {"no": []})
+        else:
+            step.failure(f"delete from t where s not in ({items})", params)
     assert step.value("select count(*) as v from t where s in (:names) or s in (:c, 'd')", params | {"c": "c"}) == 2
 
 

@@ -74,3 +74,10 @@ def test_a_backfill_that_starts_nothing_says_how_to_repeat_its_dates(node):
     words = ["backfill", "dated", "--from", "2026-01-05", "--to", "2026-01-05"]
     assert "--name" in node.tutti(*words).stderr
     assert json.loads(node.tutti(*words, "--name", "again").stdout)["started"] == 1
+
+
+@pytest.mark.parametrize(("edition", "code"), [(1, 4), (2, 0)])
+def test_an_id_outside_the_prefix_fails_a_strict_validation_only_in_edition_1(node, tmp_path, edition, code):
+    (tmp_path / "tutti.yaml").write_text(f"project: {{name: sales, edition: {edition}}}")
+    (tmp_path / "flow.yaml").write_text(f"workflow: {{id: orders, {JOBS}}}")
+    assert "does not start with" in node.tutti("validate", "--strict", tmp_path, code=code).stderr

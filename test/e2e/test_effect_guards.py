@@ -77,6 +77,14 @@ def test_an_editor_without_the_secrets_sets_workflow_params_as_the_run_role_does
     User(node, "carl", "edit namespace:s.", "run secret:s/key").start("s.params", region="a; b")
 
 
+def test_the_tag_of_a_connection_is_a_plain_tag_until_that_connection_exists(node):
+    lena = User(node, "lena", "edit namespace:lab.")
+    push(lena, "lab.w", shell("work", tags=["connection:vpn"]))
+    assert lena.wait(lena.start("lab.w")) == "SUCCEEDED"
+    node.push("connection: {name: vpn, url: 'sqlite:///vpn.db'}")
+    assert lena.wait(lena.start("lab.w")) == "FAILED"
+
+
 def test_only_those_who_may_use_a_connection_or_a_workflow_take_its_permits(node, ana):
     hilda = User(node, "hilda", "edit namespace:hr.")
     push(ana, "s.limited", shell("work", tags=["connection:s/db"]))

@@ -119,8 +119,7 @@ def test_a_dry_run_shows_the_schedules_and_binds_the_push(here):
 def test_push_and_validate_reject_the_same_projects(here, name, text, message):
     here.write({"tutti.yaml": "project: {name: bad}", "a.yaml": workflow("bad.a"), name: text})
     for words in (["validate", "--strict"], ["validate", "--remote"], ["push", "--prune"]):
-        is_note = "--strict" in words and "other.z" in str(text)  # Only a server knows whether the project has adopted that ID.
-        assert message in here.tutti(*words, ".", code=0 if is_note else 4).stderr
+        assert message in here.tutti(*words, ".", code=4).stderr
     assert not here.exists("bad.a")
 
 

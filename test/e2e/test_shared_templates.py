@@ -79,7 +79,8 @@ def test_a_fix_reaches_another_project_and_a_breaking_change_names_it(node):
     for file in ("t", "outer", "w"):
         (sales.directory / f"{file}.yaml").unlink()
     sales.deploy({"other.yaml": document("workflow", f"{own}2", "job: {id: a, type: noop}")}, "--prune", "--allow-breaking")
-    assert "was deleted" in fin.deploy({"w.yaml": user.replace("tutti: 2", "tutti: 1")}, code=4)
+    assert "was deleted" in fin.deploy({"w.yaml": user.replace("tutti: 2", "tutti: 1")}, "--dry-run")
+    assert "was deleted" in fin.deploy({"w.yaml": user + "\n"}, code=4)
     sales.tutti("deployment", "rollback", sales.name, 1)
     assert "one 3650" in run_log(node, trim)
 

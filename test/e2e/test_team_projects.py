@@ -29,7 +29,7 @@ class Team(Project):
         node.ok("POST", "/projects", {"name": self.name})
         self.lead = User(node, f"lead-{self.name}", f"admin project:{self.name}")
         self.headers = self.lead.headers
-        self.account = f"ci@{self.name}.project"
+        self.account = f"project:{self.name}/ci"
 
     def tutti(self, *words, code=0):
         return self.node.tutti(*(str(word).replace("PROJECT", self.name) for word in words), code=code, token=self.lead.token).stdout
@@ -185,14 +185,14 @@ def test_an_administrator_manages_the_tokens_of_its_accounts_only(node, team):
     other = Team(node)
     issued = team.issue(valid_seconds=365 * 86400).json
     account = bearer(issued["token"])
-    for fields in ({"user": other.account}, {"user": "bob"}, {"admin": True}, {"groups": ["ops"]}, {"valid_seconds": 366 * 86400}):
+    for fields in ({"user": other.account}, {"user": f"ci@{team.name}"}, {"admin": True}, {"groups": ["ops"]}, {"valid_seconds": 366 * 86400}):
         assert team.issue(**fields).status in (400, 403)
     other.lead.lacks(f"admin on project:{team.name}", "DELETE", f"/tokens/{issued['id']}")
     assert [issued["id"] in each.tutti("token", "list") for each in (team, other)] == [True, False]
     grant(team.lead, team.account, f"admin project:{team.name}")
     grant(other.lead, "everyone", f"view project:{other.name}")
     assert [node.call("GET", f"/projects/{each.name}", None, account).status for each in (team, other)] == [200, 403]
-    assert node.call("POST", "/tokens", {"user": f"more@{team.name}.project", "purpose": "x"}, account).status == 403
+    assert node.call("POST", "/tokens", {"user": f"project:{team.name}/more", "purpose": "x"}, account).status == 403
     team.tutti("token", "revoke", team.issue().json["id"])
     node.tutti("token", "revoke", team.lead.token)
     assert node.whoami(account).status == 200
@@ -223,7 +223,9 @@ def test_an_administrator_limits_the_tags_and_reads_the_audit_entries_of_the_pro
         each.tutti("permits", "PROJECT/db", 2)
         each.deploy({"a.yaml": flow("a")})
         each.run("a")
-    for user, tag in ((team.lead, "gpu"), (team.lead, f"{other.name}/db"), (editor, f"{team.name}/db")):
+    team.tutti("permits", "PROJECT/db", 3)
+    node.ok("POST", "/tag-permits", node.get(f"/tag-permits?tag={other.name}/db"))
+    for user, tag in ((other.lead, f"{other.name}/db"), (team.lead, "gpu"), (team.lead, f"{other.name}/db"), (editor, f"{team.name}/db")):
         user.lacks("edit on cluster", "POST", "/tag-permits", {"tag": tag, "max_allowed": 0})
         user.lacks("edit on cluster", "DELETE", f"/tag-permits?tag={tag}")
     assert [tag["tag"] for tag in editor.get(f"/tag-permits?project={team.name}&cursor=a")["elements"]] == [f"{team.name}/db"]

@@ -13,6 +13,7 @@ namespace {
 
 const std::string permits_path = "/api/v3/tag-permits";
 constexpr std::size_t tag_bytes_max = 1024;
+constexpr auto set_by_project_key = "set_by_project";
 
 /// `level` on the cluster covers all tags. Those under the prefix of a project can also be read by
 /// its viewers, and changed by its administrators.
@@ -20,10 +21,24 @@ status require_on_tag(const request& asked, access::role level, const std::strin
   if (const auto project = model::project_of_name(tag)) {
     const access::right own{level == access::role::view ? level : access::role::admin,
                             access::resource::project, *project};
-    if (may(asked, own))
+    if (!may(asked, {level, access::resource::cluster}) && may(asked, own))
       return require(asked, own);
   }
   return require(asked, {level, access::resource::cluster});
+}
+
+/// A project cannot lift a limit that an operator has set.
+status require_to_change_limit(const api_deps& deps, const request& asked, const std::string& tag) {
+  const access::right of_operator{access::role::edit, access::resource::cluster};
+  TUTTI_TRY(require_on_tag(asked, access::role::edit, tag));
+  if (may(asked, of_operator) || tag.find('\0') != std::string::npos)
+    return unit{};
+  const auto limit = views::tag_permit(deps.rows, tag);
+  if (!limit && limit.error().code != ec::not_found)
+    return limit.error();
+  if (limit && !limit->as_object().contains(set_by_project_key))
+    return require(asked, of_operator, "change a limit that an operator has set");
+  return unit{};
 }
 
 views::json_result read_limit(const api_deps& deps, const request& asked, const std::string& tag) {
@@ -66,7 +81,7 @@ void put_limit(const api_deps& deps, const request& asked, const responder& to) 
   auto body = read_body<model::tag_permit_request>(asked, "TagPermitRequest");
   if (body && body->tag)
     body->tag = model::tag_in_environment(asked.environment, *body->tag);
-  if (auto ok = require_on_tag(asked, access::role::edit, body ? body->tag.value_or("") : ""); !ok)
+  if (auto ok = require_to_change_limit(deps, asked, body ? body->tag.value_or("") : ""); !ok)
     return reply(to, ok.error());
   if (!body)
     return to(to_response(body.error()));
@@ -79,6 +94,10 @@ void put_limit(const api_deps& deps, const request& asked, const responder& to) 
     found.emplace_back("maxAllowed maxAllowed value must be greater or equals thant zero.");
   if (!found.empty())
     return to(to_response(argument_failure(std::move(found))));
+  if (may(asked, {access::role::edit, access::resource::cluster}))
+    body->extras.erase(set_by_project_key);
+  else
+    body->extras.set(set_by_project_key, "true");
   change(deps, {std::move(*body), false, {asked.user, {}, false}}, to);
 }
 
@@ -88,7 +107,7 @@ void remove_limit(const api_deps& deps, const request& asked, const responder& t
   order.request.tag = read.required_text("tag");
   order.remove = true;
   order.author = {asked.user, {}, false};
-  if (auto ok = require_on_tag(asked, access::role::edit, *order.request.tag); !ok)
+  if (auto ok = require_to_change_limit(deps, asked, *order.request.tag); !ok)
     return reply(to, ok.error());
   if (read.refusal())
     return to(*read.refusal());

@@ -50,7 +50,7 @@ status check_token_member(const boost::json::object& body, const std::string& na
   if (name == "user" && model::project_of_owner(text_claim(body, name)))
     return bad_request(
       "a project cannot have a token; create one for a user or for an account such "
-      "as ci@PROJECT.project, and grant it a role on the project");
+      "as project:PROJECT/ci, and grant it a role on the project");
   if (name == "user" || name == "purpose")
     return check_name("[" + name + "]", text_claim(body, name));
   if (name == "groups")

@@ -7,6 +7,7 @@
 #include "actors/api/trials/routes.hpp"
 #include "actors/http/params.hpp"
 #include "actors/security/authorization/checks.hpp"
+#include "actors/security/authorization/connection_tags.hpp"
 #include "actors/security/authorization/grants.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "runtime/access/run_params.hpp"
@@ -149,6 +150,8 @@ const std::vector<std::string>& restricted_types_of(const request& asked) {
 status check_tag_right(const request& asked, const std::string& own_id, const std::string& owner,
                        const std::string& tag) {
   auto wanted = access::tag_right(tag);
+  if (TUTTI_TRY(is_unclaimed_connection_tag(*asked.rights->deps().records, tag)))
+    return unit{};
   if (wanted && wanted->on == access::resource::workflow) {
     const auto& deps = asked.rights->deps();
     const auto id = TUTTI_TRY(pushed_workflow_id(deps, wanted->name));

@@ -6,9 +6,8 @@
 #include "runtime/dsl/strict/lowering.hpp"
 #include "runtime/dsl/template_reader.hpp"
 #include "runtime/engine/job/file_checks.hpp"
-#include "runtime/model/template_calls.hpp"
 
-#include <map>
+#include <set>
 #include <utility>
 
 namespace tutti::http {
@@ -21,7 +20,7 @@ template <class Request, class Read>
 result<Request> read_with_template_types(std::string_view yaml, const engine::template_reader& find,
                                          std::vector<dsl::mistake>& hints, Read read) {
   std::optional<error> unreadable;
-  std::map<std::string, bool> missing; // with whether a project owns it
+  std::set<std::string> missing;
   const auto type_of = [&](std::string_view name, std::string_view version) {
     auto found = find(name, version);
     if (found && !*found && version == "default" && !model::parse_step_type(name))
@@ -29,17 +28,17 @@ result<Request> read_with_template_types(std::string_view yaml, const engine::te
     if (!found)
       unreadable = found.error();
     else if (*found && !(*found)->definition)
-      missing.emplace(name, !model::project_of_template(**found).empty());
+      missing.emplace(name);
     return found && *found && (*found)->definition ? (*found)->definition->step_type : std::nullopt;
   };
   auto request = read(yaml, type_of, &hints);
   if (unreadable)
     return *unreadable;
-  for (const auto& [name, is_deployed] : missing) {
+  for (const auto& name : missing) {
     auto message = "the job template [" + name
                    + "] was deleted, or has no default version; restore it or set type_version. "
                      "For a worker of that name, write type: Worker and sub_type";
-    if (is_deployed || dsl::declared_edition(yaml).value_or(dsl::edition{}).checks_templates)
+    if (dsl::declared_edition(yaml).value_or(dsl::edition{}).checks_templates)
       return bad_request(std::move(message));
     hints.push_back({.line = 0,
                      .column = 0,

@@ -78,7 +78,13 @@ status require_tag_right(const step_memory& mem, const engine_options& options,
   const auto wanted = access::tag_right(tag);
   if (!wanted || wanted->on != access::resource::connection || !options.checks_rights())
     return unit{};
-  return options.require_of_user(mem.run->properties().owner, *wanted);
+  const auto& owner = mem.run->properties().owner;
+  auto allowed = options.require_of_user(owner, *wanted);
+  if (allowed || allowed.error().code != ec::forbidden)
+    return allowed;
+  // The node grants the tag itself while no connection claims it.
+  auto as_tag = options.require_of_user(owner, {wanted->level, wanted->on, tag});
+  return as_tag || as_tag.error().code != ec::forbidden ? as_tag : allowed;
 }
 
 /// The pools of the step's environment, and the connections that its class gives it.

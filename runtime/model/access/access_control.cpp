@@ -13,7 +13,7 @@ std::optional<std::string> canonical_subject(std::string_view text) {
   if (lower(text) == "everyone")
     return "everyone";
   const auto colon = text.find(':');
-  const auto bare = colon == std::string_view::npos;
+  const auto bare = colon == std::string_view::npos || project_of_account(text);
   const auto kind = bare ? "user" : lower(text.substr(0, colon));
   const auto name = bare ? text : trimmed(text.substr(colon + 1));
   if (kind == "project"

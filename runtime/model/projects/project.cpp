@@ -48,14 +48,11 @@ std::optional<std::string_view> project_of_owner(std::string_view owner) {
 }
 
 std::optional<std::string_view> project_of_account(std::string_view user) {
-  constexpr std::string_view suffix = ".project";
-  const auto at = user.find('@');
-  if (at == std::string_view::npos || !user.ends_with(suffix)
-      || !is_project_name_part(user.substr(0, at)))
+  const auto slash = user.find('/');
+  if (slash == std::string_view::npos || !is_project_name_part(user.substr(slash + 1)))
     return std::nullopt;
-  user.remove_prefix(at + 1);
-  user.remove_suffix(suffix.size());
-  return is_project_name_part(user) ? std::optional{user} : std::nullopt;
+  const auto project = project_of_owner(user.substr(0, slash));
+  return project && is_project_name_part(*project) ? project : std::nullopt;
 }
 
 std::optional<std::string> project_of_name(std::string_view object_name) {

@@ -96,7 +96,7 @@ std::string project_owner(std::string_view full_name);
 /// The reverse; nothing if the owner is a user. Views the argument.
 std::optional<std::string_view> project_of_owner(std::string_view owner);
 
-/// `sales` for the user `ci@sales.project`: an account whose tokens the administrators of that
+/// `sales` for the user `project:sales/ci`: an account whose tokens the administrators of that
 /// project issue. Nothing for other users. Views the argument.
 std::optional<std::string_view> project_of_account(std::string_view user);
 

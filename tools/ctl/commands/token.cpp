@@ -148,10 +148,10 @@ command token_command() {
     .flags = {{"data", 0, "DIR", "connect to the node that uses this data directory"}},
     .help
     = "  A token is shown only once; the server stores its hash. Users manage their own tokens,\n"
-      "  project admins those of NAME@PROJECT.project, and cluster admins all. With --data, root\n"
+      "  project admins those of project:PROJECT/NAME, and cluster admins all. With --data, root\n"
       "  and the server's user need no login: use this to create the first token.\n",
     .examples = "  tutti token create --data /var/lib/tutti --for ana --admin --purpose setup\n"
-                "  tutti token create --for ci@sales.project --valid 90d --purpose CI\n"
+                "  tutti token create --for project:sales/ci --valid 90d --purpose CI\n"
                 "  tutti token revoke 3fa85f6457174562\n",
     .subcommands = token_subcommands(),
     .default_subcommand = "list",

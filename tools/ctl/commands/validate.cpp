@@ -1,6 +1,7 @@
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/shell_word.hpp"
 #include "runtime/dsl/connection_reader.hpp"
+#include "runtime/dsl/edition.hpp"
 #include "runtime/model/projects/project.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/send_definition.hpp"
@@ -119,14 +120,20 @@ std::vector<diagnostic> project_file_hints(const invocation& call, const local_p
   const auto id = text_of(workflow_of(file), "id");
   if (id.empty())
     return {};
-  // Only the server knows which workflows were moved into the project, so this is no warning.
-  if (!remote && model::project_of_name(id) != project.name)
-    print_diagnostics(call, file.name, "note",
-                      diagnostics_of({"the workflow id \"" + id + "\" does not start with \""
-                                      + project.name
-                                      + ".\"; a push fails unless the workflow was moved into the "
-                                        "project, which --remote checks"}));
-  return hints_of(file);
+  auto hints = hints_of(file);
+  if (remote || model::project_of_name(id) == project.name)
+    return hints;
+  auto outside = diagnostics_of(
+    {"the workflow id \"" + id + "\" does not start with \"" + project.name
+     + ".\"; a push fails unless the workflow was moved into the project, which --remote checks"});
+  outside.front().scope = dsl::warning_scope::all_files;
+  // The ID may be valid, but the CI of an earlier edition relies on this warning.
+  if (const auto edition = dsl::declared_edition(project.project_file.text);
+      edition && edition->strict_warnings == dsl::warning_scope::edition_2)
+    print_diagnostics(call, file.name, "note", outside);
+  else
+    hints.push_back(outside.front());
+  return hints;
 }
 
 result<std::vector<check_result>> check_project_files(const invocation& call, bool remote,

@@ -74,7 +74,7 @@ function TokenForm({ isAdmin, onCreated, onClose }: FormProps) {
       ) : (
         <p className="note">
           A token for another user, or for more than 90 days, requires the admin role on cluster. A
-          project's admins can name an account such as ci@PROJECT.project.
+          project's admins can name an account such as project:PROJECT/ci.
         </p>
       )}
     </FormDialog>

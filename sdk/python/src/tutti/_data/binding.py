@@ -73,7 +73,7 @@ class Syntax(Protocol):
     def list_membership(self, placeholder: str, *, negated: bool, is_empty: bool) -> str | None:
         """What replaces `IN (:list)`. None to bind each item separately."""
     def list_as_item(self, placeholder: str, items: list[Any]) -> str | None:
-        """The list in `IN (:list, ...)`, in a form that no string is compared with. None if there is no such form."""
+        """The list in `IN (:list, ...)`, in a form that no string is compared with. None to bind each item separately."""
 
 
 def bind(statement: Statement, bindings: Bindings, syntax: Syntax, repeats: Repeats = Repeats.SEPARATE,
@@ -127,6 +127,7 @@ class _Binder:
         self._uses = collections.Counter(token.text for token in statement.tokens if token.kind == "param")
         self._list_starts = _list_starts(statement) if self._uses else {}
         self._keys = {statement.tokens[index].text for index in self._list_starts if self._is_whole_key(index)}
+        self._removed_comma = -1  # Beside an empty list.
         self._values: list[Any] = []
         self._placeholders: dict[object, str] = {}
 
@@ -159,9 +160,7 @@ class _Binder:
         if literal := self._typed_literal(index, value):
             return index, index, literal
         if isinstance(value, list) and not enclosed and self._is_item_of_in(index):
-            if (item := self._syntax.list_as_item(self._value(index, value), value)) is None:
-                raise DataError(f"the list {token.text} must be the only item after IN; write IN ({token.text}), and a second condition for the rest")
-            return index, index, item
+            return self._list_beside_items(index, value)
         if not isinstance(value, list) or self._text_at(before) != "in":
             return index, index, self._value(index, json.dumps(value) if isinstance(value, dict) else value)
         negated = self._text_at(before - 1) == "not"
@@ -169,6 +168,17 @@ class _Binder:
             return before - negated, last, self._syntax.list_membership(self._value(index, value), negated=negated, is_empty=not value) or ""
         items = [self._value(index, item, number) for number, item in enumerate(value)]
         return before, last, f"IN ({', '.join(items) or 'SELECT NULL WHERE 1 = 0'})"
+
+    def _list_beside_items(self, index: int, items: list[Any]) -> tuple[int, int, str]:
+        if self._syntax.list_as_item("", items) is not None:
+            return index, index, self._syntax.list_as_item(self._value(index, items), items) or ""
+        if items:
+            return index, index, ", ".join(self._value(index, item, number) for number, item in enumerate(items))
+        for comma in (index - 1, index + 1):
+            if self._text_at(comma) == "," and comma != self._removed_comma:
+                self._removed_comma = comma
+                return min(index, comma), max(index, comma), ""
+        return index, index, ""
 
     def _is_whole_key(self, index: int) -> bool:
         """Of GROUP BY, or of the ORDER BY of a statement that binds values."""
