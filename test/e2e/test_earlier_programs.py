@@ -81,3 +81,10 @@ def test_an_id_outside_the_prefix_fails_a_strict_validation_only_in_edition_1(no
     (tmp_path / "tutti.yaml").write_text(f"project: {{name: sales, edition: {edition}}}")
     (tmp_path / "flow.yaml").write_text(f"workflow: {{id: orders, {JOBS}}}")
     assert "does not start with" in node.tutti("validate", "--strict", tmp_path, code=code).stderr
+
+
+def test_a_successful_subworkflow_is_restarted_with_the_params_that_it_has(node):
+    node.push(workflow("inner", f"region: eu, {JOBS}"))
+    node.run(workflow("outer", "jobs: [subworkflow: {id: a, workflow_id: inner}]"))
+    assert "none of its steps" in node.tutti("restart", "inner", 1, "-p", "region=us", code=4).stderr
+    node.tutti("restart", "inner", 1, "-p", "region=eu")

@@ -89,10 +89,14 @@ status check_node(const shard_reader& from, const run_view& view, const model::r
 
 /// A parent keeps an iteration or a child that has succeeded, so no step would get the params.
 status check_params_reach_a_step(const run_view& view, const model::restart_config& request) {
+  const auto is_unchanged = [&](const auto& entry) {
+    const auto* present = view.run->params().find(entry.first);
+    return present && entry.second.literal && present->evaluated_result == entry.second.literal;
+  };
   if (!has_parent(view) || view.state.status != model::run_status::succeeded
       || request.restart_path.back().step_id
       || request.restart_policy != run_policy::restart_from_incomplete || !request.restart_params
-      || request.restart_params->empty())
+      || std::ranges::all_of(*request.restart_params, is_unchanged))
     return unit{};
   const std::string kind = view.run->loop ? "iteration" : "subworkflow";
   return with_reason(bad_request("Cannot apply the params: the " + kind
