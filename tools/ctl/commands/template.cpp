@@ -1,3 +1,4 @@
+#include "runtime/base/error_reasons.hpp"
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/push_template.hpp"
