@@ -1,10 +1,8 @@
-#include "runtime/base/error_reasons.hpp"
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/push_template.hpp"
 #include "tools/ctl/actions/usages.hpp"
 #include "tools/ctl/api/paging.hpp"
-#include "tools/ctl/api/template_usages.hpp"
 #include "tools/ctl/command.hpp"
 #include "tools/ctl/invocation.hpp"
 
@@ -13,6 +11,12 @@ namespace tutti::ctl {
 namespace {
 
 constexpr auto templates_route = "/api/v3/job-templates";
+
+/// An empty `version` is left out.
+std::string template_route(const std::string& name, const std::string& version) {
+  return std::string{templates_route} + "/" + client::percent_encode(name)
+         + (version.empty() ? "" : "?version=" + client::percent_encode(version));
+}
 
 /// The argument at `index`, or `fallback`.
 std::string template_argument(const invocation& call, std::size_t index, const char* fallback) {
@@ -155,14 +159,8 @@ exit_code show_template(const invocation& call) {
 
 /// The usages with one element for each step or restricted workflow.
 result<json_value> usages_of_named_template(const invocation& call) {
-  const auto version = template_argument(call, 1, "");
-  auto indexed = get_usages(call, "template", call.given.words[0], version);
-  if (!indexed && indexed.error().reason == error_reason::route_not_found) {
-    auto scanned = TUTTI_TRY(find_template_usages(
-      call.link(), with_filters(call, "/api/v3/workflows"), call.given.words[0], version));
-    return json_value(boost::json::object{{"elements", std::move(scanned)}});
-  }
-  auto usages = TUTTI_TRY(std::move(indexed));
+  auto usages
+    = TUTTI_TRY(get_usages(call, "template", call.given.words[0], template_argument(call, 1, "")));
   boost::json::array steps;
   for (const auto& usage : elements_of(usages, "elements")) {
     boost::json::object step{{"workflow_id", text_of(usage, "workflow_id")},
