@@ -3,6 +3,8 @@
 import json
 
 import pytest
+from harness import Cluster, EarlierNode
+from manifest_harness import Project, flow
 
 JOBS = "jobs: [job: {id: a, type: noop}]"
 LOOP = f"jobs: [foreach: {{id: each, concurrency: 50, loop_params: {{i: [1]}}, {JOBS}}}]"
@@ -88,3 +90,15 @@ def test_a_successful_subworkflow_is_restarted_with_the_params_that_it_has(node)
     node.run(workflow("outer", "jobs: [subworkflow: {id: a, workflow_id: inner}]"))
     assert "none of its steps" in node.tutti("restart", "inner", 1, "-p", "region=us", code=4).stderr
     node.tutti("restart", "inner", 1, "-p", "region=eu")
+
+
+def test_a_deployment_stores_nothing_that_an_earlier_member_cannot_read(tmp_path):
+    cluster = Cluster(tmp_path, "--shards", 1, size=1, make_node=EarlierNode)
+    try:
+        project = Project(cluster[0])
+        project.deploy({"a.yaml": flow("a")})
+        for text in (f"template: {{id: PROJECT.t, {JOBS}}}", flow("a", "fail_on_warning: true"), flow("b", "renamed_from: PROJECT.a")):
+            assert b"all members are upgraded" in project.post("", project.manifest({"a.yaml": f"tutti: 2\n{text}"})).body
+        assert len(project.history()) == 1
+    finally:
+        cluster.stop()

@@ -180,10 +180,12 @@ TEST_CASE("the arguments of a call are checked at the push, and computed ones in
 }
 
 TEST_CASE("a revision that does not fit a call fails its step before any job") {
-  const std::array<std::pair<std::string, std::string>, 4> cases{
+  const std::array<std::pair<std::string, std::string>, 5> cases{
     {{"params: {age: 30}, " + saying("x"), "[days] is not declared"},
      {"params: {days: 1}, jobs: [job: {id: s, type: shell, command: x, env: {K: {secret: key}}}]",
       "now needs [run on secret:key]"},
+     {"params: {days: 1}, jobs: [subworkflow: {id: s, workflow_id: pay}]",
+      "now needs [run on workflow:pay]"},
      {"params: {days: 1}, jobs: [job: {id: again, type: t}]", "call themselves"},
      {"", "does not exist"}}};
   for (const auto& [keys, message] : cases) {

@@ -17,6 +17,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/plan/deployment_drift.hpp"
 #include "runtime/engine/plan/workflow_names.hpp"
+#include "runtime/engine/protocol/message_protocol.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/stored.hpp"
@@ -63,6 +64,7 @@ public:
 
   result<prepared_deployment> run() {
     TUTTI_TRY(read_draft());
+    TUTTI_TRY(draft_.is_published ? unit{} : reject_what_older_members_lack());
     TUTTI_TRY(compare_deployment(deps_, req_, draft_));
     TUTTI_TRY(draft_.failure ? unit{} : find_consequences());
     auto changes = TUTTI_TRY(check_deployment(deps_, req_, draft_));
@@ -96,6 +98,25 @@ public:
   }
 
 private:
+  /// A deployment wraps its writes, so they bypass the check that a single push gets.
+  status reject_what_older_members_lack() {
+    const error too_new{ec::conflict, "this file uses a feature that not all nodes support yet; "
+                                      "deploy it when all members are upgraded"};
+    if (!draft_.project_file.alerts.empty())
+      draft_.reject(dsl::project_file_name, too_new);
+    for (std::size_t index = 0; index < draft_.objects.size(); ++index) {
+      const auto& definition = draft_.objects[index].definition;
+      engine::message_ptr write;
+      if (const auto* push = std::get_if<engine::packed_push>(&definition))
+        write = engine::make_message(TUTTI_TRY(push->unpack()));
+      else if (const auto* own = std::get_if<model::job_template>(&definition))
+        write = engine::make_message(engine::put_job_template{*own});
+      if (write && engine::protocol_of(*write) >= engine::protocol_6)
+        draft_.reject(index, too_new);
+    }
+    return unit{};
+  }
+
   status find_consequences() {
     const auto updates_queues = options_.queued != engine::queue_action::keep;
     if (!draft_.is_published && updates_queues)

@@ -42,8 +42,6 @@ status check_deployed_name(const api_deps& deps, deployment_draft& draft, std::s
   auto& object = draft.objects[index];
   const auto& project = draft.target.project;
   const auto is_production = draft.target.environment.empty();
-  if ((!object.aliases.empty() || !draft.project_file.alerts.empty()) && !draft.is_published)
-    return error{ec::conflict, "renamed_from and alerts require that all members are upgraded"};
   auto inside = check_project_prefix(project, document.name);
   if ((inside && !draft.is_rollback)
       || (document.kind != engine::object_kind::workflow

@@ -1,6 +1,7 @@
 #include "runtime/engine/params/template_credentials.hpp"
 
 #include "runtime/access/step_rights.hpp"
+#include "runtime/engine/definition/called_workflows.hpp"
 #include "runtime/engine/definition/nested_approvals.hpp"
 #include "runtime/model/projects/project.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
@@ -95,6 +96,11 @@ std::set<std::string> checked_uses(const std::vector<model::step>& steps,
     // The callers of a workflow look for its approvals in the stored version.
     if (contains_approval(*step))
       uses.insert("an approval");
+    // It would start with the permissions of the template's user.
+    if (step->type == model::step_type::subworkflow || step->kind == model::step_kind::template_) {
+      const auto id = workflow_called_by(*step).workflow_id;
+      uses.insert(id.empty() ? "a computed subworkflow" : "run on workflow:" + id);
+    }
     for (const auto& tag : step->tags.value_or(std::vector<model::tag>{}))
       if (const auto used = access::tag_right(tag.name))
         uses.insert(to_string(*used));
