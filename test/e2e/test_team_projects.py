@@ -224,7 +224,7 @@ def test_an_administrator_limits_the_tags_and_reads_the_audit_entries_of_the_pro
         each.deploy({"a.yaml": flow("a")})
         each.run("a")
     team.tutti("permits", "PROJECT/db", 3)
-    node.ok("POST", "/tag-permits", node.get(f"/tag-permits?tag={other.name}/db"))
+    node.call("POST", "/tag-permits", node.get(f"/tag-permits?tag={other.name}/db")).require_success()
     for user, tag in ((other.lead, f"{other.name}/db"), (team.lead, "gpu"), (team.lead, f"{other.name}/db"), (editor, f"{team.name}/db")):
         user.lacks("edit on cluster", "POST", "/tag-permits", {"tag": tag, "max_allowed": 0})
         user.lacks("edit on cluster", "DELETE", f"/tag-permits?tag={tag}")
