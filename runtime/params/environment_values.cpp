@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 
 namespace tutti::params {
 
@@ -120,10 +121,20 @@ bool is_whole_argument(const model::param_map* settings, const std::string& name
             });
 }
 
+/// Null if it is no JSON.
+boost::json::value json_in_text(std::string_view text) {
+  auto value = model::parse_text(text);
+  return value ? std::move(*value) : boost::json::value();
+}
+
 /// Empty for other JSON.
 std::string string_in_json(const std::string& json) {
-  const auto value = model::parse_text(json);
-  return value && value->is_string() ? std::string{value->get_string()} : std::string{};
+  const auto value = json_in_text(json);
+  return value.is_string() ? std::string{value.get_string()} : std::string{};
+}
+
+boost::json::array elements_or_self(const boost::json::value& value) {
+  return value.is_array() ? value.get_array() : boost::json::array(1, value);
 }
 
 status replace_constant_arguments(model::param_map* settings, const std::string& name,
@@ -140,42 +151,92 @@ status replace_constant_arguments(model::param_map* settings, const std::string&
   return unit{};
 }
 
-/// The strings that the files give a step under this name, as a param, an argument or a loop value.
-std::vector<std::string> strings_under_name(const model::param_map& evaluated,
+struct passed_value {
+  boost::json::value value;
+  bool uses_name = false; ///< its definition refers to the param of the same name
+};
+
+bool uses_param(const model::param* definition, const std::string& name) {
+  return definition != nullptr && param_references(*definition).contains(name);
+}
+
+/// The entry `name` of a map, whose evaluated value is `result`.
+passed_value passed_entry(const model::param_map* params, std::string_view map,
+                          const model::value* result, const std::string& name) {
+  const auto* entries = literal_named<model::param_map>(params, map);
+  return {json_in_text(to_json_text(result_entry(result, name))),
+          entries != nullptr && uses_param(entries->find(name), name)};
+}
+
+/// What the files give a step under this name, as a param, an argument or a loop value.
+std::vector<passed_value> values_under_name(const model::param_map& evaluated,
                                             std::string_view settings_name,
                                             const std::string& name) {
-  std::vector<std::string> found;
-  const auto add = [&](const model::value& value) {
-    if (const auto* text = value.as<std::string>())
-      found.push_back(*text);
-  };
+  std::vector<passed_value> found;
   if (comes_from_files(evaluated.find("loop_params"))) {
-    const auto values = result_entry(result_named(&evaluated, "loop_params"), name);
-    if (const auto* all = values.as<std::vector<std::string>>())
-      found = *all;
-    add(values);
+    const auto loop = passed_entry(&evaluated, "loop_params",
+                                   result_named(&evaluated, "loop_params"), name);
+    for (const auto& value : elements_or_self(loop.value))
+      found.push_back({value, loop.uses_name});
   }
   if (const auto* own = result_named(&evaluated, name);
       own && comes_from_files(evaluated.find(name)))
-    add(*own);
-  if (!comes_from_files(evaluated.find(settings_name))
-      || !is_whole_argument(literal_named<model::param_map>(&evaluated, settings_name), name))
+    found.push_back({json_in_text(to_json_text(*own)), uses_param(evaluated.find(name), name)});
+  const auto* settings = literal_named<model::param_map>(&evaluated, settings_name);
+  if (!comes_from_files(evaluated.find(settings_name)) || !is_whole_argument(settings, name))
     return found;
   for (const auto* setting : argument_settings) {
     const auto arguments = result_entry(result_named(&evaluated, settings_name), setting);
-    add(result_entry(&arguments, name));
+    found.push_back(passed_entry(settings, setting, &arguments, name));
   }
   return found;
 }
 
-/// Whether it contains the value of `name`, or is another of the values or an element of one.
+/// `Sales-PR_1` gives ` sales pr 1 `, so that `latest` does not contain `test`.
+std::string spaced_words(const boost::json::value& value) {
+  const auto text = value.is_string() ? std::string{value.get_string()} : model::to_text(value);
+  std::string words = " ";
+  for (const char letter : lower(text) + ' ')
+    if (const auto code = static_cast<unsigned char>(letter);
+        !std::ispunct(code) && !std::isspace(code))
+      words += letter;
+    else if (words.back() != ' ')
+      words += ' ';
+  return words;
+}
+
+bool is_derived_scalar(const boost::json::value& value, const boost::json::value& source,
+                       bool uses_name) {
+  if (value.is_string()) {
+    const auto words = spaced_words(source);
+    return spaced_words(value).find(uses_name ? trimmed(words, " ") : std::string_view{words})
+           != std::string::npos;
+  }
+  // No part of `rows * 2` shows its origin. A value of another type is unrelated.
+  const auto typed = source.is_string() ? json_in_text(source.get_string().subview()) : source;
+  if (value.is_number() && typed.is_number())
+    return uses_name || value.to_number<double>() == typed.to_number<double>();
+  return uses_name || !value.is_bool() || !typed.is_bool() || value == typed;
+}
+
+/// A string may also be another of the values, or an element of one.
 bool is_derived_from(const ordered_map<std::string>& values, const std::string& name,
-                     const std::string& text) {
-  const auto quoted = to_json_text({text});
-  return lower(text).find(lower(string_in_json(*values.find(name)))) != std::string::npos
-         || std::ranges::any_of(values, [&](const auto& entry) {
-              return entry.second.find(quoted) != std::string::npos;
-            });
+                     const passed_value& passed) {
+  const auto own = json_in_text(*values.find(name));
+  if (passed.value.is_array() && !own.is_array())
+    return true;
+  const auto sources = elements_or_self(own);
+  return std::ranges::all_of(elements_or_self(passed.value), [&](const auto& value) {
+    const auto has_it = [quoted = model::to_text(value)](const auto& entry) {
+      return entry.second.find(quoted) != std::string::npos;
+    };
+    return value.is_null() || value == ""
+           || (value.is_string() && std::ranges::any_of(values, has_it))
+           || (own.is_structured() && passed.uses_name)
+           || std::ranges::any_of(sources, [&](const auto& source) {
+                return is_derived_scalar(value, source, passed.uses_name);
+              });
+  });
 }
 
 /// The environment's own values, with their references resolved as in the step.
@@ -227,13 +288,12 @@ status check_environment_use(const model::param_map& evaluated, const step_input
   const auto of_run = values_in_run(*in.instance.environment, in.workflow_params);
   const auto own = values_in_step(evaluated, in);
   for (const auto& [name, json] : own)
-    for (const auto& text : strings_under_name(evaluated, settings_name_of(in.step.type), name))
-      if (!text.empty() && !is_derived_from(of_run, name, text)
-          && !is_derived_from(own, name, text))
+    for (const auto& passed : values_under_name(evaluated, settings_name_of(in.step.type), name))
+      if (!is_derived_from(of_run, name, passed) && !is_derived_from(own, name, passed))
         return bad_request(fmt::format(
-          "the param [{0}] is [{1:.200}], which does not contain the environment's value {2:.200}; "
+          "the param [{0}] is {1:.200}, which does not contain the environment's value {2:.200}; "
           "derive it from the workflow's param [{0}], or rename it",
-          name, text, json));
+          name, model::to_text(passed.value), json));
   return unit{};
 }
 

@@ -13,7 +13,7 @@ status replace_defaults(model::param_map& defaults, const model::environment_val
 /// For the merged params of a step. What a start or restart has set stays.
 status apply_environment(model::param_map& merged, const step_inputs& in);
 
-/// Fails if an evaluated param of a step has a string that does not come from the environment.
+/// Fails if an evaluated param of a step has a value that does not come from the environment.
 status check_environment_use(const model::param_map& evaluated, const step_inputs& in);
 
 /// The values in a run, as JSON. Its workflow's evaluated params take precedence, and may be null.

@@ -256,6 +256,35 @@ TEST_CASE("a class replaces constants, keeps derived values, and fails other ste
   }
 }
 
+TEST_CASE("a computed value of any type must come from the environment") {
+  const std::vector<std::pair<std::string, bool>> cases{
+    {R"('!tag<string>': "'latest'")", false},
+    {R"('!tag<string>': "'v2-TEST'")", true},
+    {R"(tag: "${tag}ing")", true},
+    {R"('!db<string>': "'a-pr-1'")", true},
+    {R"('!db<string>': "'a_pr_12'")", false},
+    {R"('!tag<long>': "7")", true},
+    {R"('!rows<long>': "1000")", false},
+    {R"('!rows<long>': "rows * 3")", true},
+    {R"('!rate<double>': "0.5")", true},
+    {R"('!dry<boolean>': "false")", false},
+    {R"('!dry<boolean>': "true")", true},
+    {R"('!to<string_array>': "new String[]{'qa', 'all'};")", false},
+    {R"('!to<string_array>': "new String[]{'qa'};")", true}};
+  std::string keys = "tag: latest\nrows: 1000\ndag: parallel\njobs:";
+  for (std::size_t i = 0; i < cases.size(); ++i)
+    keys += "\n- job: {id: s" + std::to_string(i) + ", type: noop, " + cases[i].first + "}";
+  world w;
+  deploy(w, keys, "sales.wf",
+         "environments: {pr-*: {params: {tag: test, db: 'a_{env_id}', rows: 2, rate: 0.50, "
+         "dry: true, to: [qa, dev]}}}");
+  w.start(prefix + "sales.wf");
+  for (std::size_t i = 0; i < cases.size(); ++i)
+    CHECK_MESSAGE(w.attempts("s" + std::to_string(i), copy_of())
+                    == (cases[i].second ? "#1 SUCCEEDED" : "#1 INTERNALLY_FAILED"),
+                  cases[i].first);
+}
+
 TEST_CASE("a failure in an environment cleans up, and reaches only those who ask for it") {
   world w;
   deploy(w, R"(

@@ -25,9 +25,13 @@ def _in_type_of(default: Any, name: str, value: Any) -> Any:
     raise Fatal(f"the environment sets {name} to {value!r}, but the default of that argument is a {type(default).__name__}. Rename the argument")
 
 
+def _words(text: str) -> str:
+    return " ".join(["", *"".join(letter if letter.isalnum() else " " for letter in text.lower()).split(), ""])
+
+
 def _is_derived(text: str, name: str, values: dict[str, list[Any]]) -> bool:
     return not text or json.dumps(text) in json.dumps(list(values.values())) \
-        or any(not isinstance(value, str) or value.lower().removeprefix("./").rstrip("/") in text.lower() for value in values[name])
+        or any(not isinstance(value, str) or _words(value) in _words(text) for value in values[name])
 
 
 def with_environment_values(function: Callable[..., Any], arguments: dict[str, Any]) -> dict[str, Any]:
