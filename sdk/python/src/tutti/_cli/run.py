@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import pathlib
 import re
 from argparse import Namespace
 from typing import Any
@@ -12,9 +11,10 @@ from typing import Any
 from tutti._cli.exit_codes import FAILED, UsageError
 from tutti._cli.invocation import connect, show, wants_json
 from tutti._cli.sources import export_source
+from tutti._http.protocol import api_path
 from tutti._http.settings import is_production_alias
-from tutti._project.layout import has_project_file
 from tutti._project.loader import split_source
+from tutti._project.project_file import find_project
 from tutti._workflow import Workflow
 from tutti.client._deployments import notify, push
 from tutti.client._param_text import ParamFile, ParamText
@@ -49,12 +49,15 @@ def _start(client: Client, options: Namespace) -> Run[Any]:
         return client.submit(source, params, version=options.version or "default", bypass_cache=options.bypass_cache)
     if options.version:
         raise UsageError("--version needs the ID of a workflow instead of a file")
-    is_in_project = any(has_project_file(str(parent)) for parent in pathlib.Path(os.path.abspath(split_source(source)[0])).parents)
+    project = find_project(os.path.dirname(split_source(source)[0]))
+    if project and (not connection.settings.env or is_production_alias(connection.settings.env)):
+        if not is_trial:
+            notify(f"{source} is in a project, so it runs as a trial, which deploys nothing and sends no signals")
+        is_trial = True
+        if project.edition != 1:  # The file may read the variable while it is loaded.
+            os.environ["TUTTI_ENV"] = connection.run(client._api.call("PUT", api_path("environments", f"{project.name}@~"), {}))["name"]
     workflow = (exported := export_source(source, needs_one=True))[-1].compiled.workflow
     assert isinstance(workflow, Workflow)
-    if is_in_project and not is_trial and (not connection.settings.env or is_production_alias(connection.settings.env)):
-        notify(f"{source} is in a project, so it runs as a trial, which deploys nothing and sends no signals")
-        is_trial = True
     if is_trial:
         trial = start_trial(client._api, workflow, exported, params, options.only, options.from_instance, options.bypass_cache)
         return Run(connection, connection.run(trial))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import linecache
 import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, cast
@@ -45,6 +46,8 @@ def _warn_if_not_personal(workflow: Workflow[..., Any], trial_id: str) -> None:
     source = source_file(workflow.function)
     if source and not trial_id.startswith("env--") and (project := find_project(os.path.dirname(source))) and project.edition != 1:
         notify(f"warning: this trial has production's values, because {project.name} is not deployed with edition 2; use `tutti run FILE`")
+    if source and trial_id.startswith("env--") and not os.environ.get("TUTTI_ENV") and "TUTTI_ENV" in "".join(linecache.getlines(source)):
+        notify(f"warning: {source} was imported without TUTTI_ENV, so the trial may have production's values; use `tutti run FILE`")
 
 
 def start_trial(api: Api, workflow: Workflow[..., Any], exported: list[Exported], params: Mapping[str, Any], only: str | None,
