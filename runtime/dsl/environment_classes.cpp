@@ -118,7 +118,7 @@ model::environment_class read_environment_class(const entry& item, const path& h
   if (!model::is_environment_pattern(settings.pattern))
     out.add(item.key.at, here,
             "expected a lowercase name such as staging, or a prefix such as pr-*");
-  if (item.value.kind != node_kind::map)
+  if (item.value.kind != node_kind::map && !json_of(item.value, here, out).is_null())
     out.add(item.at(), here, "expected a map with some of: " + listed(environment_class_keys));
   for (const auto& one : item.value.entries)
     if (one.named())

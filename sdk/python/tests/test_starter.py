@@ -25,6 +25,6 @@ def test_the_starter_passes_its_own_checks_after_ordinary_edits(tmp_path):
     # It stands for an adopted workflow, and needs no database driver.
     (tmp_path / "workflows/report.yaml").write_text("""tutti: 2
 workflow: {id: report, params: {schema: prod}, jobs: [job: {id: a, type: shell, script: 'test "$schema" = shop_test'}]}""")
-    edit("tests/test_workflows.py", "shop.report", "report")
+    edit("tests/test_workflows.py", '["run", ', '["push", PROJECT, "--triggers"], ["run", "report"], ["run", ')
     run("tutti", "validate", "--strict", ".")
     run(sys.executable, "-m", "pytest")
