@@ -2,6 +2,7 @@
 
 import json
 import os
+import subprocess
 import sys
 
 import pytest
@@ -118,7 +119,9 @@ def test_a_branch_gains_nothing_by_editing_the_project_file(project):
     for option in ("-p schema=live", "--unset schema", "--ttl none", "--ttl 2d", "--triggers"):
         assert "class [pr-*]" in project.tutti(f"env set NAME@pr-1 {option}", code=4, token=token).stderr
     project.declare({"pr-*": {"params": {"schema": "merged", "bucket": "test"}}})
-    assert "has no value for [bucket]" in project.tutti("push . --env pr-1", code=4, token=token).stderr
+    project.tutti("push . --env pr-2", token=token)
+    assert project.node.get(f"/environments/{project.name}@pr-2")["params"] == {"schema": "pr_2", "bucket": "test"}
+    assert project.node.get(f"/environments/{project.name}@pr-1")["params"] == {"schema": "pr_1"}
     for change, value in (("push .", "merged"), ("deployment rollback NAME", "pr_1")):
         project.tutti(change)
         project.tutti("push . --env pr-1")
@@ -174,6 +177,32 @@ def test_environments_leave_slots_and_storage_to_production(project):
     project.tutti("run NAME.w")
 
 
+def test_environments_get_three_quarters_of_the_free_bytes(project):
+    project.declare({"pr-*": {}})
+    project.write({"w.yaml": flow("type: shell, script: head -c $size /dev/urandom > out, output_files: [out]", "params: {size: 0},")})
+    for line in ("push .", "push . --env pr-1", "push . --env dev", "project set NAME --max-stored-bytes 1000000"):
+        project.tutti(line)
+    for options, code in (("200000", 0), ("400000 --env pr-1", 0), ("250000 --env dev", 1), ("150000 --env dev", 0), ("200000", 0)):
+        project.tutti(f"run NAME.w -p size={options}", code=code)
+    project.tutti("env delete NAME@pr-1 --wait")
+    eventually(lambda: project.tutti("run NAME.w -p size=250000 --env dev", code=None).returncode == 0)
+
+
+def test_a_python_trial_does_not_take_the_target_of_production(project):
+    def python(*arguments):
+        variables = {"TUTTI_SERVER": project.node.url, "TUTTI_TOKEN": project.node.admin_token, "PYTHONPATH": f"{ROOT}/sdk/python/src"}
+        return subprocess.run([sys.executable, *arguments], cwd=project.path, env=os.environ | variables, capture_output=True, text=True, check=True)
+
+    project.declare(edition=2)
+    project.write({"other.yaml": flow(name="other")})
+    project.tutti("push .")
+    project.write({"w.py": PYTHON.replace('" + "', "")})
+    trial = python("-m", "tutti", "run", "w.py")
+    assert project.tutti(f"logs {json.loads(trial.stdout)['workflow_id']} 1 a").stdout.strip() == "scratch"
+    assert "TUTTI_ENV" not in trial.stderr
+    assert "without TUTTI_ENV" in python("-c", "import tutti, w; tutti.Client().trial(w.w)").stderr
+
+
 def test_a_definition_that_depends_on_the_environment_is_not_promoted(project):
     project.write({"w.py": PYTHON})
     project.tutti("push . --env pr-1")
@@ -200,6 +229,14 @@ def test_a_trial_in_a_project_runs_in_a_personal_environment(project):
     editor.ok("POST", f"/workflows/{trial}/versions/1/actions/start", MANUAL)
     project.tutti(f"watch {trial} 1")
     assert project.tutti(f"logs {trial} 1 a").stdout.startswith("trial_bo_li_")
+
+
+def test_a_file_can_be_tried_before_its_callers_are_updated(project):
+    project.declare(edition=2)
+    project.write({"a.yaml": "tutti: 2\nworkflow: {id: NAME.a, jobs: [subworkflow: {id: a, workflow_id: NAME.w, params: {old: x}}]}"})
+    for name in ("old", "new"):
+        project.write({"w.yaml": flow("type: noop", f"params: {{{name}: x}},")})
+        project.tutti("run w.yaml")
 
 
 def test_a_deployment_reports_what_no_file_defines(project):

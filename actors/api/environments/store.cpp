@@ -88,10 +88,11 @@ result<model::project> open_environment(const api_deps& deps, const request& req
       if (name == personal_environment(req, record.base) && !record.own_class().lifetime_ms)
         record.lifetime_ms = engine::trial_lifetime_ms;
     }
-    if (of_file)
+    if (of_file) {
       record.has_classes_in_file = !of_file->classes.empty();
-    if (of_file && may(req, {access::role::edit, access::resource::project, record.base}))
+      // The caller could give these settings itself. Production's class takes precedence.
       engine::adopt_undeployed_class(record, of_file->class_of(name));
+    }
     TUTTI_TRY(engine::apply_environment_settings(record, settings, deps.now()));
     return !dry_run && model::encode(record) != before;
   });

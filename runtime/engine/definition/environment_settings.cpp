@@ -107,9 +107,8 @@ status check_environment_values(const model::project& environment,
         "the environment [{0}] has no value for [{1}], which {2} run: tutti env set {0} -p "
         "{1}=VALUE",
         environment.name, name,
-        has_classes
-          ? "tutti.yaml requires; deploy a matching class with that value to production, or"
-          : "environment_params requires; if it is new or has expired,"));
+        has_classes ? "tutti.yaml requires; add it to the params of a matching class there, or"
+                    : "environment_params requires; if it is new or has expired,"));
   for (const auto& entry : environment.params)
     if (!allows_others && std::ranges::count(required, entry.first) == 0)
       mismatch.details.push_back(fmt::format(

@@ -21,8 +21,9 @@ exit_code deploy_personal_environment(invocation& call, const enclosing_project&
   call.given.flags["env"] = {call.environment};
   call.err() << "tutti: deploying the project to your environment " << one_line(call.environment)
              << "\n";
-  const auto given = std::exchange(call.given,
-                                   {{}, {{"env", {call.environment}}, {"prune", {"true"}}}});
+  const auto given = std::exchange(
+    call.given,
+    {{}, {{"env", {call.environment}}, {"prune", {"true"}}, {"allow-breaking", {"true"}}}});
   std::stringbuf page;
   auto* const output = call.out().rdbuf(&page);
   const auto code = push_project(call, project.directory.string());
