@@ -93,6 +93,7 @@ def test_a_rollback_lists_queued_runs_and_can_then_change_them(node, edition, ac
     node.tutti("backfill", f"{project.name}.a", "--from", "2020-01-01", "--to", "2021-12-31")
     eventually(lambda: [found.get("instances") for found in project.act("rollback", dry_run=True)["consequences"]] == [[1, 2]])
     assert "2 queued" in project.act("rollback")["changes"][0]["warnings"][0]
+    assert "name deployment 1" in node.tutti("deployment", "rollback", project.name, "--queued", action, code=4).stderr
     node.tutti("deployment", "rollback", project.name, 1, "--queued", action)
     assert project.act("rollback", number=1, queued=action)["status"] == "UNCHANGED"
     assert resume(project, "a") == ("SUCCEEDED" if action == "move" else "STOPPED")
@@ -123,6 +124,7 @@ def test_breaking_another_team_needs_a_flag(project, file, changed, keys, job):
     assert project.deploy(files, prune=True, allow_breaking=True)["consequences"] == plan["consequences"]
     project.act("rollback")
     assert project.reason("/actions/rollback") == "breaking_deployment"
+    project.node.tutti("deployment", "rollback", project.name, "--dry-run", code=4)
     project.settings = ""
     assert kinds(project.deploy(files, prune=True)) == ["BROKEN_DEPENDENT"]
 
@@ -166,6 +168,8 @@ def test_a_plan_reports_an_older_commit_and_another_origin(project):
         assert kinds(project.deploy({}, GIT | change, dry_run=True)) == expected, change
     project.deploy({}, GIT | {"timestamp": 3000})
     assert not kinds(project.act("rollback"))
+    project.deploy({}, GIT | {"timestamp": 1000, "branch": "old"}, prune=True)
+    assert not kinds(project.deploy({"a": flow("a")}, GIT))
 
 
 def test_the_promotion_of_a_second_branch_reports_what_it_undoes(project):

@@ -1,7 +1,9 @@
 #include "actors/api/deployments/dependents.hpp"
 
 #include "actors/api/api_parts.hpp"
+#include "actors/api/security/permissions.hpp"
 #include "actors/api/uses/dangling_names.hpp"
+#include "actors/security/authorization/grants.hpp"
 #include "runtime/engine/definition/uses.hpp"
 #include "runtime/engine/params/call_arguments.hpp"
 #include "runtime/engine/params/template_link.hpp"
@@ -51,6 +53,8 @@ public:
          object.is_written() ? engine::uses_of(definition) : std::vector<engine::use>{})
       if (used.kind == engine::use_kind::signal || is_in_project(used))
         new_users_[{used.kind, used.name}].insert(index);
+      else if (used.kind == engine::use_kind::workflow)
+        TUTTI_TRY(check_call_permission(index, used.name));
     return unit{};
   }
 
@@ -91,6 +95,22 @@ private:
              != nullptr;
     return (used.kind == engine::use_kind::workflow && find(kind::workflow, used.name))
            || (used.kind == engine::use_kind::connection && find(kind::connection, used.name));
+  }
+
+  /// Otherwise only the first run would show that another team has not granted the call.
+  status check_call_permission(std::size_t index, const std::string& callee) {
+    if (req_.rights == nullptr || !draft_.target.environment.empty()
+        || !checked_callees_.insert(callee).second)
+      return unit{};
+    const auto owner = model::project_owner(draft_.target.project);
+    const auto facts = TUTTI_TRY(read_access_facts(deps_, callee));
+    const auto role = TUTTI_TRY(role_of_user(*deps_.records, owner, callee, facts));
+    if (!facts.owner.empty() && role < access::role::run)
+      draft_.objects[index].warnings.push_back(fmt::format(
+        "the project may not run the subworkflow [{0}]; its administrator can allow that with: "
+        "tutti role grant run {1} --on workflow:{0}",
+        callee, owner));
+    return unit{};
   }
 
   result<model::workflow> stored_definition(const std::string& id) const {
@@ -278,6 +298,7 @@ private:
   deployment_draft& draft_;
   std::map<std::pair<kind, std::string>, std::size_t> indexes_;
   std::map<std::pair<engine::use_kind, std::string>, std::set<std::size_t>> new_users_;
+  std::set<std::string> checked_callees_;
 };
 
 } // namespace

@@ -34,6 +34,27 @@ std::string commit_of_deployment(const engine::deployment& entry) {
   return entry.git ? entry.git->sha.value_or("") : "";
 }
 
+/// Once the new workflow exists, the two histories cannot be merged.
+void warn_about_changed_ids(deployment_draft& draft) {
+  std::map<std::string_view, std::size_t> created;
+  for (std::size_t index = 0; index < draft.objects.size(); ++index) {
+    const auto& document = draft.manifest.documents[index];
+    if (document.kind != engine::object_kind::workflow)
+      continue;
+    const auto action = draft.objects[index].action;
+    if (action == engine::object_action::create)
+      created.emplace(document.path, index);
+    // Leftovers follow the files.
+    else if (const auto next = created.find(document.path);
+             next != created.end()
+             && (action == engine::object_action::retire || action == engine::object_action::keep))
+      draft.objects[next->second].warnings.push_back(fmt::format(
+        "the file had the workflow [{0}], whose runs, state and pause the new ID does not get; "
+        "for a rename, add 'renamed_from: {0}' before you deploy it",
+        document.name));
+  }
+}
+
 class deployment_preparation {
 public:
   deployment_preparation(const api_deps& deps, const request& req,
@@ -131,6 +152,8 @@ private:
       add_environment_warnings(deps_, req_, draft_.environment, environments_, draft_.warnings));
     TUTTI_TRY(
       engine::add_drift_warnings(deps_.rows, options_.target, draft_.objects, draft_.warnings));
+    if (!draft_.is_rollback && options_.target.environment.empty())
+      warn_about_changed_ids(draft_);
     TUTTI_TRY(report_dependents(deps_, req_, draft_, options_.is_dry_run));
     const auto runs = TUTTI_TRY(
       engine::find_unfinished_runs(deps_.rows,
@@ -157,6 +180,9 @@ private:
         && base_.action != engine::deployment_action::rollback) {
       const auto earlier
         = TUTTI_TRY(engine::read_deployment(rows_, options_.target, base_.number - 1));
+      // To undo the push of an older commit is a repair.
+      if (base_.from_environment.empty() && base_.git && compare_commits(earlier, *base_.git))
+        return unit{};
       const auto before = TUTTI_TRY(read_stored_manifest(rows_, project_, earlier));
       if (const auto paths = undone_paths(before, previous, draft_.manifest); !paths.empty())
         found
@@ -290,6 +316,12 @@ private:
                           fmt::format("[{}] has no earlier deployment to roll back to",
                                       options_.target.full_name())},
                          error_reason::deployment_not_found);
+    if (options_.from_number == 0 && options_.queued != engine::queue_action::keep
+        && base_.action == engine::deployment_action::rollback)
+      return bad_request(fmt::format(
+        "a second rollback would undo the first; name deployment {} to change only the queued "
+        "runs, or {} to undo the rollback",
+        base_.from_number, base_.number - 1));
     return engine::read_deployment(
       rows_, options_.target, options_.from_number != 0 ? options_.from_number : base_.number - 1);
   }

@@ -86,6 +86,9 @@ exit_code finish_deployment(const invocation& call, const deployment_target& tar
                << number_of(response, "from_number")
                << (target.environment.empty() ? "" : " --env " + target.environment)
                << " --queued move\n";
+  // A pull request must not pass if its merge would be rejected.
+  if (member(response, "needs_allow_breaking") == true && !call.given.has("allow-breaking"))
+    return exit_code_of_error(ec::bad_request);
   return outcome == "APPLIED" || outcome == "UNCHANGED" || outcome == "PLANNED"
            ? exit_code::ok
            : exit_code::run_failed;
