@@ -96,6 +96,18 @@ def test_a_rename_and_its_rollback_keep_dates_state_pause_and_callers(node, sett
     assert "renamed_to" not in team.version("old")["workflow"]
 
 
+def test_pages_and_suggested_commands_have_the_new_id(team):
+    team.deploy({"w.yaml": strict("old", job=FAILS)})
+    team.tutti("run", "PROJECT.old", code=1)
+    assert f"renamed_from: {team.name}.old" in str(team.deploy({"w.yaml": strict("new")}, dry_run=True, prune=True))
+    team.deploy({"w.yaml": strict("new", "renamed_from: PROJECT.old", FAILS), "a.yaml": caller("caller", "PROJECT.new")})
+    team.tutti("pause", "PROJECT.new")
+    for line in ("attention", "get ID 1", "get ID 1 a", "why ID", "lineage ID", "restart ID 1", "run ID -d", "why ID 2", "stop ID 2"):
+        page = team.tutti(*line.replace("ID", "PROJECT.new").split(), "-o", "text", code=None)
+        assert f"{team.name}.new" in page
+        assert all("workflow_id" in row or "[" in row for row in page.splitlines() if f"{team.name}.old" in row), page
+
+
 def test_a_rename_takes_no_id_and_no_workflow_of_others(node, team):
     other = Team(node)
     other.deploy({"w.yaml": strict("w")})
@@ -119,6 +131,16 @@ def test_a_single_push_renames_a_workflow_with_a_bundle(node):
     viewer = User(node, "viewer", "view workflow:second")
     viewer.lacks("run on workflow:first", "POST", "/workflows/second/versions/active/actions/start", MANUAL)
     assert run_count(viewer, "/workflows/second") == 2
+
+
+def test_a_plan_names_the_grant_that_a_call_of_another_team_needs(node, team):
+    other = Team(node)
+    team.deploy({"w.yaml": strict("w")})
+    calls = {"a.yaml": caller("caller", f"{team.name}.w")}
+    command = f"role grant run project:{other.name} --on workflow:{team.name}.w"
+    assert command in str(other.deploy(calls, dry_run=True))
+    team.tutti(*command.split())
+    assert command not in str(other.deploy(calls))
 
 
 def test_a_workflow_changes_its_team(node, team):

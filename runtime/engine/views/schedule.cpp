@@ -43,11 +43,11 @@ std::string obstacle(const workflow_state& state) {
 }
 
 /// What becomes of the next run that a trigger starts.
-std::string next_run_text(const workflow_state& state) {
+std::string next_run_text(const workflow_state& state, const std::string& id) {
   if (state.paused)
     return "the next run will be queued because the workflow is paused; resume it with 'tutti "
            "resume "
-           + state.workflow_id + "'";
+           + id + "'";
   const auto strategy = state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
   const auto rule = strategy.rule;
   const auto by = "run strategy " + std::string{to_string(rule)};
@@ -61,8 +61,9 @@ std::string next_run_text(const workflow_state& state) {
          + (rule == model::run_rule::first_only ? " stops it" : " queues it");
 }
 
-json::object trigger_reason(const workflow_state& state, const time_trigger& trigger,
-                            const schedule_state* schedule, std::size_t at) {
+json::object trigger_reason(const workflow_state& state, const std::string& id,
+                            const time_trigger& trigger, const schedule_state* schedule,
+                            std::size_t at) {
   json::object out{{"subject", "time trigger"}};
   auto name = name_of_trigger(trigger);
   auto say = [&](std::string_view waits_for, std::string_view code, const std::string& message) {
@@ -89,7 +90,7 @@ json::object trigger_reason(const workflow_state& state, const time_trigger& tri
     say("room", wait_reason::trigger_delayed,
         "a run is due and could not start: " + schedule->held_up);
   else
-    say("time", wait_reason::scheduled, next_run_text(state));
+    say("time", wait_reason::scheduled, next_run_text(state, id));
   put_time(out, "since", x.last > schedule->subscribed ? x.last : 0);
   put_time(out, "until", held ? schedule->due : x.next);
   return out;
@@ -139,7 +140,8 @@ json_result why_workflow(const shard_reader& from, const std::string& workflow_i
   if (*version && (*version)->workflow.time_triggers) {
     auto& triggers = *(*version)->workflow.time_triggers;
     for (std::size_t i = 0; i < triggers.size(); ++i)
-      reasons.push_back(trigger_reason(x, triggers[i], *schedule ? &**schedule : nullptr, i));
+      reasons.push_back(trigger_reason(x, (*version)->workflow.renamed_to.value_or(workflow_id),
+                                       triggers[i], *schedule ? &**schedule : nullptr, i));
   }
   if (*version)
     add_source_reasons(reasons, from, (*version)->workflow);

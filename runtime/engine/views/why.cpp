@@ -193,6 +193,8 @@ json_result why(const shard_reader& from, const run_name& name, const std::strin
   for (auto& x : found) {
     auto one = reasons::reason_json(x);
     TUTTI_TRY(reasons::add_remedy(one, from, view, x));
+    reasons::rename_in_command(one, name.workflow_id,
+                               view.run->workflow->workflow.renamed_to.value_or(""));
     list.push_back(std::move(one));
   }
   std::vector<reasons::reason> of_calls;

@@ -70,6 +70,9 @@ void offer_resume(json::object& out, const entity_id& step, std::int64_t attempt
 /// The three members that name a run.
 json::object run_json(const run_name& run);
 
+/// Makes the field `command` name a workflow by its present ID, unless that is empty.
+void rename_in_command(json::object& out, const std::string& id, const std::string& renamed_to);
+
 /// The arguments of `tutti` that announce the first signal that an attempt lacks.
 std::string signal_command(const step_state& attempt);
 

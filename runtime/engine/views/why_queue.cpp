@@ -31,11 +31,11 @@ result<std::int64_t> position_in_queue(const shard_reader& from, const run_name&
   return std::int64_t{0};
 }
 
-std::string queue_text(const workflow_state& state, const std::string& place) {
+std::string queue_text(const workflow_state& state, const std::string& id,
+                       const std::string& place) {
   if (state.paused)
-    return "the workflow is paused; resume it with 'tutti resume " + state.workflow_id
-           + "'. This run is at " + place + " of " + std::to_string(state.queued_count)
-           + " in the queue";
+    return "the workflow is paused; resume it with 'tutti resume " + id + "'. This run is at "
+           + place + " of " + std::to_string(state.queued_count) + " in the queue";
   auto strategy = state.snapshot.properties.run_strategy.value_or(model::run_strategy{});
   auto limit = strategy.rule == model::run_rule::parallel ? strategy.workflow_concurrency : 1;
   auto out = "run strategy " + std::string{to_string(strategy.rule)} + " allows "
@@ -76,6 +76,7 @@ result<reason> queue_reason(const shard_reader& from, const run_view& view) {
     out.code = queue_code(*state);
   out.position = place;
   out.message = queue_text(state.value_or(workflow_state{}),
+                           view.run->workflow->workflow.renamed_to.value_or(name.workflow_id),
                            place != 0
                              ? "position " + std::to_string(place)
                              : "a position after the first " + std::to_string(places_counted_max));

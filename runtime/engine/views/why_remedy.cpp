@@ -176,6 +176,16 @@ json::object run_json(const run_name& run) {
           {"workflow_run_id", run.run_id}};
 }
 
+void rename_in_command(json::object& out, const std::string& id, const std::string& renamed_to) {
+  if (renamed_to.empty() || !out.contains("command"))
+    return;
+  std::string command{out["command"].as_string()};
+  const auto operand = command.find(' ', command.find(' ') + 1) + 1;
+  if (!command.starts_with("tutti signal ")
+      && command.substr(operand, command.find_first_of(" /", operand) - operand) == id)
+    out["command"] = text(command.replace(operand, id.size(), renamed_to));
+}
+
 void offer_restart(json::object& out, const run_name& run) {
   offer(out, "restart " + instance_words(run), "Restart", "POST",
         instance_route(run) + "/actions/restart");

@@ -2,6 +2,7 @@
 
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/actions/planned.hpp"
+#include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/actions/step_action.hpp"
 #include "tools/ctl/api/locate.hpp"
 
@@ -30,8 +31,8 @@ std::string instance_action_page(const json_value& answer) {
   auto text = text_of(answer, "workflow_instance_status");
   if (text.empty())
     text = text_of(answer, "status");
-  text += "  " + text_of(answer, "workflow_id") + "/" + text_of(answer, "workflow_instance_id")
-          + " run " + text_of(answer, "workflow_run_id");
+  text += "  " + shown_workflow_id(answer) + "/" + text_of(answer, "workflow_instance_id") + " run "
+          + text_of(answer, "workflow_run_id");
   const auto info = text_of(answer, "info");
   const auto said = info.empty() ? event_words(member(answer, "timeline_event")) : info;
   return text + (said.empty() ? "" : "  " + one_line(said)) + "\n";
@@ -55,7 +56,7 @@ exit_code end_instance(const invocation& call, std::string_view action, bool ins
     return report(call, answer.error(), next_after_instance_action(answer.error(), *known));
   if (is_plan(*answer))
     return print_action_plan(call, *answer);
-  auto page = instance_action_page(*answer);
+  auto page = instance_action_page(as_named(*answer, known->workflow_id));
   if (member(*answer, "completed") == json_value(false))
     page += "Next: tutti watch " + instance_words(*known) + "\n";
   print(call, *answer, page);

@@ -53,8 +53,9 @@ void tell_newer_version(const invocation& call, const json_value& restarted) {
   call.err() << "The restart runs version " << runs << "; version " << newest << " is newer"
              << (member(*latest, "is_active") == json_value(true) ? " and active" : "")
              << ". To use it after this run finishes: tutti restart"
-             << (call.given.has("env") ? " --env " + call.environment : "") << " " << one_line(id)
-             << " " << number_of(restarted, "workflow_instance_id") << " --version latest\n";
+             << (call.given.has("env") ? " --env " + call.environment : "") << " "
+             << one_line(shown_workflow_id(member(*latest, "workflow"), "id")) << " "
+             << number_of(restarted, "workflow_instance_id") << " --version latest\n";
 }
 
 result<json_value> send_restart(const invocation& call, const address& target) {

@@ -1,5 +1,7 @@
 #include "tools/ctl/actions/show.hpp"
 
+#include "runtime/model/environments/names.hpp"
+#include "runtime/model/trial_ids.hpp"
 #include "tools/ctl/api/address.hpp"
 #include "tools/ctl/output/pages.hpp"
 #include "tools/ctl/output/progress_view.hpp"
@@ -33,11 +35,23 @@ exit_code show_with_warnings(const invocation& call, result<json_value> response
     call, response, [&](const json_value& shown) { return page(shown) + warnings; }, next);
 }
 
+json_value as_named(json_value response, const std::string& id) {
+  const auto stored = text_of(response, "workflow_id");
+  const auto name = model::plain_name(id);
+  if (!stored.empty() && !name.empty() && model::plain_name(stored) != name
+      && !model::trial_base_id(stored))
+    response.get_object()["renamed_to"] = model::name_in_environment(model::environment_of(stored),
+                                                                     name);
+  return response;
+}
+
 std::string triggers_text(const invocation& call, const std::string& workflow_id) {
   if (call.json)
     return {};
   const auto answer = call.link().get(workflow_path(workflow_id) + "/why");
-  const auto page = answer ? triggers_page(*answer, wall_clock_ms(), call.how) : std::string{};
+  const auto page = answer
+                      ? triggers_page(as_named(*answer, workflow_id), wall_clock_ms(), call.how)
+                      : std::string{};
   return page.empty() ? page : "\n" + page;
 }
 

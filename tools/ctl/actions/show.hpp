@@ -19,4 +19,7 @@ exit_code show_with_warnings(const invocation& call, result<json_value> response
                              const std::function<std::string(const json_value&)>& page,
                              std::string_view next);
 
+/// A response has the first ID of a renamed workflow. Its page shows the `id` of the request.
+json_value as_named(json_value response, const std::string& id);
+
 } // namespace tutti::ctl

@@ -61,7 +61,8 @@ exit_code get_step(const invocation& call, const address& asked) {
   return show(
     call, step,
     [&](const json_value& x) {
-      return note + step_page(x, wall_clock_ms(), call.how) + template_jobs_table(call, asked, x);
+      return note + step_page(as_named(x, asked.workflow_id), wall_clock_ms(), call.how)
+             + template_jobs_table(call, asked, x);
     },
     "tutti get " + asked.workflow_id + " " + std::to_string(asked.instance_id));
 }
@@ -70,7 +71,8 @@ exit_code get_instance(const invocation& call, const address& asked) {
   return show_with_warnings(
     call, call.link().get(instance_path(asked.workflow_id, asked.instance_id)),
     [&](const json_value& x) {
-      return instance_page(x, wall_clock_ms(), call.how) + (call.json ? "" : call_tables(call, x));
+      return instance_page(as_named(x, asked.workflow_id), wall_clock_ms(), call.how)
+             + (call.json ? "" : call_tables(call, x));
     },
     "tutti runs " + asked.workflow_id);
 }
@@ -88,7 +90,8 @@ exit_code handle_get(const invocation& call) {
     return show(
       call, call.link().get(workflow_path(asked->workflow_id) + "/overview"),
       [&](const json_value& x) {
-        return overview_page(x, call.how) + triggers_text(call, asked->workflow_id);
+        return overview_page(as_named(x, asked->workflow_id), call.how)
+               + triggers_text(call, asked->workflow_id);
       },
       "tutti ps --all");
   if (!known)

@@ -21,9 +21,22 @@ std::string edge_verb(const std::string& kind) {
 }
 
 list_row affected_row(const json_value& workflow) {
-  return {text_of(workflow, "name"), text_of(workflow, "owner"), text_of(workflow, "due"),
+  return {shown_workflow_id(workflow, "name"), text_of(workflow, "owner"), text_of(workflow, "due"),
           member(workflow, "restricted") == true ? "(restricted)"
                                                  : text_of(member(workflow, "last_run"), "status")};
+}
+
+boost::json::array edges_with_present_ids(const json_value& lineage) {
+  std::map<std::string, std::string> renamed;
+  for (const auto& node : elements_of(lineage, "nodes"))
+    if (const auto id = text_of(node, "renamed_to"); !id.empty())
+      renamed[text_of(node, "id")] = "workflow:" + id;
+  auto edges = elements_of(lineage, "edges");
+  for (auto& edge : edges)
+    for (const auto* end : {"from", "to"})
+      if (const auto found = renamed.find(text_of(edge, end)); found != renamed.end())
+        edge.as_object()[end] = found->second;
+  return edges;
 }
 
 list_row edge_row(const json_value& x) {
@@ -141,7 +154,7 @@ exit_code handle_lineage(const invocation& call) {
   if (!answer)
     return report(call, answer.error(), "tutti help lineage");
   auto page = list_text(
-    elements_of(*answer, "edges"),
+    edges_with_present_ids(*answer),
     {{"FROM", "", "TO", "STEP", "LAST", "NOTE"}, edge_row, "No producers or consumers."}, call.how);
   if (const auto& events = elements_of(*answer, "events"); !events.empty())
     page += "\n"

@@ -2,6 +2,7 @@
 #include "tools/ctl/actions/iterations.hpp"
 #include "tools/ctl/actions/planned.hpp"
 #include "tools/ctl/actions/restart_request.hpp"
+#include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/actions/step_action.hpp"
 #include "tools/ctl/api/locate.hpp"
 #include "tools/ctl/command.hpp"
@@ -32,11 +33,11 @@ exit_code handle_restart(const invocation& call) {
     return report(call, answer.error(), next_after_instance_action(answer.error(), *known));
   if (is_plan(*answer))
     return print_action_plan(call, *answer);
+  const auto shown = as_named(*answer, known->workflow_id);
   print(call, *answer,
-        instance_action_page(*answer) + "The run uses version "
+        instance_action_page(shown) + "The run uses version "
           + text_of(*answer, "workflow_version_id") + ".\nNext: tutti watch "
-          + text_of(*answer, "workflow_id") + " " + text_of(*answer, "workflow_instance_id")
-          + "\n");
+          + shown_workflow_id(shown) + " " + text_of(*answer, "workflow_instance_id") + "\n");
   return exit_code::ok;
 }
 

@@ -3,6 +3,7 @@
 #include "tools/ctl/actions/project_files.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/run_files.hpp"
+#include "tools/ctl/actions/show.hpp"
 #include "tools/ctl/actions/step_log.hpp"
 #include "tools/ctl/actions/traceback.hpp"
 #include "tools/ctl/api/follow.hpp"
@@ -179,15 +180,17 @@ version_name version_to_start(const invocation& call, const run_order& order,
   return made;
 }
 
-result<json_value> start_only_step(const invocation& call, server_link link,
-                                   const run_order& order, const version_name& trial) {
+result<json_value> start_only_step(const invocation& call, server_link link, const run_order& order,
+                                   const version_name& trial) {
   // The instance is one of production.
   if (order.is_personal)
     link.set_environment({});
-  const auto from = read_address({text_of(workflow_of(*order.file()), "id"), call.given.text("from")});
+  const auto from
+    = read_address({text_of(workflow_of(*order.file()), "id"), call.given.text("from")});
   const auto source = from ? latest_run(link, *from) : from.error();
-  auto answer = source ? start_single_step(link, trial, call.given.text("only"), *source, order.params)
-                       : source.error();
+  auto answer = source
+                  ? start_single_step(link, trial, call.given.text("only"), *source, order.params)
+                  : source.error();
   if (answer)
     for (const auto& warning : strings_of(*answer, "warnings"))
       call.err() << "tutti: warning: " << one_line(warning) << "\n";
@@ -315,9 +318,9 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
     return report(call, ok.error());
   if (node)
     call.around.interrupts.set([node] { node->stop(); });
-  auto answer = call.given.has("only") ? start_only_step(call, link, order, what)
-                                       : start_run(link, what, order.params, new_uuid(),
-                                                   call.given.has("bypass-cache"));
+  auto answer = call.given.has("only")
+                  ? start_only_step(call, link, order, what)
+                  : start_run(link, what, order.params, new_uuid(), call.given.has("bypass-cache"));
   may_have_run = answer.has_value() || answer.error().code == ec::timeout
                  || exit_code_of_error(answer.error().code) != exit_code::refused;
   if (!answer)
@@ -327,9 +330,11 @@ exit_code start_and_wait(const invocation& call, run_order& order, const server_
                     : "tutti get " + what.workflow_id + " --definition");
   const auto run = started_run(*answer);
   if (call.given.has("detach")) {
+    const auto id = shown_workflow_id(as_named(*answer, what.workflow_id));
     print(call, *answer,
-          "started " + run.workflow_id + "/" + std::to_string(run.instance_id) + " run "
-            + std::to_string(run.run_id) + "\nNext: tutti watch " + name_of(run) + "\n");
+          "started " + id + "/" + std::to_string(run.instance_id) + " run "
+            + std::to_string(run.run_id) + "\nNext: tutti watch " + name_of({id, run.instance_id})
+            + "\n");
     return exit_code::ok;
   }
   auto& err = call.err();

@@ -38,7 +38,7 @@ exit_code handle_why(const invocation& call) {
     return show(
       call, call.link().get(workflow_path(asked->workflow_id) + "/why"),
       [&](const json_value& x) {
-        auto page = triggers_page(x, wall_clock_ms(), call.how);
+        auto page = triggers_page(as_named(x, asked->workflow_id), wall_clock_ms(), call.how);
         if (run.error().reason == error_reason::run_expired)
           return one_line(run.error().message) + "\n" + page;
         return page.empty() ? never_run_text(call, asked->workflow_id) : page;
@@ -49,7 +49,7 @@ exit_code handle_why(const invocation& call) {
   return show_with_warnings(
     call, call.link().get(run->path() + "/why"),
     [&](const json_value& x) {
-      return why_page(x, asked->step_id, wall_clock_ms(), call.how)
+      return why_page(as_named(x, asked->workflow_id), asked->step_id, wall_clock_ms(), call.how)
              + (whole_workflow ? triggers_text(call, asked->workflow_id) : std::string{});
     },
     "tutti get " + asked->workflow_id);

@@ -366,7 +366,7 @@ std::string definition_page(const json_value& definition, const look& how) {
 
 std::string overview_page(const json_value& overview, const look& how) {
   fact_sheet sheet{how};
-  const auto id = text_of(overview, "workflow_id");
+  const auto id = shown_workflow_id(overview);
   sheet.title(id + " has never run", "");
   sheet.say("owner", named(member(overview, "properties_snapshot"), "owner"));
   sheet.say("active", text_of(overview, "active_version_id"));
@@ -392,7 +392,7 @@ std::string triggers_page(const json_value& answer, std::int64_t now_ms, const l
     return text_of(x, "subject") == "signal trigger" || text_of(x, "subject") == "output signal";
   });
   const std::string title = has_signals ? "Triggers and signals of " : "Time triggers of ";
-  return reasons.empty() ? reasons : title + text_of(answer, "workflow_id") + "\n" + reasons;
+  return reasons.empty() ? reasons : title + shown_workflow_id(answer) + "\n" + reasons;
 }
 
 std::string permits_page(const json_value& answer, const look& how) {

@@ -333,7 +333,8 @@ boost::json::object summary_json(const run_progress& run) {
 text_lines next_commands(const run_progress& run) {
   if (!run_ended(run.status) || run.status == "SUCCEEDED")
     return {};
-  const auto where = run.workflow_id + " " + std::to_string(run.instance_id);
+  const auto where = (run.renamed_to.empty() ? run.workflow_id : run.renamed_to) + " "
+                     + std::to_string(run.instance_id);
   text_lines commands;
   if (const auto failed = failed_steps(run); !failed.empty()) {
     const auto& x = *failed.front();

@@ -54,6 +54,10 @@ public:
     each_workflow(rows::facet_prefix(facet::retention_grace),
                   [&](auto& x, auto&) { add_retention_grace(x); });
     json::object counts{{"attention", listed_.size()}, {"running", running_}, {"queued", queued_}};
+    for (auto& element : elements_) {
+      auto& out = element.as_object();
+      reasons::rename_in_command(out, text_in(out, "workflow_id"), text_in(out, "renamed_to"));
+    }
     return read_.finish(json::object{{"now", asked_.now},
                                      {"incomplete", incomplete_},
                                      {"counts", std::move(counts)},

@@ -153,6 +153,7 @@ json::object explained_json(reader& read, const known_run& run) {
     out["restarted"] = true;
   else
     reasons::offer_restart(out, run.name);
+  reasons::rename_in_command(out, run.name.workflow_id, text_in(out, "renamed_to"));
   return out;
 }
 

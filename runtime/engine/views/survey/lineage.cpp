@@ -301,7 +301,7 @@ private:
       json::object out{{"name", text(node.name)}, {"restricted", true}};
       if (const auto* entry = node.is_signal() ? nullptr
                                                : context_.index.unrestricted().entry(node.name))
-        out["owner"] = text(entry->owner);
+        add_catalog_fields(out, entry);
       return out;
     }
     if (node.is_signal())
@@ -319,8 +319,7 @@ private:
   json::object workflow_json(const std::string& id) {
     json::object out{{"name", text(id)}};
     const auto state = read_.workflow(id).value_or(workflow_state{});
-    if (const auto& owner = state.snapshot.properties.owner)
-      out["owner"] = text(owner->name);
+    add_catalog_fields(out, read_.entry(id));
     if (const auto& due = state.snapshot.properties.due)
       out["due"] = text(*due);
     if (state.paused)

@@ -15,7 +15,7 @@ export function Dependants({ lineage }: { lineage: Lineage }) {
     const { status, words } = standing(node, edges);
     return (
       <a key={node.id} data-row href={workflowHref(node.name)} title={node.name}>
-        <b className="cut">{node.name}</b>
+        <b className="cut">{node.renamed_to ?? node.name}</b>
         <span className="dim cut">{node.due && `due ${node.due}`}</span>
         <Status status={status}>{words}</Status>
       </a>

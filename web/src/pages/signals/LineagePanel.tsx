@@ -15,9 +15,12 @@ function box(node: LineageNode, { focus, nodes, edges }: Lineage): GraphNode {
   const column = nodes.filter(({ depth }) => depth === node.depth);
   const shared = {
     id,
-    title: name,
+    title: node.renamed_to ?? name,
     height: 52,
-    width: Math.min(220, Math.max(172, ...column.map((each) => 62 + each.name.length * 7.6))),
+    width: Math.min(
+      220,
+      Math.max(172, ...column.map((each) => 62 + (each.renamed_to ?? each.name).length * 7.6)),
+    ),
   };
   const me = id === focus ? 'n-on' : '';
   if (node.kind === 'signal')
