@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/base/error.hpp"
 #include "runtime/model/definition.hpp"
 
 #include <functional>
