@@ -129,6 +129,13 @@ def test_a_class_can_keep_the_built_in_functions_that_a_parent_observes(node, ca
     assert Run(node, call("evaluate", args, {"preload": ["accessor"]})).wait().shown()["value"] == [True, "", 1970]
 
 
+def test_a_job_does_not_wait_at_exit_for_a_thread_of_its_parent(node, call, code):
+    (code / "cleaner.py").write_text("import _thread, atexit, queue\nrequests, replies = queue.SimpleQueue(), queue.SimpleQueue()\n"
+                                     "_thread.start_new_thread(lambda: replies.put(requests.get()), ())\n"
+                                     "atexit.register(replies.get)\natexit.register(requests.put, 1)\n")
+    assert Run(node, call("echo", python={"preload": ["cleaner"]})).wait().shown()["is_warm"]
+
+
 def test_a_slow_import_gets_a_parent_of_its_own(start_node, call, code):
     (code / "heavy.py").write_text("import os, time\nPID, end = os.getpid(), time.process_time() + 0.35\n"
                                    "while time.process_time() < end:\n    pass\n")

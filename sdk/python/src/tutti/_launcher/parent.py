@@ -27,7 +27,7 @@ from types import FrameType
 
 from . import child, shutdown
 from .memory import prepare_for_forks
-from .preload import created_directories, empty_directory, import_modules, reported_directory
+from .preload import created_directories, empty_directory, import_modules, reported_directory, without_native_exit_handlers
 from .session import resident_bytes
 
 
@@ -54,7 +54,8 @@ def _import_modules(entry: str, preload: list[str]) -> None:
         warm_up = getattr(importlib.import_module(entry.partition(":")[0]), "warm_up", None)
         if warm_up:
             warm_up()
-    import_modules(preload)
+    with without_native_exit_handlers():
+        import_modules(preload)
     shutdown.flush_streams()
 
 

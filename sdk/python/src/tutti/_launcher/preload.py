@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import functools
+import io
 import os
 import sys
 from collections.abc import Callable, Iterator
+from types import BuiltinFunctionType
 from typing import Any
 
 _DIRECTORIES_MAX = 256
@@ -62,6 +65,17 @@ def observed(owner: object, name: str, observer: Callable[..., None]) -> Iterato
     with replaced(owner, name, substitute):
         yield
     substitute.observer = None
+
+
+@contextlib.contextmanager
+def without_native_exit_handlers() -> Iterator[None]:
+    """A fork lacks the threads that an import has started. Native code that waits for one at exit, as Polars does, would never return."""
+    handlers: list[Any] = []
+    with observed(atexit, "register", lambda handler, /, *_, **__: handlers.append(handler)):
+        yield
+    for handler in handlers if os.path.isdir("/proc/self/task") and len(os.listdir("/proc/self/task")) > 1 else ():
+        if isinstance(handler, BuiltinFunctionType) and not isinstance(handler.__self__, io.IOBase):
+            atexit.unregister(handler)
 
 
 @contextlib.contextmanager
