@@ -3,7 +3,10 @@
 import json
 
 import pytest
+from harness import PATIENCE
 from test_project import cli, write
+
+from tutti.errors import RunFailed
 
 
 @pytest.mark.parametrize("kind", ["traced", "dynamic", "yaml"])
@@ -27,3 +30,11 @@ def unlocked_{kind}() -> None:
     run("multiprocessing, zoneinfo", None, 0)
     assert "cannot import iniconfig from the node" in run("iniconfig", None, 1)
     run("iniconfig", "1", 0)
+
+
+def test_edition_2_covers_the_packages_that_the_node_shares_with_the_push(node, project, monkeypatch):
+    workflow = project("@tutti.step(cache=True)\ndef load():\n    import iniconfig\ndef main():\n    load()", edition=2)
+    node.start(workflow).result(PATIENCE)
+    monkeypatch.setattr("tutti._project.export.distributions_in", lambda _: {"iniconfig-0.1.dist-info"})
+    with pytest.raises(RunFailed, match="cannot import iniconfig from the node"):
+        node.start(workflow).result(PATIENCE)

@@ -46,7 +46,7 @@ def test_only_edition_2_uses_the_environment_of_the_server(server, project):
 def test_requirements_are_installed(node, project):
     make_wheel(pathlib.Path("wheels"))
     wheel = next(pathlib.Path().rglob("*.whl"))
-    workflow = project(SOURCE, {"requirements.txt": f"--no-index\r\ntutti-workflows==0.1  # not on an index\r\n./{wheel}\r\n"}, edition=2)
+    workflow = project(SOURCE, {"requirements.txt": f"--no-index\r\npywin32\r\ntutti-workflows==0.1  # not on an index\r\n./{wheel}\r\n"}, edition=2)
     assert "site-packages" in node.start(workflow).result(PATIENCE)
     assert required_python(complete_lock(None, str(pathlib.Path.cwd()))) == f"==3.{sys.version_info.minor}.*"
 

@@ -8,9 +8,13 @@ from file_programs import compare, download
 from harness import BIN, PATIENCE
 from projects import BOTH_MODES
 
+from tutti._cli.files import target_path
+from tutti._cli.main import main
 from tutti._compile.definition import compile_workflow
 from tutti._files import changes
 from tutti._files.changes import Change
+from tutti._project.export import export
+from tutti.errors import RunFailed, TuttiError
 
 STEPS = """
 @tutti.step
@@ -174,7 +178,7 @@ def main():
     assert node.start(project(source, edition=2, dynamic=dynamic, fail_on_warning=True)).result(PATIENCE).split() == ["new"] * 6
 
 
-def test_the_commands_have_the_files(node, project):
+def test_the_commands_have_the_files(node, project, tmp_path):
     workflow = project(STEPS + "def main():\n    write('f')\n    return read('f')", edition=2)
     file, name = sys.modules[workflow.__module__].__file__, workflow.id
 
@@ -182,8 +186,80 @@ def test_the_commands_have_the_files(node, project):
         return subprocess.check_output([BIN / "tutti", *arguments, "-s", node.url], stderr=subprocess.STDOUT, text=True)
 
     assert f"tutti files {name} 1 --download ." in tutti("run", file, "-o", "text")
+    assert main(["files", name, "1", "--download", str(tmp_path / "saved"), "-s", node.url]) == 0
+    assert (tmp_path / "saved/f").read_text() == "x"
     assert "returned 'x'" in tutti("debug", name, "1", "read")
     assert "SUCCEEDED" in tutti("run", file, "--only", "read", "--from", "1")
+
+
+@pytest.mark.parametrize("name", ["../f", "/f", "", "link/f", ".git/hooks/pre-commit"])
+def test_a_download_stays_in_its_directory(tmp_path, name):
+    (tmp_path / "link").symlink_to("..")
+    with pytest.raises(TuttiError, match="cannot save"):
+        target_path(str(tmp_path), name)
+
+
+@BOTH_MODES
+def test_a_shell_step_does_not_miss_a_file_silently(node, project, dynamic):
+    source = STEPS + """
+def main():
+    write.named("first").options(output_files=["declared"])("declared")
+    tutti.shell("true")()
+    for name in tutti.each(["f"]):
+        write(name)
+    tutti.shell("cat f || true")()
+    read("f")
+"""
+    (run := node.start(project(source, edition=2, dynamic=dynamic))).result(PATIENCE)
+    assert len(run.warnings()) == 1
+    assert "not a Python step, so it does not get f as" in warnings_of(run)
+
+
+def test_a_run_has_empty_directories_and_reports_a_replaced_project_file(node, project, tmp_path):
+    source = STEPS + """
+@tutti.step
+def look():
+    return os.listdir("out"), read.function("mark")
+def main():
+    write("mark", "new")
+    return look()
+"""
+    workflow = project(source, {"mark": "old"}, edition=2)
+    (tmp_path / "project/out/empty").mkdir(parents=True)
+    assert (run := node.start(workflow)).result(PATIENCE) == (["empty"], "new")
+    assert "run has changed mark only" in warnings_of(run)
+
+
+@pytest.mark.parametrize(("name", "cause"), [("data/a.csv", "leaves out ignored files"), ("b.csv", "root of the project, not in readers")])
+def test_a_missing_file_is_explained(node, project, name, cause):
+    files = {".gitignore": "data/\nnotes", "notes": "", "data/a.csv": "", "readers/b.csv": "",
+             "readers/__init__.py": f"import tutti\n@tutti.step\ndef load(unused='data'):\n    open({name!r})"}
+    workflow = project("from readers import load\ndef main():\n    load()", files, edition=2)
+    assert "Left out by .gitignore: data." in " ".join(export([workflow])[0].notices)
+    with pytest.raises(RunFailed, match=cause):
+        node.start(workflow).result(PATIENCE)
+
+
+def test_a_future_as_an_argument_brings_its_result_and_its_files(node, project):
+    source = STEPS + """
+@tutti.step
+def after(one, many):
+    return [one, many, read.function("f")]
+def main():
+    return after.submit(write.submit("f"), many=[read.submit("g")]).result()
+"""
+    assert node.start(workflow := project(source, edition=2)).result(PATIENCE) == [None, ["-"], "x"] == workflow()
+
+
+def test_a_duckdb_file_that_the_function_keeps_open_has_a_warning(node, project):
+    source = STEPS + """
+def main():
+    write("db", "checksumDUCK")
+    with open("db"):
+        write("db.wal")
+"""
+    (run := node.start(project(source, edition=2, dynamic=True))).result(PATIENCE)
+    assert "changed db while the workflow function has it open" in warnings_of(run)
 
 
 def test_top_level_code_that_resets_a_file_is_an_error_on_request(node, project):

@@ -491,7 +491,7 @@ async def not_awaited(directory):
 
 @case
 def future_as_argument(directory):
-    echo(echo.submit(1))  # fails: future_as_argument
+    echo([[echo.submit(1)]])  # fails: future_as_argument
 
 
 @tutti.step

@@ -100,10 +100,25 @@ def checking_futures() -> Iterator[None]:
             future.result()
 
 
+def with_results(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    """Waits for each future that is an argument or an item of one, and puts its result in its place."""
+    def result(value: Any) -> Any:
+        return value.result() if issubclass(type(value), Future) else value
+
+    def argument(value: Any) -> Any:
+        items = value.values() if type(value) is dict else value if type(value) in (list, tuple) else ()
+        if not any(issubclass(kind, Future) for kind in set(map(type, items))):
+            return result(value)
+        return dict(zip(value, map(result, items), strict=True)) if type(value) is dict else type(value)(map(result, items))
+
+    return tuple(map(argument, args)), {name: argument(value) for name, value in kwargs.items()}
+
+
 def submit(called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any], call_directly: Callable[[], T]) -> Future[T]:
     if run := dynamic_run():
         return cast(Future[T], run.submit(called, args, kwargs))
     require_untraced(".submit()", "Call the step directly, or use tutti.each")
+    with_results(args, kwargs)  # As in a run, the failure of an argument is raised here.
     return completed(call_directly)
 
 

@@ -15,7 +15,7 @@ from typing import Any
 from tutti._api.active import in_plain_dynamic_call, running_traces
 from tutti._api.context import current, direct_call, direct_checkpoints
 from tutti._api.endings import Reschedule
-from tutti._api.futures import checking_futures
+from tutti._api.futures import checking_futures, with_results
 from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._values.codec import Codec
 from tutti._values.conversion import as_annotated
@@ -71,6 +71,7 @@ def _copied(value: Any) -> Any:
 
 
 def copied_arguments(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    args, kwargs = with_results(args, kwargs)
     return tuple(map(_copied, args)), {name: _copied(value) for name, value in kwargs.items()}
 
 

@@ -10,6 +10,8 @@ from typing import Any
 
 from tutti._runtime.call import CacheKeyError
 
+# The distributions that the push had. Every key covers this directory, so it covers a node with the same ones.
+PUSHED_PACKAGES_FILE = ".tutti/lib/pushed-packages"
 _OWN_PACKAGES = ("tutti", "_tutti_launcher", "__main__", "__mp_main__")
 _NAMED_MAX = 5
 
@@ -36,11 +38,26 @@ def _has_locked_environment() -> bool:
                 and any(os.path.exists(os.path.join(bundle, name)) for name in ("pylock.toml", "uv.lock")))
 
 
+def distributions_in(directory: str) -> set[str]:
+    """Each with its version."""
+    is_installation = directory.endswith(("site-packages", "dist-packages")) and os.path.isdir(directory)
+    return {name for name in os.listdir(directory) if name.endswith((".dist-info", ".egg-info"))} if is_installation else set()
+
+
+def _directories_as_pushed() -> list[str]:
+    if "TUTTI_BUNDLE" not in os.environ or not os.path.exists(path := os.path.join(os.environ["TUTTI_BUNDLE"], PUSHED_PACKAGES_FILE)):
+        return []
+    with open(path, encoding="utf-8") as file:
+        pushed = set(file.read().splitlines())
+    return [directory for directory in map(str, sys.path) if (found := distributions_in(directory)) and found <= pushed]
+
+
 def reject_node_imports(params: Mapping[str, Any]) -> None:
     has_image = any(isinstance(params.get(name), dict) and "image" in params[name] for name in ("container", "kubernetes"))
     if has_image or "tutti_cache_version" in params or _has_locked_environment():
         return
     covered = [os.environ.get("TUTTI_BUNDLE"), os.environ.get("TUTTI_WORK_DIR"), sys.prefix if params["python"].get("packages") else None]
+    covered += _directories_as_pushed()
     generated = os.path.join(tempfile.gettempdir(), tempfile.gettempprefix())  # Libraries write modules into temporary directories.
     prefixes = (generated, *(os.path.join(form, "") for path in covered if path for form in (path, os.path.realpath(path))))
     if packages := {package for package, path in _imported_files() if not path.startswith(prefixes)}:

@@ -68,6 +68,13 @@ def _debug(parser: ArgumentParser) -> None:
     parser.add_argument("--checkpoint", action="store_true", help="give the step its last checkpoint")
 
 
+def _files(parser: ArgumentParser) -> None:
+    parser.add_argument("workflow", metavar="ID")
+    parser.add_argument("instance", nargs="?", type=_number_or_latest, default="latest", metavar="INSTANCE")
+    parser.add_argument("--run", type=_number_or_latest, default="latest", metavar="N", help="select this run instead of the latest")
+    parser.add_argument("--download", metavar="DIR", help="save the files in this directory")
+
+
 def _secret(parser: ArgumentParser) -> None:
     parser.add_argument("file", nargs="?", default=".env", metavar="FILE", help="default: .env")
     parser.add_argument("--prefix", metavar="NAME", help="name new secrets NAME/VARIABLE; default: the project")
@@ -78,6 +85,7 @@ _COMMANDS = {
     "push": (_push, "store the workflows of a Python file as new versions"),
     "run": (_run, "push a workflow, run it and wait for the result"),
     "logs": (_logs, "print the log of a step, or of a whole run"),
+    "files": (_files, "list or download the files that a run has written in its copy of the project"),
     "debug": (_debug, "run a Python step on this machine with its stored inputs"),
     "secret": (_secret, "import a .env file as secrets for Python workflows"),
 }

@@ -93,7 +93,7 @@ class CallCompiler:
         hooks = list(hook_nodes(node.options, self._arguments, node.location, node))
         if len(nodes := lower([node, *hooks], list(self._arguments))) > 1 + len(hooks):
             raise EncodingError("only a Python step can take such an argument. Pass plain data, such as a dict or a dataclass")
-        code, files = CodeReferences(self.edition.runs_in_project), Wiring(nodes, self.edition.runs_in_project, state_for_call())
+        code, files = CodeReferences(self.edition.runs_in_project), Wiring(nodes, self.edition.runs_in_project, state_for_call(node))
         writer = StepWriter(Reads(assign_names(nodes, self._arguments)), self._defaults, code, files, self._entry, self.edition)
         (kind, step), *hook_steps = map(writer.write, nodes)
         node.args = {}

@@ -12,7 +12,7 @@ from types import GeneratorType
 from typing import Any
 
 from tutti._api.control import loop_items
-from tutti._api.futures import Future, completed
+from tutti._api.futures import Future, completed, with_results
 from tutti._api.job import Job, ProjectFile
 from tutti._api.plain import copied_arguments
 from tutti._api.worker import Worker
@@ -142,7 +142,7 @@ class Dispatcher:
         self._start(Node(kind, f"{kind}_{signal}", target=signal, options=dict(options)), signal, params, call_site()).result()
 
     def _start_function(self, called: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any], site: Site) -> Future[Any]:
-        function = called.function
+        function, (args, kwargs) = called.function, with_results(args, kwargs)
         values = (bound := _signature(function).bind(*args, **kwargs)).arguments
         kind: Kind = "workflow" if isinstance(called, DeclaredWorkflow) else "worker" if isinstance(called, Worker) else "python"
         with uncatchable(f"call {called._name}"):

@@ -34,9 +34,9 @@ class Accesses:
 
     def flush(self) -> None:
         """Python flushes the files that are still open only when it exits."""
-        if not self._has_writes or not os.path.isdir("/proc/self/fd"):
+        if not self._has_writes:
             return
-        paths = {os.path.realpath(f"/proc/self/fd/{number}") for number in os.listdir("/proc/self/fd")} - log_paths()
+        paths = open_paths() - log_paths()
         for file in gc.get_objects() if any(path.startswith(self._prefix) for path in paths) else ():
             if type(file) in (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom):
                 with contextlib.suppress(OSError, ValueError):
@@ -55,6 +55,11 @@ def _observers() -> list[Accesses]:
 
     sys.addaudithook(audit)
     return observers
+
+
+def open_paths() -> set[str]:
+    numbers = os.listdir("/proc/self/fd") if os.path.isdir("/proc/self/fd") else ()
+    return {os.path.realpath(f"/proc/self/fd/{number}") for number in numbers}
 
 
 def log_paths() -> set[str]:

@@ -6,18 +6,24 @@ import os
 from typing import Any
 
 from tutti._files import state
-from tutti._files.changes import merged
+from tutti._files.accesses import open_paths
+from tutti._files.changes import Changes, merged
 from tutti._files.lookup import changes_of_child, output_of
 from tutti._files.step import StepFiles, warn_about_conflicts
+from tutti._files.wiring import misses_files
+from tutti._runtime.run_warnings import warn
+from tutti._trace.graph import Node
 from tutti._values.project_copy import ProjectCopy
 
 _writers: dict[str, Any] = {}  # The iteration that has last written each file.
 
 
-def state_for_call() -> str:
+def state_for_call(node: Node) -> str:
     if not (files := StepFiles.current):
         return "|"
     files.capture(files.server)
+    if misses_files(node):  # The `input_files` of a call cannot name another call.
+        files.warn_about_other_type(with_declared="input_files" in node.args)
     return state.entered(files.saved_state(files.server))
 
 
@@ -30,10 +36,26 @@ def take_changes(kind: str, outcome: dict[str, Any], iteration: Any) -> None:
     if not (changes := merged(state.load(items, files.server))):
         return
     files.capture(files.server)
+    _warn_about_open_databases(files, changes)
     written = files.add_from_call(changes)
     replaced = (name for name in written if not (changes[name].is_update or changes[name].is_database))
     warn_about_conflicts([name for name in replaced if _overtakes(iteration, _writers.get(name))])
     _writers.update(dict.fromkeys(written, iteration))
+
+
+def _warn_about_open_databases(files: StepFiles, changes: Changes) -> None:
+    """Unlike SQLite, DuckDB assumes that no other process changes its file."""
+    assert files.directory
+    names = {name.removesuffix(".wal") for name, change in changes.items() if change.is_database or (change.blob and name.endswith(".wal"))}
+    for name in sorted(names):
+        if (path := f"{files.directory.root}/{name}") in open_paths() and _is_duckdb(path):
+            warn("files_conflict", f"a step has changed {name} while the workflow function has it open, so that connection misses the change "
+                                   "and can undo it. Open the database only inside steps, or close it before each call")
+
+
+def _is_duckdb(path: str) -> bool:
+    with open(path, "rb") as file:
+        return file.read(12)[8:] == b"DUCK"
 
 
 def _overtakes(iteration: Any, other: Any) -> bool:

@@ -96,7 +96,7 @@ def lasting_names(changes: Changes) -> list[str]:
     def is_lasting(change: Change) -> bool:
         if change.kind != "file":
             return change.kind == "deleted" and change.is_pushed
-        return not change.is_read or change.is_update or change.is_database
+        return not change.is_read or change.is_update or change.is_database or change.is_pushed
 
     return [name for name, change in changes.items() if is_lasting(change) and not (change.is_declared or change.is_log or name.endswith(".log"))]
 
@@ -104,5 +104,5 @@ def lasting_names(changes: Changes) -> list[str]:
 def listed(names: Iterable[str]) -> str:
     """Short enough to leave space for a remedy in a warning."""
     if len(shown := sorted(names)) > _NAMED_MAX:
-        shown = list(dict.fromkeys(name.partition("/")[0] for name in shown))
+        shown = list(dict.fromkeys("".join(name.partition("/")[:2]) for name in shown))
     return ", ".join(name if len(name) <= 60 else f"...{name[-57:]}" for name in shown[:_NAMED_MAX]) + " and more" * (len(shown) > _NAMED_MAX)

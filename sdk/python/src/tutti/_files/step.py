@@ -135,6 +135,12 @@ class StepFiles:
                 changes[name] = change._replace(is_read=True)
         self.add({name: change._replace(is_declared=is_among(f"{root}/{name}", declared)) for name, change in changes.items()})
 
+    def warn_about_other_type(self, with_declared: bool = False) -> None:
+        if names := [name for name, change in self._all.items() if change.blob and not change.is_log and (with_declared or not change.is_declared)]:
+            warn("files_discarded", f"a later step is not a Python step, so it does not get {listed(names)} as written in this run. If it needs "
+                                    "them, run it with subprocess in a Python step, or use input_files in a traced workflow. Otherwise list them "
+                                    "in output_files, or use tempfile")
+
     def saved_state(self, store: BlobStore) -> str:
         if self._saved is None:
             self._saved = state.save(self._own, store)
@@ -147,6 +153,8 @@ class StepFiles:
         if self.directory:
             self.directory.accesses.flush()
         self.capture(store, returned)
+        if "before_other_type" in self._roles and status == "succeeded":
+            self.warn_about_other_type()
         is_last = status == "skipped" or (status == "succeeded" and "last" in self._roles)
         if is_last and self._before == state.OUTERMOST and (names := lasting_names(self._all)):
             warn("files_kept_with_run", f"the run has changed {listed(names)} only in its own copy of the project, which the next run does not "

@@ -40,6 +40,12 @@ def _placements(node: Node) -> list[dict[str, Any]]:
     return [placement_of(node.options)] if node.kind == "python" and not _is_hook(node) else []
 
 
+def misses_files(node: Node) -> bool:
+    """Whether it is a step of another type that may look for the run's files."""
+    return node.kind == "job" and not _is_hook(node) and bool(
+        node.target.bundle or node.target.type == "Copy" or (node.target.type == "Shell" and node.target.params.keys() <= {"script"}))
+
+
 def _in_run_order(nodes: list[Node]) -> list[Node]:
     """Moves a step only if a branch has listed it before one that it waits for. The steps of a cycle come last."""
     waits = {node: node.after.intersection(nodes) for node in nodes}
@@ -57,7 +63,8 @@ def _in_run_order(nodes: list[Node]) -> list[Node]:
 class Wiring:
     """`nodes` includes the steps that it has added. `start` is the state for a call of a dynamic workflow.
 
-    A Python step has roles: it `gets` the files, `reports` the next state, is `cached`, or is the `last` one of its workflow."""
+    A Python step has roles: it `gets` the files, `reports` the next state, is `cached`, is the `last` one of its workflow, or comes
+    `before_other_type`."""
 
     def __init__(self, nodes: list[Node], is_enabled: bool, start: str = "") -> None:
         self.nodes = nodes
@@ -70,6 +77,7 @@ class Wiring:
         if not self._writers:
             return
         self._placement = min((options for found in placements.values() for options in found), key=len)
+        self._other_types = {step for node in nodes if misses_files(node) and "input_files" not in node.args for step in (node, *node.loops)}
         self.nodes = []
         for node in _in_run_order([node for node in nodes if not _is_hook(node)]):
             self._add(node)
@@ -87,9 +95,22 @@ class Wiring:
         if needs_answer and not node.has_rule and self._has_question(node):
             node.after = node.after | {self._add_lookup(Node("evaluate", "", node.parent, node.location, condition=node.condition, after=node.after))}
             self._link(node)
+        if node in self._other_types:
+            self._mark_before_other_type(node)
         if node.kind == "python":
             self._roles[node] = ["gets", "reports", *["cached"] * _is_cached(node)]
         self.nodes.append(node)
+
+    def _mark_before_other_type(self, node: Node) -> None:
+        """Only a step that runs each time, and has all changes, can warn."""
+        if not (writers := [step for step in self.nodes if step in self._upstream[node] and step in self._writers and step.parent is node.parent]):
+            return
+        if not ((source := writers[-1]) in self._roles and self._is_complete(source, node)) and not node.has_rule:
+            source = self._add_lookup(Node("evaluate", "", node.parent, node.location, condition=node.condition, after=node.after))
+            node.after = node.after | {source}
+            self._link(node)
+        if "before_other_type" not in (roles := self._roles.get(source, [])):
+            roles.append("before_other_type")
 
     def _add_lookup(self, node: Node) -> Node:
         node.name, node.is_named_last, node.args = "project_files", True, {"value": literal(None)}

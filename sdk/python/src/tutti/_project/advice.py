@@ -18,6 +18,8 @@ from tutti._compile.definition import Compiled
 from tutti._compile.dynamic import reachable
 from tutti._compile.entry_module import EntryModule
 from tutti._compile.plan import plan_text
+from tutti._files import changes
+from tutti._project.archive import entry_name
 from tutti._project.env_file import parse_env_file
 from tutti._project.text_files import read_text
 from tutti._project.variables import VARIABLES_MAX, find_env_file, looks_confidential, reason_to_skip
@@ -85,6 +87,18 @@ def warn_about_omitted_code(entry: EntryModule, callers: Collection[str], functi
         warn_at(problem, location)
 
 
+def _joined(sources: Iterable[str]) -> bytes:
+    return b"\n".join(pathlib.Path(source).read_bytes() for source in sources)
+
+
+def ignored_data_notice(root: str, ignored: Iterable[str], sources: Collection[str]) -> str:
+    """For paths whose first component is in a string of the code. They may be outputs of a plain call, so this is no warning."""
+    names = [name for path in ignored if "/." not in f"/{(name := entry_name(path, root))}"]
+    named = set(re.findall(r"""(?<=["'/])[^"'/\n]+(?=["'/])""", _joined(sources).decode(errors="replace"))) if names else set()
+    names = [name for name in names if name.partition("/")[0] in named]
+    return f"Left out by .gitignore: {changes.listed(names)}. If steps read one, add the line !NAME to .tuttiignore" if names else ""
+
+
 def _check_in_run(compiled: Compiled, names: list[str]) -> None:
     """Makes a step warn unless its node or image sets the variables. One that runs in every run stands for the others."""
     options = [getattr(found, "_options", {}) for found in reachable(compiled.workflow.function)]  # Dynamic calls are not in the definition.
@@ -103,7 +117,7 @@ def omitted_variables(root: str, path: str | None, sources: Collection[str], bun
     file = find_env_file(os.path.dirname(path) if path else root)
     if not file or str(file) in bundled:
         return []
-    code = b"\n".join(pathlib.Path(source).read_bytes() for source in sources)
+    code, definition = _joined(sources), json.dumps(compiled.definition)
     reads_file, command = _READS_ENV_FILE.search(code), f"`tutti secret import {shlex.quote(str(file))}`"
     try:
         values = parse_env_file(read_text(str(file)), str(file), os.environ)

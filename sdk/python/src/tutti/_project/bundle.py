@@ -93,10 +93,11 @@ def has_data_step_code() -> bool:
 def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
     sizes: dict[str, int] = {}
     for name, path in files.items():
-        top = name.partition("/")[0]
+        top = name if os.path.getsize(path) > _BYTES_MAX // 8 else name.partition("/")[0]
         sizes[top] = sizes.get(top, 0) + os.path.getsize(path)
     largest = ", ".join(f"{name} ({sizes[name] / 2**20:.1f} MiB)" for name in sorted(sizes, key=sizes.__getitem__, reverse=True)[:5])
-    return TuttiError(f"the files in {root} {problem}. The largest entries are {largest}. List what steps do not need in .tuttiignore")
+    return TuttiError(f"the files in {root} {problem}. The largest entries are {largest}. List what steps do not need in .tuttiignore. "
+                      "Read large data from object storage, or from an absolute path on the nodes")
 
 
 def build_bundle(root: str, required: Iterable[str], generated: Mapping[str, bytes], whole_project: bool,

@@ -14,11 +14,14 @@ from dataclasses import dataclass, field, replace
 from types import ModuleType
 from typing import Any
 
+from tutti._api.step import Step
 from tutti._api.workflow import DeclaredWorkflow
+from tutti._cache.node_imports import PUSHED_PACKAGES_FILE, distributions_in
 from tutti._compile.definition import Compiled, compile_workflow
+from tutti._compile.dynamic import reachable
 from tutti._compile.entry_module import EntryModule
 from tutti._compile.plan import plan_text
-from tutti._project.advice import omitted_variables, warn_about_omitted_code, warn_about_steps
+from tutti._project.advice import ignored_data_notice, omitted_variables, warn_about_omitted_code, warn_about_steps
 from tutti._project.archive import entry_name
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, Precompressed, build_bundle, has_data_step_code, package_archive, precompress
 from tutti._project.editions import Edition, edition_of_directory, project_root, source_file
@@ -36,6 +39,7 @@ from tutti._project.workspace import Workspace, find_workspace, source_directory
 from tutti._runtime.runner import IMPORT_PATHS_FILE, NAMESPACES_FILE
 from tutti._trace.frames import function_location, is_user_file
 from tutti._values.names import module_of_file, resolve
+from tutti._values.project_copy import EMPTY_DIRECTORIES_FILE
 from tutti.errors import DefinitionError, TuttiError
 
 # With this file in a bundle without a lock, a node activates the virtual environment that it was started in.
@@ -143,6 +147,14 @@ def _may_run_data_steps(compiled: Compiled) -> bool:
     return found or bool(compiled.code.driver_module) or any("python" not in params for params in compiled.code.bundled_params)
 
 
+def _unlocked_environment_files(compiled: Compiled) -> dict[str, bytes]:
+    files = {_ACTIVE_ENVIRONMENT_FILE: b""}
+    called = reachable(compiled.workflow.function) if compiled.code.driver_module else ()
+    if compiled.code.cached or any(isinstance(step, Step) and step._options.get("cache") for step in called):
+        files[PUSHED_PACKAGES_FILE] = "\n".join(sorted(name for directory in map(str, sys.path) for name in distributions_in(directory))).encode()
+    return files
+
+
 def _describe_cached_code(compiled: Compiled, bundle: Bundle) -> list[str]:
     """Completes the cache keys of Python steps. Returns warnings."""
     if not compiled.code.cached:
@@ -248,7 +260,10 @@ class Bundler:
         if lock:
             generated[LOCK_NAME] = lock.content
         elif compiled.edition.uses_active_environment:
-            generated[_ACTIVE_ENVIRONMENT_FILE] = b""
+            generated |= _unlocked_environment_files(compiled)
+        listed = self._listings.get(root) or (list_files(root) if path else ProjectFiles())
+        if code.runs_in_project and listed.empty_directories:
+            generated[EMPTY_DIRECTORIES_FILE] = b"\0".join(os.fsencode(entry_name(empty, root)) for empty in listed.empty_directories)
         outside = _local_files(shipped, imports.files, left_out)
         outside |= _workspace_files(workspace, imports.files - files - {*outside.values()}, lock, left_out) if workspace else {}
         # Only a project, which has listings, has so many bundles that their size matters.
@@ -257,7 +272,7 @@ class Bundler:
         if contents not in self._bundles:
             # The working directory of a notebook is often a home directory, so only the files that it uses are taken from there.
             self._bundles[contents] = build_bundle(root, files, generated, whole_project=path is not None, outside=outside, left_out=left_out,
-                                                   omitted=omitted, listed=self._listings.get(root), for_data_steps=for_data_steps,
+                                                   omitted=omitted, listed=listed, for_data_steps=for_data_steps,
                                                    precompressed=self._precompressed)
         bundle = self._bundles[contents]
         code.link(root, bundle.sha256, imports.preload)
@@ -272,8 +287,9 @@ class Bundler:
         warnings += relocate_paths(compiled, root, imports.files, bundle.files)
         warnings += _describe_cached_code(compiled, bundle)
         _describe_checkpoint_code(compiled, bundle, imports.files)
-        notices = [compiled.notice, *bundle.notices(has_imported_env), environment, *(f"warning: {warning}" for warning in lock_warnings + warnings)]
-        return Exported(compiled, bundle, list(filter(None, notices)))
+        ignored = ignored_data_notice(root, set(listed.git_ignored) - bundle.files, files) if code.runs_in_project else ""
+        notices = filter(None, [compiled.notice, *bundle.notices(has_imported_env), ignored, environment])
+        return Exported(compiled, bundle, [*notices, *(f"warning: {warning}" for warning in lock_warnings + warnings)])
 
 
 def export(workflows: list[DeclaredWorkflow]) -> list[Exported]:

@@ -95,11 +95,23 @@ def _is_generated(path: str, is_directory: bool) -> bool:
         all(os.path.exists(os.path.join(path, name)) for name in names) for names in _EXCLUSIONS["installation_markers"]))
 
 
+def is_ignored(root: str, name: str) -> bool:
+    """Whether the project's own ignore files match this file or one of its directories."""
+    rules, path = _Rules(), root
+    for count, part in enumerate(parts := pathlib.PurePath(name).parts, 1):
+        rules, path = _with_ignore_files(rules, path), os.path.join(path, part)
+        if (rule := rules.own.last_match(path, count < len(parts)) or rules.git.last_match(path, count < len(parts))) and not rule.is_negated:
+            return True
+    return False
+
+
 @dataclass
 class ProjectFiles:
     included: list[str] = field(default_factory=list)
     left_out: list[str] = field(default_factory=list)  # Possible credentials, and what only .git/info/exclude names.
     reported: list[str] = field(default_factory=list)  # Included, although they may hold credentials.
+    git_ignored: list[str] = field(default_factory=list)  # Files and directories, except generated ones.
+    empty_directories: list[str] = field(default_factory=list)  # Without an included file.
 
 
 def list_files(root: str) -> ProjectFiles:
@@ -109,7 +121,8 @@ def list_files(root: str) -> ProjectFiles:
 
     def visit(directory: str, rules: _Rules, enclosing: tuple[str, ...]) -> None:
         rules = _with_ignore_files(rules, directory)
-        for name in sorted(os.listdir(directory)):
+        count, names = len(files.included), sorted(os.listdir(directory))
+        for name in names:
             path = os.path.join(directory, name)
             is_directory = os.path.isdir(path)
             own = rules.own.last_match(path, is_directory)
@@ -117,6 +130,7 @@ def list_files(root: str) -> ProjectFiles:
             is_named = own is not None and own.is_name
             # A rule such as `!*/` does not ask for the virtual environment, or for `.ssh`.
             if (rule and not rule.is_negated) or (not is_named and _is_generated(path, is_directory)):
+                files.git_ignored += [] if own or _is_generated(path, is_directory) else [path]
                 continue
             is_chosen = is_named or (own is not None and not is_directory)
             if (not rule and local.ignores(path, is_directory)) or (not is_chosen and _PRIVATE.ignores(path, is_directory)):
@@ -130,6 +144,8 @@ def list_files(root: str) -> ProjectFiles:
                 target = os.path.realpath(path)
                 if not any(os.path.commonpath([target, listed]) == target for listed in enclosing):
                     visit(path, rules, (*enclosing, target))
+        if len(files.included) == count and names != ["__pycache__"]:  # That remains of a deleted package.
+            files.empty_directories.append(directory)
 
     visit(root, _outer_rules(root), (os.path.realpath(root),))
     return files

@@ -19,6 +19,8 @@ from tutti.errors import TuttiError
 
 REQUIREMENTS = "requirements.txt"
 _MINOR_MIN = 10
+# Steps run on Linux, but `pip freeze` lists the packages of a laptop without markers.
+_LAPTOP_PACKAGES = ("pywin32", "pypiwin32", "pywinpty", "windows-curses", "twisted-iocpsupport", "pyobjc", "pyobjc-core")
 _REQUIRES_PYTHON = re.compile(r"""^requires-python *= *["'](.*?)["'].*\n?""", re.MULTILINE)
 
 
@@ -69,9 +71,11 @@ def _resolve(path: str, root: str, version: str) -> Lock:
     directory = os.path.dirname(path)
     with tempfile.TemporaryDirectory() as scratch:
         (output := pathlib.Path(scratch, LOCK_NAME)).write_text(_installed_versions(), encoding="utf-8")
-        (excluded := pathlib.Path(scratch, "excluded.txt")).write_text("\n".join(OWN_PACKAGES), encoding="utf-8")
+        # The option --excludes needs a recent uv, and the project may pin an older one.
+        overrides = "".join(f"{name}; python_version < '3'\n" for name in (*OWN_PACKAGES, *_LAPTOP_PACKAGES))
+        (excluded := pathlib.Path(scratch, "excluded.txt")).write_text(overrides, encoding="utf-8")
         text = run_uv(directory, f"resolve {path} for Python {version}", "pip", "compile", REQUIREMENTS, "--universal", "--python", sys.executable,
-                      "--python-version", version, "--excludes", str(excluded), "--output-file", str(output)).decode()
+                      "--python-version", version, "--overrides", str(excluded), "--output-file", str(output)).decode()
 
     def from_root(match: re.Match[str]) -> str:
         return f"path = {json.dumps(entry_name(os.path.normpath(os.path.join(scratch, match[1])), root), ensure_ascii=False)}"

@@ -14,6 +14,7 @@ from typing import Any
 
 from tutti._api.context import current, set_process_context
 from tutti._api.endings import Ending, Skip, outcome_output
+from tutti._files.missing import explain_missing_file
 from tutti._files.step import StepFiles
 from tutti._runtime.call import STATE_INPUT, caller_state, carry_outputs, reporting_generators, take_carried_outputs
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
@@ -231,7 +232,8 @@ def _run_function(function: Callable[..., Any], plan: dict[str, Any], inputs: di
         except EncodingError as error:
             if function is identity:
                 raise
-            raise EncodingError(f"the result of {function.__name__}: {error}") from None
+            advice = ". Correct or remove its return annotation" if Schema.from_json(plan["returns"]).kind == "none" else ""
+            raise EncodingError(f"the result of {function.__name__}: {error}{advice}") from None
         if function is identity and plan.get("as_text"):
             _check_no_upload_path(outputs, inputs, server)
         return outputs
@@ -274,14 +276,6 @@ def _check_cached_imports(params: dict[str, Any]) -> None:
         from tutti._cache.node_imports import reject_node_imports
 
         reject_node_imports(params)
-
-
-def _explain_missing_file(error: Exception) -> None:
-    """A relative path that works in the project does not work in a step."""
-    if (isinstance(error, FileNotFoundError) and (bundle := os.environ.get("TUTTI_BUNDLE")) and isinstance(name := error.filename, str)
-            and not ProjectCopy.current and not os.path.isabs(name) and os.path.isfile(os.path.join(bundle, name))):
-        error.strerror = ("The project has this file, but a step starts in an empty directory. Open it relative to Path(__file__).parent, "
-                          "or set edition=2")
 
 
 def _explain_missing_module(error: Exception) -> None:
@@ -363,7 +357,7 @@ def _run_step(params: dict[str, Any]) -> None:
         if not hasattr(error, "tutti_platform") and (kept := changes | files.outputs_of_failure()):
             _write_outputs(kept, {"keep_outputs": True})
             summaries.report(has_failed=True)
-        _explain_missing_file(error)
+        explain_missing_file(error)
         _explain_missing_module(error)
         if "retry_on" in plan:
             limit_retries(error, plan["retry_on"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -10,6 +11,8 @@ from typing import Any, ClassVar
 from tutti._values import project_paths
 from tutti._values.store import DIRECTORY_PREFIX, file_states
 from tutti.errors import Fatal
+
+EMPTY_DIRECTORIES_FILE = ".tutti/empty-directories"  # A bundle has only files.
 
 
 def _have_same_content(one: str, other: str) -> bool:
@@ -55,6 +58,7 @@ class ProjectCopy:
         self._restored: dict[str, tuple[int, int]] = {}
         if os.getcwd() == self.root:
             self._copy(bundle, self.root)
+            self._create_empty_directories()
         self.provided = self._inputs | self._pushed
 
     @classmethod
@@ -87,6 +91,12 @@ class ProjectCopy:
                 os.chmod(path, entry.stat().st_mode | 0o200)
                 os.utime(path, ns=(entry.stat().st_mtime_ns,) * 2)  # A write within the same clock tick must be noticed.
                 self._pushed |= file_states(path)
+
+    def _create_empty_directories(self) -> None:
+        with contextlib.suppress(FileNotFoundError), open(os.path.join(self._bundle, EMPTY_DIRECTORIES_FILE), "rb") as listing:
+            for name in listing.read().split(b"\0"):
+                with contextlib.suppress(FileExistsError, NotADirectoryError):  # An input file has the name.
+                    os.makedirs(os.path.join(self.root, os.fsdecode(name)))
 
     def written(self) -> list[str]:
         """The relative names of the files that the step has written, unless later steps get them. Hidden directories belong to libraries."""
