@@ -52,7 +52,7 @@ def main():
 def test_files_have_the_names_and_content_of_the_undecorated_code(node, project, dynamic):
     workflow = project(PIPELINE, FILES, dynamic=dynamic, edition=2)
     result = (run := node.start(workflow)).result(PATIENCE)
-    assert [warning["message"].partition(" only")[0] for warning in run.warnings()] == ["the run has changed data/old.csv"]
+    assert [warning["message"].partition(" only")[0] for warning in run.warnings()] == ["the run has changed data/old.csv, data/seed.csv"]
     assert workflow() == result
     project(PIPELINE, FILES)
     source = pathlib.Path(sys.modules[workflow.__module__].__file__).read_text()

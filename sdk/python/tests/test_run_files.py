@@ -257,9 +257,11 @@ def main():
     write("db", "checksumDUCK")
     with open("db"):
         write("db.wal")
+    read("db.wal")
 """
     (run := node.start(project(source, edition=2, dynamic=True))).result(PATIENCE)
     assert "changed db while the workflow function has it open" in warnings_of(run)
+    assert "run has changed db, db.wal only" in warnings_of(run)
 
 
 def test_top_level_code_that_resets_a_file_is_an_error_on_request(node, project):

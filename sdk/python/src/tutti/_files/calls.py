@@ -46,7 +46,7 @@ def take_changes(kind: str, outcome: dict[str, Any], iteration: Any) -> None:
 def _warn_about_open_databases(files: StepFiles, changes: Changes) -> None:
     """Unlike SQLite, DuckDB assumes that no other process changes its file."""
     assert files.directory
-    names = {name.removesuffix(".wal") for name, change in changes.items() if change.is_database or (change.blob and name.endswith(".wal"))}
+    names = {name.removesuffix(".wal") for name, change in changes.items() if change.is_database}
     for name in sorted(names):
         if (path := f"{files.directory.root}/{name}") in open_paths() and _is_duckdb(path):
             warn("files_conflict", f"a step has changed {name} while the workflow function has it open, so that connection misses the change "

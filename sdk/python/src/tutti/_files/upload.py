@@ -39,7 +39,7 @@ def _stored(name: str, change: Change, root: str, store: BlobStore, secrets: Sec
         with open(copy, "rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
             if secrets.occur_in(data):
                 return "the content has a secret of the step"
-            change = change._replace(is_database=data[:16] == b"SQLite format 3\0" or data[8:12] == b"DUCK",
+            change = change._replace(is_database=data[:16] == b"SQLite format 3\0" or data[8:12] == b"DUCK" or name.endswith((".wal", "-wal")),
                                      names_directory=data.find(os.fsencode(f"{root}/")) >= 0)
     try:
         return change._replace(blob=store.put(copy))
