@@ -117,7 +117,7 @@ def omitted_variables(root: str, path: str | None, sources: Collection[str], bun
     file = find_env_file(os.path.dirname(path) if path else root)
     if not file or str(file) in bundled:
         return []
-    code, definition = _joined(sources), json.dumps(compiled.definition)
+    code = _joined(sources)
     reads_file, command = _READS_ENV_FILE.search(code), f"`tutti secret import {shlex.quote(str(file))}`"
     try:
         values = parse_env_file(read_text(str(file)), str(file), os.environ)
