@@ -11,6 +11,7 @@
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/pod_keys.hpp"
 #include "runtime/dsl/secrets.hpp"
+#include "runtime/dsl/typed_references.hpp"
 #include "runtime/model/loop_rows.hpp"
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/step_types/approval/approval.hpp"
@@ -85,6 +86,8 @@ public:
     for (auto name : maps_of(x_.step.type))
       params_.mean_params(name);
     x_.step.params = std::move(params_).take();
+    if (in_.defaults.checks_templates) // edition 2
+      mark_typed_references(item_.value, x_.step.type, *x_.step.params);
     members.apply(x_.step);
     x_.own_transition = x_.own_transition || !x_.step.transition.successors.empty();
     if (in_.exact && x_.step.params->empty() && !item_.value.find("job_params"))

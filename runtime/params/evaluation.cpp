@@ -14,7 +14,9 @@
 #include "runtime/params/kinds.hpp"
 #include "runtime/params/masked.hpp"
 #include "runtime/params/merge.hpp"
+#include "runtime/params/pass_down.hpp"
 #include "runtime/params/shadowing.hpp"
+#include "runtime/params/typed_reference.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -167,14 +169,22 @@ status evaluation::evaluate(std::string_view name, param& x) {
   chain_.pop_back();
   if (!raw)
     return raw.error();
+  const auto keeps_type = typed_reference(x).has_value();
+  const auto type = keeps_type && x.type == model::param_type::text ? model::make_param(*raw).type
+                                                                    : x.type;
   conversion_note note;
-  auto typed = coerce(name, x.type, *std::move(raw), &note);
+  auto typed = coerce(name, type, *std::move(raw), &note);
   if (!typed)
     return typed.error();
   if (x.origin != 0 || read != 0)
     track_origin(name, x, read, *typed);
   x.evaluated_result = *std::move(typed);
   x.evaluated_time = around_.now;
+  if (keeps_type && type != model::param_type::text) {
+    // A literal must have the type of its param.
+    x.type = type;
+    x.literal = to_final_definition(x).literal;
+  }
   add_note(x, note);
   return unit{};
 }
@@ -216,6 +226,8 @@ result<value> evaluation::raw_result(std::string_view name, const param& x) {
   }
   if (x.expression)
     return evaluate_expression(name, *x.expression);
+  if (const auto reference = typed_reference(x))
+    return resolve(*reference);
   if (x.literal)
     return literal_result(*x.literal);
   return required(name, x);
@@ -330,7 +342,9 @@ result<value> evaluation::map_result(const model::param_map& entries) {
   out.reserve(entries.size());
   for (const auto& [name, entry] : entries) {
     const auto outer = std::exchange(origin_, model::param_origin{0});
+    const auto reference = typed_reference(entry);
     auto item = entry.expression ? evaluate_expression(name, *entry.expression)
+                : reference      ? resolve(*reference)
                 : entry.literal  ? literal_result(*entry.literal)
                                  : result<value>{required(name, entry)};
     if (origin_ != 0)

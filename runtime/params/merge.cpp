@@ -2,6 +2,7 @@
 
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/kinds.hpp"
+#include "runtime/params/typed_reference.hpp"
 
 #include <algorithm>
 #include <map>
@@ -120,6 +121,10 @@ status merge_string_map(std::string_view name, param* baseline, const param& add
 status merge_value(std::string_view name, const param* baseline, const param& add, param& out) {
   out.literal = add.literal;
   out.expression = add.expression;
+  if (typed_reference(add) && (!baseline || baseline->type != param_type::text)) {
+    out.meta.set(std::string{keep_type_field}, "true");
+    return unit{};
+  }
   if (!add.literal || !baseline || baseline->type == add.type)
     return unit{};
   auto own = coerce(name, add.type, *add.literal);
@@ -218,10 +223,14 @@ result<param_source> merge_source(std::string_view name, const param* baseline, 
 result<param> merge_param(std::string_view name, param* baseline, const param& add,
                           const merge_context& context, parent_mode parent) {
   param out;
-  out.type = baseline ? baseline->type : add.type;
-  auto good = is_literal_map(add)          ? merge_map(name, baseline, add, context, parent, out)
-              : is_literal_string_map(add) ? merge_string_map(name, baseline, add, out)
-                                           : merge_value(name, baseline, add, out);
+  // A reference that keeps its type does not declare one.
+  auto* typed = baseline && baseline->type == param_type::text && typed_reference(*baseline)
+                  ? nullptr
+                  : baseline;
+  out.type = typed ? typed->type : add.type;
+  auto good = is_literal_map(add)          ? merge_map(name, typed, add, context, parent, out)
+              : is_literal_string_map(add) ? merge_string_map(name, typed, add, out)
+                                           : merge_value(name, typed, add, out);
   if (!good)
     return good.error();
   out.origin = add.origin;

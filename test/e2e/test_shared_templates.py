@@ -4,6 +4,7 @@ import itertools
 import json
 
 import pytest
+from harness import eventually
 from login_harness import LoginNode
 from role_harness import User, grant
 
@@ -73,6 +74,7 @@ def test_a_fix_reaches_another_project_and_a_breaking_change_names_it(node):
     sales.deploy({"code/purge.sh": "echo two $keep_days"})
     assert "two 3650" in run_log(node, trim)
     assert "two 30" in run_log(node, own)
+    assert f"tutti deployment rollback {sales.name}" in sales.tutti("template", "rollback", name, code=None)
     assert trim in sales.deploy({"t.yaml": purge(name, "days")}, code=4)
     sales.deploy({}, "--allow-breaking")
     assert "[keep_days] is not declared" in fin.tutti("run", trim, code=1)
@@ -192,6 +194,53 @@ def test_maestros_form_warns_in_edition_1_and_fails_in_edition_2(node):
     assert "breaks the workflow [e1]" in push(node, old_form("days"), "template")
     for name, code in (("e1", 0), ("e2", 1)):
         assert "[keep_days] is not declared" in text_of(node.tutti("run", name, "-o", "text", code=code))
+    push(node, document("workflow", "e2", "job: {id: a, type: old, params: {days: $n}}", "params: {n: 5}"))
+    assert run_log(node, "e2") == "5\n"
+    node.tutti("template", "delete", "old", "--force")
+    node.tutti("run", "e1", code=1)
+    assert "job template [old]: it does not exist" in node.tutti("errors", "e1", "-o", "text").stdout
+
+
+def test_a_template_that_no_workflow_uses_is_a_user_of_those_that_it_calls(node):
+    push(node, document("template", "inner", "job: {id: a, type: noop}"))
+    push(node, document("template", "outer", "job: {id: a, type: inner}"))
+    for words in (("usages", "template"), ("template", "usages")):
+        assert "template outer" in node.tutti(*words, "inner", "-o", "text").stdout
+    assert "outer" not in node.tutti("template", "usages", "inner", "v2").stdout
+    assert "used by the template outer" in node.tutti("template", "delete", "inner", code=4).stderr
+    for name in ("outer", "inner"):
+        node.tutti("template", "delete", name)
+
+
+def test_a_running_call_waits_for_its_template(node):
+    push(node, document("template", "waiting", "job: {id: a, type: noop, wait_for: {never: {day: 1}}}"))
+    push(node, document("workflow", "waits", "job: {id: call, type: waiting}"))
+    node.tutti("run", "waits", "--detach")
+    eventually(lambda: "never" in node.tutti("why", "waits", 1).stdout)
+    assert "iteration" not in node.tutti("why", "waits", 1, "-o", "text").stdout
+    for verb in ("get", "why", "logs", "restart", "stop"):
+        assert "maestro_while" not in text_of(node.tutti(verb, "waits", 1, "call/a", "-o", "text", code=None))
+
+
+@pytest.mark.parametrize("edition", [1, 2])
+def test_a_whole_reference_keeps_its_type_in_edition_2(node, edition):
+    values = {"n": 5, "rate": 0.5, "new": False, "ids": [1, 2], "names": {"a": "b"}, "mixed": {"a": 1}, "word": "7"}
+    passed = ", ".join(f"{name}_2: ${name}" for name in values) + ", 'forced<string>': $n, joined: $n$n, output: '${k@first}', escaped: $$n"
+    expected = {f"{name}_2": value for name, value in values.items()} | {"forced": "5", "joined": "55", "output": 3, "escaped": "$n"}
+    if edition == 1:
+        expected = {name: value if isinstance(value, str) else json.dumps(value, separators=(",", ":")) for name, value in expected.items()}
+    (node.folder / "shown").mkdir(exist_ok=True)
+    node.file("import json\ndef main(**args): print(json.dumps(args))", "shown/show.py")
+    name = f"typed{edition}"
+    push(node, document("workflow", f"{name}_child", "job: {id: a, type: noop}"))
+    push(node, document("workflow", name, f"""job: {{id: first, type: noop, params: {{k: 3}}}},
+      subworkflow: {{id: {name}_child, params: {{{passed}}}}},
+      foreach: {{id: each, params: {{m: $n}}, loop_params: {{i: $ids}}, jobs: [job: {{id: b, type: noop, params: {{j: $i, m: $m}}}}]}},
+      job: {{id: a, {NO_RETRY}, python: {{function: 'show:main', args: {{{passed}}}}}, bundle: shown}}""",
+                        f"dag: sequential\n  params: {json.dumps(values)}", edition))
+    assert json.loads(run_log(node, name)) == expected
+    received = node.get(f"/workflows/{name}_child/instances/1/runs/1")["params"]
+    assert {key: received[key]["evaluated_result"] for key in expected} == expected
 
 
 @pytest.mark.parametrize(("keys", "job", "message"), [

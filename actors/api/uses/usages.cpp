@@ -7,11 +7,15 @@
 #include "actors/security/projects/class_credentials.hpp"
 #include "actors/security/projects/project_store.hpp"
 #include "actors/shard/records/record_store.hpp"
+#include "runtime/engine/definition/uses.hpp"
+#include "runtime/engine/rows/stored_rows.hpp"
+#include "runtime/engine/views/page.hpp"
 #include "runtime/engine/views/sinks.hpp"
 #include "runtime/engine/views/sources/sources.hpp"
 #include "runtime/engine/views/uses/usages.hpp"
 #include "runtime/model/connections/connection.hpp"
 #include "runtime/model/environments/names.hpp"
+#include "runtime/model/template_calls.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -123,6 +127,36 @@ private:
   std::multimap<std::string, user> users_; ///< by credential
 };
 
+/// The index has only workflows. Every user can read the templates of the request's environment.
+status add_calling_templates(engine::views::usages_response& page, const request& req,
+                             const engine::shard_reader& rows,
+                             const engine::views::dependents_query& query) {
+  constexpr std::size_t versions_max = 1000;
+  const auto is_call = [&](const engine::use& used) {
+    return used.kind == query.kind && model::plain_name(used.name) == model::plain_name(query.name)
+           && (query.version.empty() || used.version == query.version);
+  };
+  const auto is_caller = [&](engine::shard_no shard, std::string_view key, std::string_view row) {
+    const std::string name{engine::rows::first_text(key)};
+    if (engine::shard_of(engine::template_entity(name), rows.shards) != shard
+        || model::environment_of(name) != req.environment
+        || (name == query.name && query.version.empty()))
+      return false;
+    const auto stored = model::decode<model::job_template>(row);
+    return stored && stored->definition && stored->definition->steps
+           && std::ranges::any_of(engine::uses_of(model::as_workflow(*stored->definition)),
+                                  is_call);
+  };
+  const auto [begin, end] = engine::rows::table('J');
+  const auto keys
+    = TUTTI_TRY(engine::views::lowest_keys(rows, begin, end, versions_max, is_caller));
+  for (const auto& key : keys)
+    if (const std::string name{engine::rows::first_text(key)};
+        page.others.empty() || page.others.back().name != name)
+      page.others.push_back({"template", name});
+  return unit{};
+}
+
 engine::views::dependents_query read_dependents_query(filter_reader& filters) {
   engine::views::dependents_query query{
     .name = filters.text("name"),
@@ -173,6 +207,8 @@ engine::views::json_result list_usages(const api_deps& deps, const request& req,
     other_credential_users others;
     TUTTI_TRY(others.load(deps, index.unrestricted().from, query.kind));
     others.add_to(page, req, query.name, level);
+    if (query.kind == engine::use_kind::job_template)
+      TUTTI_TRY(add_calling_templates(page, req, index.unrestricted().from, query));
   }
   return response_json(page);
 }

@@ -1,5 +1,6 @@
 #include "runtime/engine/job/process_spec.hpp"
 
+#include "runtime/base/warning_reasons.hpp"
 #include "runtime/engine/graph/restart_path.hpp"
 #include "runtime/engine/job/cache_key.hpp"
 #include "runtime/engine/job/file_params.hpp"
@@ -18,9 +19,9 @@
 #include "runtime/params/coerce.hpp"
 #include "runtime/params/defaults.hpp"
 
-#include <fmt/format.h>
-
 #include <boost/json.hpp>
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -115,7 +116,11 @@ struct builder {
   std::vector<std::string> too_long{};
   visible_params visible{mem};
 
-  error bad(const std::string& what) const {
+  error bad(std::string what) const {
+    // The settings may be incomplete because their template is missing.
+    for (const auto& warning : mem.state.warnings.listed)
+      if (warning.reason == warning_reason::template_mismatch)
+        what += "; " + warning.message;
     return {ec::bad_request, "step " + to_string(mem.id) + ": " + what};
   }
 

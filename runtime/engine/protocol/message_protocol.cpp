@@ -3,6 +3,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
+#include "runtime/params/typed_reference.hpp"
 
 #include <algorithm>
 
@@ -24,12 +25,23 @@ bool has_project_subject(const model::step& step) {
          });
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the params
+bool has_typed_reference(const model::param_map& all) {
+  auto found = false;
+  for (const auto& [name, param] : all) {
+    const auto* entries = param.literal ? param.literal->as<model::param_map>() : nullptr;
+    found = found || params::typed_reference(param) || (entries && has_typed_reference(*entries));
+  }
+  return found;
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the definition
 std::uint64_t protocol_of_steps(const std::vector<model::step>& steps) {
   std::uint64_t protocol = 1;
   for (const auto& step : steps)
     protocol = std::max({protocol, protocol_of_type(step.type, step.params),
                          step.cache && step.cache->ignore ? protocol_6 : 1,
+                         step.params && has_typed_reference(*step.params) ? protocol_6 : 1,
                          has_project_subject(step) ? protocol_6 : 1,
                          step.job_template || step.strict_template ? protocol_6 : 1,
                          step.steps ? protocol_of_steps(*step.steps) : 1});

@@ -52,7 +52,8 @@ std::optional<waited_for> wait_below(const step_state& attempt) {
   if (!attempt.questions.empty())
     return waited_for{"values", question_text(attempt.questions.back())};
   if (attempt.repeat)
-    return waited_for{"iterations", while_text(*attempt.repeat)};
+    return waited_for{attempt.repeat->template_name.empty() ? "iterations" : "template",
+                      while_text(*attempt.repeat)};
   if (attempt.child)
     return waited_for{"subworkflow", child_text(*attempt.child)};
   return std::nullopt;

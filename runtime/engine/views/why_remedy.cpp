@@ -136,7 +136,8 @@ status add_step_remedy(json::object& out, const shard_reader& from, const run_na
   const auto actions = instance_route(run) + "/steps/" + why.step_id + "/actions/";
   if (why.waits_for == "permit")
     return add_permit_remedy(out, from, {id, attempt.attempt});
-  if (why.waits_for == "iterations" || why.waits_for == "subworkflow")
+  if (why.waits_for == "iterations" || why.waits_for == "template"
+      || why.waits_for == "subworkflow")
     return add_remedy_below(out, from, attempt);
   if (why.waits_for == "previous_run") {
     offer(out, "", "Start without waiting", "PUT", actions + "bypass");

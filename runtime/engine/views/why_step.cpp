@@ -90,7 +90,8 @@ public:
       active(out, at);
       out.code = active_code(out.waits_for, attempt);
     }
-    if (out.waits_for == "iterations" || out.waits_for == "subworkflow")
+    if (out.waits_for == "iterations" || out.waits_for == "template"
+        || out.waits_for == "subworkflow")
       add_cause_below(out, attempt);
     else
       out.held_up = is_held_up(out, attempt);
@@ -133,6 +134,8 @@ private:
       return wait_reason::process_slot;
     if (waits_for == "pod" && status == step_status::starting)
       return wait_reason::pod_pending;
+    if (waits_for == "template")
+      return wait_reason::iterations;
     if (waits_for == "timer")
       return wait_reason::sleeping;
     for (const auto same :

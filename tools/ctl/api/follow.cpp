@@ -127,7 +127,7 @@ private:
 
 std::string first_reason(const server_link& link, const run_name& run) {
   constexpr std::string_view ordinary
-    = " process timer predecessors iterations pod http subworkflow calls ";
+    = " process timer predecessors iterations pod http subworkflow template calls ";
   // A connection of its own, since that of `link` may be reading the stream.
   const auto answer = link.separate().get(run.path() + "/why", why_timeout);
   if (answer)

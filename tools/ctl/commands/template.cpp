@@ -1,3 +1,4 @@
+#include "runtime/model/projects/project.hpp"
 #include "tools/ctl/actions/bulk.hpp"
 #include "tools/ctl/actions/push.hpp"
 #include "tools/ctl/actions/push_template.hpp"
@@ -49,6 +50,16 @@ exit_code show_template_history(const invocation& call) {
   return exit_code::ok;
 }
 
+/// Empty unless a project has deployed the latest revision.
+std::string project_of_named_template(const invocation& call) {
+  const auto history = call.link().get(route_below_template(call, "/revisions"));
+  if (!history || elements_of(*history, "elements").empty())
+    return {};
+  const auto owner = text_of(member(elements_of(*history, "elements").front(), "metadata"),
+                             "owner");
+  return one_line(model::project_of_owner(owner).value_or(""));
+}
+
 exit_code roll_back_template(const invocation& call) {
   auto target = route_below_template(call, "/actions/rollback");
   if (call.given.has("to"))
@@ -57,6 +68,13 @@ exit_code roll_back_template(const invocation& call) {
     target += "&allow_breaking=true";
   const auto name = one_line(call.given.words[0]);
   const auto response = call.link().send("POST", target);
+  if (!response && response.error().code == ec::forbidden)
+    if (const auto project = project_of_named_template(call); !project.empty()) {
+      auto refusal = response.error();
+      refusal.message = "the template " + name + " belongs to the project " + project
+                        + "; roll back the project's deployment instead";
+      return report_with_suggestion(call, refusal, "tutti deployment rollback " + project);
+    }
   if (!response)
     return report(call, response.error(), "tutti template history " + name);
   print_diagnostics(call, name, "warning", diagnostics_of(strings_of(*response, "warnings")));
@@ -197,6 +215,9 @@ exit_code list_template_usages(const invocation& call) {
          member(usage, "version").is_null() ? "(set at run time)" : cell("version"),
          cell("owner")});
   }
+  for (const auto& caller : elements_of(*usages, "others"))
+    shown.rows.push_back({"template " + one_line(text_of(caller, "name")), "", "",
+                          one_line(call.given.words[0]), "", ""});
   print(call, *usages, usages_page(call, shown, *usages, call.given.words[0]));
   return exit_code::ok;
 }
@@ -210,6 +231,10 @@ status check_template_deletion(const invocation& call, const std::string& versio
     return unit{};
   const auto found = TUTTI_TRY(usages_of_named_template(call));
   const auto& usages = elements_of(found, "elements");
+  if (const auto& callers = elements_of(found, "others"); usages.empty() && !callers.empty())
+    return error{ec::conflict, "the job template " + name + " is used by the template "
+                                 + text_of(callers.front(), "name")
+                                 + "; use --force to delete it anyway"};
   if (usages.empty())
     return unit{};
   return error{ec::conflict,

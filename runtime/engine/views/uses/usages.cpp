@@ -80,7 +80,8 @@ void usage_response::describe(response_fields<usage_response>& out) {
 }
 
 void other_user::describe(response_fields<other_user>& out) {
-  out.field("kind", &other_user::kind, "`source`, `sink`, `connection` or `environment`.");
+  out.field("kind", &other_user::kind,
+            "`source`, `sink`, `connection`, `environment` or `template`.");
   out.field("name", &other_user::name);
   out.field("owner", &other_user::owner).omit_empty();
 }

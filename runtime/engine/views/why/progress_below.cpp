@@ -9,7 +9,8 @@ namespace tutti::engine::views::reasons {
 namespace {
 
 bool waits_for_runs_below(const step_state& attempt, const reason& why) {
-  return (why.waits_for == "iterations" || why.waits_for == "subworkflow")
+  return (why.waits_for == "iterations" || why.waits_for == "template"
+          || why.waits_for == "subworkflow")
          && (attempt.loop || run_below(attempt));
 }
 
