@@ -218,6 +218,8 @@ def test_a_running_call_waits_for_its_template(node):
     node.tutti("run", "waits", "--detach")
     eventually(lambda: "never" in node.tutti("why", "waits", 1).stdout)
     assert "iteration" not in node.tutti("why", "waits", 1, "-o", "text").stdout
+    assert "waits/1/call run 1 step a" in node.tutti("why", "waits/1/call/a", "-o", "text").stdout
+    node.tutti("get", "waits/1/call")
     for verb in ("get", "why", "logs", "restart", "stop"):
         assert "maestro_while" not in text_of(node.tutti(verb, "waits", 1, "call/a", "-o", "text", code=None))
 
@@ -241,6 +243,14 @@ def test_a_whole_reference_keeps_its_type_in_edition_2(node, edition):
     assert json.loads(run_log(node, name)) == expected
     received = node.get(f"/workflows/{name}_child/instances/1/runs/1")["params"]
     assert {key: received[key]["evaluated_result"] for key in expected} == expected
+
+
+def test_a_restart_overrides_a_whole_reference_with_the_same_type(node):
+    job = f"job: {{id: a, type: shell, script: test $sum$word = 807, {NO_RETRY}, params: {{m: $n, word: $w, '!sum': m + 1}}}}"
+    push(node, document("workflow", "overridden", job, "params: {n: 5, w: x}"))
+    node.tutti("run", "overridden", code=1)
+    node.tutti("restart", "overridden", 1, "a", "-p", "m=7", "-p", "word=07")
+    node.tutti("watch", "overridden", 1)
 
 
 @pytest.mark.parametrize(("keys", "job", "message"), [

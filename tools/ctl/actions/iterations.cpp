@@ -8,6 +8,7 @@
 #include "tools/ctl/api/paging.hpp"
 
 #include <algorithm>
+#include <sstream>
 
 namespace tutti::ctl {
 
@@ -203,11 +204,64 @@ exit_code act_on_many(const command& x, const invocation& call, const step_place
   return x.name == "get" ? list_iterations(call, *loop) : restart_chosen_iterations(call, *loop);
 }
 
+/// While it exists, `stream` prints the address of a call instead of its internal instance ID.
+class call_naming_buffer : public std::stringbuf {
+public:
+  call_naming_buffer(std::ostream& stream, const step_place& job)
+    : stream_(stream),
+      target_(stream.rdbuf()) {
+    const auto& id = job.step.workflow_id;
+    const auto call = job.shown.substr(0, job.shown.rfind('/'));
+    names_ = {{id + "/1", call},
+              {"tutti why " + id + " 1 " + job.step.step_id, "tutti why " + job.shown},
+              {"tutti get " + id + " 1", "tutti get " + call}};
+    stream_.rdbuf(this);
+  }
+
+  call_naming_buffer(const call_naming_buffer&) = delete;
+  call_naming_buffer(call_naming_buffer&&) = delete;
+  call_naming_buffer& operator=(const call_naming_buffer&) = delete;
+  call_naming_buffer& operator=(call_naming_buffer&&) = delete;
+
+  ~call_naming_buffer() override {
+    stream_.flush();
+    stream_.rdbuf(target_.rdbuf());
+  }
+
+protected:
+  int sync() override {
+    auto text = str();
+    str("");
+    for (const auto& [from, to] : names_)
+      for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size()))
+        text.replace(at, from.size(), to);
+    return target_ << text << std::flush ? 0 : -1;
+  }
+
+private:
+  std::ostream& stream_;
+  std::ostream target_;
+  std::vector<std::pair<std::string, std::string>> names_;
+};
+
+exit_code act_on_job_of_call(const command& verb, const invocation& call, const step_place& job) {
+  std::optional<call_naming_buffer> errors;
+  std::optional<call_naming_buffer> output;
+  errors.emplace(call.err(), job);
+  // Logs and files are the job's own bytes.
+  if (verb.name != "logs" && verb.name != "files")
+    output.emplace(call.out(), job);
+  return verb.run(call);
+}
+
 /// An iteration is an instance like any other, so the verb gets its address.
 exit_code act_on_one(const command& x, invocation& call, const step_place& place) {
   call.given.words = {place.step.workflow_id, std::to_string(place.step.instance_id)};
   if (!place.step.step_id.empty())
     call.given.words.push_back(place.step.step_id);
+  if (!call.json && place.step.workflow_id.starts_with("maestro_while")
+      && place.shown.find('[') == std::string::npos)
+    return act_on_job_of_call(x, call, place);
   if (!call.json && (x.name == "get" || x.name == "why"))
     call.out() << place.shown << "\n";
   return x.run(call);

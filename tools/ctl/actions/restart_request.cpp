@@ -4,18 +4,43 @@
 #include "tools/ctl/actions/planned.hpp"
 #include "tools/ctl/run_param.hpp"
 
+#include <algorithm>
 #include <ostream>
 
 namespace tutti::ctl {
 
 namespace {
 
+/// Only an attempt knows the type of a param that has `keep_type`.
+boost::json::object typed_step_params(const server_link& link, const address& target,
+                                      const std::string& version) {
+  const auto declared = declared_params(link, target.workflow_id, version, target.step_id);
+  const auto keeps_type = [](const auto& entry) {
+    return member(entry.value(), "keep_type") == true;
+  };
+  auto typed = declared;
+  if (std::ranges::none_of(declared, keeps_type))
+    return typed;
+  const auto attempt = link.get(instance_path(target.workflow_id, target.instance_id)
+                                + "/runs/latest/steps/" + client::percent_encode(target.step_id)
+                                + "/attempts/latest");
+  for (const auto& entry : declared) {
+    if (!keeps_type(entry))
+      continue;
+    if (const auto* evaluated = attempt ? object_of(*attempt, "params").if_contains(entry.key())
+                                        : nullptr)
+      typed[entry.key()] = *evaluated;
+    else
+      typed.erase(entry.key());
+  }
+  return typed;
+}
+
 /// An iteration has no stored definition, so the types of its params come from its `run`.
 result<boost::json::object> read_restart_params(const invocation& call, const address& target,
                                                 const json_value& run, const std::string& version) {
   if (!target.step_id.empty())
-    return read_params(call.given.all("param"),
-                       declared_params(call.link(), target.workflow_id, version, target.step_id));
+    return read_params(call.given.all("param"), typed_step_params(call.link(), target, version));
   const auto workflow = stored_workflow(call.link(), target.workflow_id, version);
   auto params = read_params(call.given.all("param"),
                             object_of(workflow.is_null() ? run : workflow, "params"));
