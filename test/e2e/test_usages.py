@@ -100,7 +100,7 @@ def steps_using(node, kind, name):
 
 def test_a_workflow_uses_what_its_template_has_gained_since_the_push(node):
     def push_template(name, jobs):
-        node.tutti("template", "push", node.file(f"tutti: 2\ntemplate: {{id: {name}, jobs: [{jobs}]}}"))
+        node.tutti("template", "push", "--allow-breaking", node.file(f"tutti: 2\ntemplate: {{id: {name}, jobs: [{jobs}]}}"))
 
     push_template("publish", "job: {id: send, type: noop}")
     node.push(strict("publisher", "job: {id: a, type: publish}"))
