@@ -423,7 +423,9 @@ void add_validation_warnings(json::object& response, dsl::scoped_warnings warnin
 }
 
 response with_dangling_names(const submission& sent, json::value body) {
-  const auto dangling = sent.readable
+  // Maestro's clients get Maestro's response.
+  const auto is_requested = sent.yaml || sent.details || asks_for_problems(sent.asked.accept);
+  const auto dangling = sent.readable && is_requested
                           ? find_dangling_names(*sent.deps, sent.asked, sent.body.workflow)
                           : std::vector<dangling_name>{};
   if (!dangling)
