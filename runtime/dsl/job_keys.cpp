@@ -86,7 +86,7 @@ public:
     for (auto name : maps_of(x_.step.type))
       params_.mean_params(name);
     x_.step.params = std::move(params_).take();
-    if (in_.defaults.checks_templates) // edition 2
+    if (in_.defaults.keeps_reference_types)
       mark_typed_references(item_.value, x_.step.type, *x_.step.params);
     members.apply(x_.step);
     x_.own_transition = x_.own_transition || !x_.step.transition.successors.empty();
