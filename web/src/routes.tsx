@@ -73,7 +73,7 @@ export const router = createRouter({
       lazyPage(() => import('./pages/signals/SignalsPage')),
     ),
     page(
-      '/usages',
+      '/catalog/usages',
       lazyPage(() => import('./pages/usages/UsagesPage')),
     ),
     // These three bring the editor and a YAML library.

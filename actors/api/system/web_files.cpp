@@ -22,7 +22,7 @@ namespace {
 /// The first segments of the pages' URLs. The browser routes them, so all get `index.html`.
 constexpr auto page_roots
   = std::to_array<std::string_view>({"", "w", "s", "runs", "edit", "new", "move", "connections",
-                                     "secrets", "cluster", "admin", "docs", "catalog", "usages"});
+                                     "secrets", "cluster", "admin", "docs", "catalog"});
 
 /// Scripts come from this server only, so text of users that slips into markup cannot run.
 constexpr const char* content_security_policy

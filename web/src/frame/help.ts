@@ -3,7 +3,6 @@ import { withoutPrefix } from '../lib/prefix/paths';
 /** The page of the manual for each first segment of a URL. */
 const TOPICS: Record<string, string> = {
   '': 'guide/on-call',
-  usages: 'guide/usages',
   catalog: 'guide/catalog',
   s: 'guide/signals',
   edit: 'guide/workflows',

@@ -19,7 +19,7 @@ export function queryString(query: Query = {}) {
 }
 
 export const usagesHref = (kind: string, name: string, event?: number) =>
-  `/usages${queryString({ kind, name, event })}`;
+  `/catalog/usages${queryString({ kind, name, event })}`;
 
 /** The ID that users know. A renamed workflow keeps its first one in URLs. */
 export const shownId = (of: { workflow_id: string; renamed_to?: string }) =>
