@@ -18,7 +18,7 @@ IMPORT = 'python3 -c "import greeting; print(greeting.TEXT)"'
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    started = Node(tmp_path_factory.mktemp("node"), "--uv", UV, "--shards", 2, "--process-slots", 4, "--bundle-cache", "1KB")
+    started = Node(tmp_path_factory.mktemp("node"), "--uv", UV, "--shards", 2, "--process-slots", 4, "--bundle-cache", "1KB", "--request-body-max", "20MB")
     yield started
     started.stop()
 
@@ -253,3 +253,8 @@ def test_an_environment_keeps_its_shared_files_when_another_is_evicted(start_nod
     script = f"{IMPORT}; stat -c '%i %h' $VIRTUAL_ENV/lib/*/site-packages/greeting.py"
     ana, bob = (run_bundle(node, code, script, owner).succeeded().log().split() for owner in ("ana", "bob"))
     assert bob == ["served", ana[1], "1"]
+
+
+def test_a_bundle_over_16_mib_is_unpacked_completely(node):
+    data = random.Random(1).randbytes(17 << 20)
+    run_bundle(node, archive({"data": data}, compression=zipfile.ZIP_STORED), f"sha256sum data | grep {hashlib.sha256(data).hexdigest()}").succeeded()

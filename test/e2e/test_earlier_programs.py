@@ -100,5 +100,6 @@ def test_a_deployment_stores_nothing_that_an_earlier_member_cannot_read(tmp_path
         for text in (f"template: {{id: PROJECT.t, {JOBS}}}", flow("a", "fail_on_warning: true"), flow("b", "renamed_from: PROJECT.a")):
             assert b"all members are upgraded" in project.post("", project.manifest({"a.yaml": f"tutti: 2\n{text}"})).body
         assert len(project.history()) == 1
+        assert b"all members are upgraded" in cluster[0].call("PUT", f"/workflows/a/blobs/{'0' * 64}?size={17 << 20}&upload=a", "x").body
     finally:
         cluster.stop()

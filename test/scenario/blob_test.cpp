@@ -152,14 +152,14 @@ TEST_CASE("the file of a param is kept as long as its run") {
 
 TEST_CASE("unused bundles are limited until they are pushed") {
   world w;
-  for (auto number = 1; number <= 15; ++number)
+  for (auto number = 1; number <= 3; ++number)
     REQUIRE(put_rows(w, {"wf"}, number, model::bundle_max_bytes, {}));
   upload_bundle(w, 20);
-  const auto rejected = put_rows(w, {"wf"}, 16, model::bundle_max_bytes, {});
+  const auto rejected = put_rows(w, {"wf"}, 4, model::bundle_max_bytes, {});
   REQUIRE_FALSE(rejected);
   CHECK(rejected.error().code == ec::overloaded);
   w.push(using_bundle(20));
-  CHECK(put_rows(w, {"wf"}, 16, model::bundle_max_bytes, {}));
+  CHECK(put_rows(w, {"wf"}, 4, model::bundle_max_bytes, {}));
 }
 
 TEST_CASE("a shard takes a limited amount of values as rows, and retention frees it") {

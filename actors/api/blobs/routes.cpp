@@ -1,11 +1,14 @@
 #include "actors/api/blobs/routes.hpp"
 
 #include "actors/api/blobs/download.hpp"
+#include "actors/api/environments/store.hpp"
 #include "actors/executors/blobs/blob_service.hpp"
 #include "actors/http/errors.hpp"
 #include "runtime/base/not_found.hpp"
+#include "runtime/base/reason.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/engine/cache/state.hpp"
+#include "runtime/engine/messages/blob_reasons.hpp"
 #include "runtime/engine/params/param_schema.hpp"
 #include "runtime/engine/state/blob.hpp"
 #include "runtime/engine/state/deployment.hpp"
@@ -88,6 +91,18 @@ error no_blob_service() {
   return {ec::unavailable, "this node has no blob store"};
 }
 
+/// A member of 0.4.0 reads only the first 16 MiB of a bundle. Delete this with protocol 5.
+status check_members_can_unpack(const api_deps& deps, const blobs::upload_piece& piece) {
+  constexpr std::int64_t limit = std::int64_t{16} << 20U;
+  if (!piece.scope.holds_bundles() || piece.size <= limit || !is_before_protocol_6(deps))
+    return unit{};
+  return with_reason({ec::too_large,
+                      fmt::format("a code bundle of {} bytes exceeds the limit of {} MiB, which "
+                                  "applies until all members are upgraded",
+                                  piece.size, limit >> 20U)},
+                     error_reason::blob_too_large, {{"size", piece.size}, {"limit", limit}});
+}
+
 void put_blob(const api_deps& deps, request incoming, const responder& respond) {
   param_reader params{incoming};
   auto piece = upload_piece_of(params);
@@ -95,6 +110,8 @@ void put_blob(const api_deps& deps, request incoming, const responder& respond) 
     return respond(*params.refusal());
   if (!piece || !deps.blobs)
     return respond(to_response(piece ? no_blob_service() : piece.error()));
+  if (const auto ok = check_members_can_unpack(deps, *piece); !ok)
+    return respond(to_response(ok.error()));
   const auto head = *piece;
   piece->bytes = std::move(incoming.body);
   deps.upload_blob(std::move(*piece), [head, respond](const auto& progress) {
@@ -108,10 +125,10 @@ status check_param_upload(const api_deps& deps, const request& incoming) {
   param_reader params{incoming};
   const model::blob_scope scope{params.required_text("workflowId")};
   if (const auto size = params.int64("size").value_or(std::ssize(incoming.body));
-      size > model::bundle_max_bytes)
+      size > model::param_file_max_bytes)
     return error{ec::too_large,
                  fmt::format("a file of {} bytes exceeds the limit of {} MiB for params", size,
-                             model::bundle_max_bytes >> 20U)};
+                             model::param_file_max_bytes >> 20U)};
   const auto workflow = TUTTI_TRY(engine::views::read_workflow(deps.rows, scope.workflow_id));
   if (!workflow || workflow->latest_version == 0)
     return workflow_not_found(scope.workflow_id, model::to_string(scope) + " does not exist");

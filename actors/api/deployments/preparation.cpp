@@ -379,6 +379,7 @@ private:
   }
 
   status store(prepared_deployment& prepared) {
+    constexpr std::int64_t manifest_max_bytes = std::int64_t{16} << 20U;
     entry_.is_published = draft_.is_published;
     if (!engine::has_writes(draft_.objects, options_.queued) && classes_.batch.writes.empty()
         && repeats_base() && (base_.is_published || !draft_.pins_runs())) {
@@ -388,12 +389,12 @@ private:
     }
     const auto scope = engine::project_blob_scope(project_);
     const auto bytes = encode_manifest(std::move(draft_.manifest));
-    if (std::ssize(bytes) > model::bundle_max_bytes)
+    if (std::ssize(bytes) > manifest_max_bytes)
       return error{
         ec::too_large,
         fmt::format(
           "the definitions have more than {} MiB; deploy with --prune, or split the project",
-          model::bundle_max_bytes >> 20U)};
+          manifest_max_bytes >> 20U)};
     const auto manifest = TUTTI_TRY(deps_.blobs->store_bytes(scope, bytes));
     entry_.manifest = manifest.sha256;
     auto batches = TUTTI_TRY(engine::deployment_batches(

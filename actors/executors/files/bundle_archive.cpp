@@ -12,6 +12,7 @@
 
 #include <array>
 #include <cerrno>
+#include <cstdio>
 #include <filesystem>
 #include <functional>
 #include <memory>
@@ -40,6 +41,20 @@ result<zip_archive> open_zip(const zip_buffer& buffer, int flags) {
     return bad_request("it is not a valid zip archive: " + cause);
   ::zip_source_keep(buffer.get());
   return archive;
+}
+
+/// The source owns a duplicate of the descriptor.
+result<zip_buffer> zip_source_of_file(int fd) {
+  const auto duplicate = ::fcntl(fd, F_DUPFD_CLOEXEC, 0);
+  auto* stream = duplicate < 0 ? nullptr : ::fdopen(duplicate, "rb");
+  if (auto* source = stream ? ::zip_source_filep_create(stream, 0, -1, nullptr) : nullptr)
+    return zip_buffer{source, ::zip_source_free};
+  const auto number = errno;
+  if (stream)
+    static_cast<void>(std::fclose(stream));
+  else if (duplicate >= 0)
+    ::close(duplicate);
+  return worker::io_error("cannot read the archive", number);
 }
 
 bool add_to_zip(zip_t* archive, const archive_entry& entry) {
@@ -213,9 +228,8 @@ result<std::string> write_archive(const std::vector<archive_entry>& entries) {
   return bytes;
 }
 
-status unpack_archive(const std::string& bytes, const std::string& directory, bundle_part part) {
-  const zip_buffer buffer{::zip_source_buffer_create(bytes.data(), bytes.size(), 0, nullptr),
-                          ::zip_source_free};
+status unpack_archive(int fd, const std::string& directory, bundle_part part) {
+  const auto buffer = TUTTI_TRY(zip_source_of_file(fd));
   const auto archive = TUTTI_TRY(open_zip(buffer, ZIP_RDONLY));
   const auto count = static_cast<zip_uint64_t>(::zip_get_num_entries(archive.get(), 0));
   if (count > bundle_entries_max)

@@ -37,7 +37,7 @@ enum class bundle_part : std::uint8_t {
 /// Unpacks into an empty directory, with files that everybody can read and nobody can write. Fails
 /// with bad_request or too_large for an archive that is damaged, is too large, or has a path or a
 /// link that leads outside. The caller removes the directory after a failure.
-status unpack_archive(const std::string& bytes, const std::string& directory, bundle_part part);
+status unpack_archive(int fd, const std::string& directory, bundle_part part);
 
 /// Whether a link at `path` stays inside its tree, if no other link is on the way.
 bool link_stays_inside(const std::string& path, const std::string& target);

@@ -1,15 +1,27 @@
 #include "actors/executors/files/file_transfer.hpp"
 
-#include "actors/executors/blobs/sha256.hpp"
 #include "actors/executors/files/bundle_archive.hpp"
 #include "actors/executors/files/file_system.hpp"
 #include "actors/executors/process/run_folder.hpp"
 
+#include <fcntl.h>
 #include <fmt/core.h>
 
 #include <cerrno>
+#include <cstdlib>
 
 namespace tutti::files {
+
+namespace {
+
+status overwrite_with_blob(int fd, engine::blob_client& blobs, const model::blob_scope& scope,
+                           const std::string& sha256) {
+  if (::ftruncate(fd, 0) != 0 || ::lseek(fd, 0, SEEK_SET) != 0)
+    return worker::io_error("cannot write it", errno);
+  return blobs.fetch(scope, sha256, fd);
+}
+
+} // namespace
 
 bool is_permanent(const error& failure) {
   return failure.code == ec::bad_request || failure.code == ec::not_found
@@ -43,10 +55,8 @@ status file_transfer::download(const engine::views::located_inputs& inputs,
     TUTTI_TRY(make_directories(root.get(), path));
   for (const auto& input : inputs.files) {
     const auto file = create_file(root.get(), input.path, input.file.executable ? 0755 : 0644);
-    const auto fetch = [&]() -> status {
-      if (::ftruncate(file->get(), 0) != 0 || ::lseek(file->get(), 0, SEEK_SET) != 0)
-        return worker::io_error("cannot write it", errno);
-      return blobs.fetch(input.scope, input.file.sha256, file->get());
+    const auto fetch = [&] {
+      return overwrite_with_blob(file->get(), blobs, input.scope, input.file.sha256);
     };
     if (const auto fetched = file ? with_retries(fetch) : file.error(); !fetched)
       return error{fetched.error().code, fmt::format("Cannot provide the input file [{}]: {}",
@@ -57,15 +67,18 @@ status file_transfer::download(const engine::views::located_inputs& inputs,
 
 status file_transfer::unpack(const std::string& workflow_id, const std::string& sha256,
                              const std::string& directory, bundle_part part) const {
-  std::string bytes;
-  auto done = with_retries([&]() -> status {
-    bytes = TUTTI_TRY(blobs.read({.workflow_id = workflow_id}, sha256, 0, model::bundle_max_bytes));
-    return unit{};
-  });
-  if (done && blobs::sha256_hex(bytes) != sha256)
-    done = error{ec::corrupt, "its stored bytes do not match its digest"};
+  // A file, because every slot may unpack a bundle at the same time.
+  auto path = directory + "/archive-XXXXXX";
+  const worker::unique_fd archive{::mkostemp(path.data(), O_CLOEXEC)};
+  const auto fetch = [&] {
+    return overwrite_with_blob(archive.get(), blobs, {.workflow_id = workflow_id}, sha256);
+  };
+  auto done = archive && ::unlink(path.c_str()) == 0 ? with_retries(fetch)
+                                                     : worker::io_error("cannot write it", errno);
   if (done)
-    done = unpack_archive(bytes, directory, part);
+    done = unpack_archive(archive.get(), directory, part);
+  else if (done.error().code == ec::corrupt)
+    done = error{ec::corrupt, "its stored bytes do not match its digest"};
   if (done)
     return done;
   return error{done.error().code, "Cannot unpack the bundle: " + done.error().message};

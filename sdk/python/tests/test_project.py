@@ -136,8 +136,8 @@ def remedies() -> list[str]:
 
 def test_a_project_that_is_too_large_names_its_largest_entry(tmp_path):
     write(tmp_path, {"flow.py": FLOW, "helpers.py": "GREETING = ''"})
-    (tmp_path / "model.bin").write_bytes(os.urandom(17 << 20))
-    assert "model.bin (17.0 MiB)" in export(tmp_path, "flow.py", code=2)
+    (tmp_path / "model.bin").write_bytes(os.urandom(1 << 20) * 65)
+    assert "model.bin (65.0 MiB)" in export(tmp_path, "flow.py", code=2)
 
 
 def make_wheel(directory):

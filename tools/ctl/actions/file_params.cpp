@@ -22,8 +22,9 @@ result<std::string> read_param_file(const std::string& flag) {
   const auto size = std::filesystem::file_size(path, failure);
   if (failure)
     return bad_request("--file " + flag + ": " + failure.message());
-  if (size > model::bundle_max_bytes)
-    return bad_request("--file " + flag + ": the limit is " + size_text(model::bundle_max_bytes));
+  if (size > model::param_file_max_bytes)
+    return bad_request("--file " + flag + ": the limit is "
+                       + size_text(model::param_file_max_bytes));
   std::string bytes(size, '\0');
   if (std::ifstream in{path, std::ios::binary}; !in.read(bytes.data(), std::ssize(bytes)))
     return bad_request("--file " + flag + ": cannot read the file");

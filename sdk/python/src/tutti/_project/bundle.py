@@ -16,7 +16,7 @@ from tutti.errors import TuttiError
 
 LIBRARY_DIRECTORY = ".tutti/lib"
 _PACKAGE = os.path.dirname(os.path.dirname(__file__))
-_BYTES_MAX = 16 << 20
+_BYTES_MAX = 64 << 20
 _UNPACKED_BYTES_MAX = 256 << 20
 _FILES_MAX = 20_000
 _NAMED_MAX = 100
@@ -93,7 +93,7 @@ def has_data_step_code() -> bool:
 def _too_large(root: str, files: Mapping[str, str], problem: str) -> TuttiError:
     sizes: dict[str, int] = {}
     for name, path in files.items():
-        top = name if os.path.getsize(path) > _BYTES_MAX // 8 else name.partition("/")[0]
+        top = name if os.path.getsize(path) > _BYTES_MAX // 32 else name.partition("/")[0]
         sizes[top] = sizes.get(top, 0) + os.path.getsize(path)
     largest = ", ".join(f"{name} ({sizes[name] / 2**20:.1f} MiB)" for name in sorted(sizes, key=sizes.__getitem__, reverse=True)[:5])
     return TuttiError(f"the files in {root} {problem}. The largest entries are {largest}. List what steps do not need in .tuttiignore. "

@@ -17,7 +17,7 @@ import java.util.zip.ZipOutputStream;
 
 /** A zip file of code. The same files always give the same bytes, so pushing an unchanged workflow creates no version. */
 record Bundle(byte[] bytes, String sha256) {
-  private static final int BYTES_MAX = 16 << 20;
+  private static final int BYTES_MAX = 64 << 20;
   private static final LocalDateTime FIXED_TIME = LocalDateTime.of(2000, 1, 1, 0, 0);
 
   static String nameOf(Path path) {
@@ -36,7 +36,7 @@ record Bundle(byte[] bytes, String sha256) {
             for (byte[] piece = input.readNBytes(1 << 16); piece.length > 0; piece = input.readNBytes(1 << 16)) {
               zip.write(piece);
               if (bytes.size() > BYTES_MAX) {
-                throw new DefinitionException("the bundle exceeds 16 MiB at " + file.getValue() + "; install large files on the nodes instead");
+                throw new DefinitionException("the bundle exceeds 64 MiB at " + file.getValue() + "; install large files on the nodes instead");
               }
             }
           }
