@@ -1,7 +1,10 @@
 """What a step changes in its copy of the project reaches the steps after it."""
 
+import glob
+import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 from file_programs import compare, download
@@ -13,7 +16,8 @@ from tutti._cli.main import main
 from tutti._compile.definition import compile_workflow
 from tutti._files import changes
 from tutti._files.changes import Change
-from tutti._project.export import export
+from tutti._files.searches import Searches
+from tutti._project.export import Bundler, export
 from tutti.errors import RunFailed, TuttiError
 
 STEPS = """
@@ -190,6 +194,73 @@ def test_the_commands_have_the_files(node, project, tmp_path):
     assert (tmp_path / "saved/f").read_text() == "x"
     assert "returned 'x'" in tutti("debug", name, "1", "read")
     assert "SUCCEEDED" in tutti("run", file, "--only", "read", "--from", "1")
+
+
+@BOTH_MODES
+def test_steps_and_downloads_follow_the_current_directory(node, project, tmp_path, dynamic):
+    source = STEPS + """
+@tutti.step(output_files=["*.txt"])
+def make() -> Path:
+    Path("made.txt").write_text("made")
+    return Path("made.txt")
+@tutti.step
+def show(path: Path) -> str:
+    return f"{path} {read.function(path, 'near', '../top.txt', '../data/new')}"
+def main():
+    write("../data/new")
+    return show(make())
+"""
+    workflow = project(source, {"tutti.yaml": "project: {name: p}", "sub/near": "near", "top.txt": "top"}, edition=2, dynamic=dynamic)
+    os.chdir("sub")
+    assert (run := node.start(workflow)).result(PATIENCE) == "made.txt made near top x"
+    assert not run.warnings()
+    for command in (main, lambda words: subprocess.call([BIN / "tutti", *words])):
+        for directory, root in ((".", ".."), ("saved", "saved")):
+            assert command(["files", workflow.id, "1", "--download", directory, "-s", node.url]) == 0
+            Path(root, "data/new").unlink()
+            Path(root, "sub/made.txt").unlink()
+    assert dynamic or os.listdir("make") == ["made.txt"]
+    assert workflow() == run.result()
+
+
+def test_a_deployment_ignores_the_current_directory_and_unrelated_files(project):
+    workflow = project(STEPS + "import glob\ndef main():\n    read()", {"sub/near": "", ".gitignore": "notes"}, edition=2)
+
+    def digest():
+        (bundler := Bundler()).prepare([sys.modules[workflow.__module__].__file__], ())
+        return bundler.link(compile_workflow(workflow)).bundle.sha256
+
+    before = digest()
+    os.chdir("sub")
+    Path("notes").touch()
+    assert digest() == before
+
+
+@pytest.mark.parametrize(("search", "missed"), [
+    (lambda: glob.glob("data/*.csv"), ["data/a.csv"]), (lambda: glob.glob("data/*.json"), []), (lambda: glob.glob("raw/*/*"), ["raw/"]),
+    (lambda: Path("data").glob("*.json"), []), (lambda: Path("data").resolve().rglob("*.csv"), ["data/a.csv"]),
+    (lambda: Path("data").iterdir(), ["data/a.csv"]), (lambda: os.walk("raw"), ["raw/"]), (lambda: glob.glob("*.csv"), []),
+    (lambda: [os.listdir("data"), Path("data/a.csv").touch()], [])])
+def test_which_ignored_files_a_search_misses(tmp_path, monkeypatch, search, missed):
+    monkeypatch.chdir(tmp_path)
+    os.mkdir("data")
+    searches = Searches(str(tmp_path), ["data/a.csv", "raw/"])
+    list(search())
+    assert searches.finish() == missed
+
+
+def test_a_glob_over_ignored_data_has_a_warning(node, project):
+    source = STEPS + """
+@tutti.step
+def count() -> int:
+    return len([*Path("data").glob("*.csv"), *Path("out").glob("*")])
+def main():
+    write("out/new")
+    return count()
+"""
+    workflow = project(source, {".gitignore": "*.csv\nout/", "data/a.csv": "", "b.csv": "", "out/old": ""}, edition=2)
+    assert (run := node.start(workflow)).result(PATIENCE) == 1
+    assert "files_ignored: a search for files misses data/a.csv, because" in warnings_of(run)
 
 
 @pytest.mark.parametrize("name", ["../f", "/f", "", "link/f", ".git/hooks/pre-commit"])

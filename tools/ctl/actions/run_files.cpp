@@ -81,6 +81,7 @@ status write_run_file(const server_link& link, const json_value& file, std::ostr
 
 status save_run_files(const invocation& call, const server_link& link, boost::json::array& files,
                       const std::filesystem::path& directory, bool by_step) {
+  const auto project_root = project_download_root(directory, files);
   for (auto& file : files) {
     if (text_of(file, "url").empty())
       continue;
@@ -88,7 +89,7 @@ status save_run_files(const invocation& call, const server_link& link, boost::js
     if (!stays_inside(relative))
       return error{ec::corrupt,
                    "cannot save '" + relative.string() + "': the path leads outside the directory"};
-    const auto path = directory / relative;
+    const auto path = (member(file, "kind") == "project" ? project_root : directory) / relative;
     if (const auto saved = save_run_file(call, link, file, path); !saved) {
       auto why = saved.error();
       why.message = "cannot save '" + path.string() + "': " + why.message;

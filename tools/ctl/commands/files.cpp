@@ -131,11 +131,14 @@ command files_command() {
               {"name", 0, "PATTERN", "only files with this name or pattern; can be repeated"},
               {"run", 0, "N", "select this run of the instance instead of the latest"},
               {"attempt", 0, "N", "select this attempt of STEP instead of the latest"}},
-    .help = "  Lists output files, attachments and executed notebooks. INSTANCE defaults to\n"
-            "  'latest'. For the steps in a loop, select an iteration with 'LOOP[NAME=VALUE]'.\n"
-            "  A download saves DIR/STEP/NAME, or DIR/NAME if you specify STEP. It verifies each\n"
-            "  file, and replaces an existing one. Without STEP, it also saves what Python steps\n"
-            "  have written into their copy of the project, as DIR/NAME.\n",
+    .help
+    = "  Lists output files, attachments and executed notebooks. INSTANCE defaults to\n"
+      "  'latest'. For the steps in a loop, select an iteration with 'LOOP[NAME=VALUE]'.\n"
+      "  A download saves DIR/STEP/NAME, or DIR/NAME if you specify STEP. It verifies each\n"
+      "  file, and replaces an existing one. Without STEP, it also saves what Python steps\n"
+      "  have written into their copy of the project, as DIR/NAME. If you are in a\n"
+      "  subdirectory in which the run has started or written, '.' saves these files at their\n"
+      "  places in the project.\n",
     .examples = "  tutti files report\n"
                 "  tutti files report 3 --download results\n"
                 "  tutti files report 3 extract --name out.csv --download - | head\n"

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from tutti._cache.reach import Reach, UnknownReach
 from tutti._values.names import PICKLED_MODULE
+from tutti._values.project_copy import IGNORED_FILE
 
 _LIBRARY_PREFIX = ".tutti/lib/"
 _DOCUMENT = re.compile(r"(README|CHANGELOG|LICENSE)(\.(md|rst|txt))?|.*\.ipynb|(\.gitlab/|docs/)?CODEOWNERS|\.github/.*")
@@ -41,7 +42,7 @@ class ProjectCode:
     def __init__(self, files: Mapping[str, bytes], workflow_module: str) -> None:
         self._files = files
         self._workflow_module = workflow_module
-        project = [path for path in sorted(files) if not path.startswith(_LIBRARY_PREFIX) and path != "pylock.toml"]
+        project = [path for path in sorted(files) if not path.startswith(_LIBRARY_PREFIX) and path not in ("pylock.toml", IGNORED_FILE)]
         self.sources = {path: files[path] for path in project if path.endswith(".py")}
         self.data = [path for path in project if path not in self.sources]
 

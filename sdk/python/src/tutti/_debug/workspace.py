@@ -19,7 +19,7 @@ from tutti._project.layout import list_files
 from tutti._runtime.context import StepContext
 from tutti._runtime.server import StepServer
 from tutti._values.checkpoint import Checkpoints
-from tutti._values.project_copy import ProjectCopy
+from tutti._values.project_copy import START_DIRECTORY_FILE, ProjectCopy
 from tutti._values.secrets import Secrets
 from tutti.errors import TuttiError
 
@@ -103,5 +103,7 @@ def copy_project(directory: Path, is_local: bool, plan: dict[str, Any], inputs: 
         for file in list_files(root).included:
             (target := Path(source, os.path.relpath(file, root))).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(file, target)
+        if (start := directory / "code" / START_DIRECTORY_FILE).exists():
+            os.renames(start, Path(source, START_DIRECTORY_FILE))
     ProjectCopy.enter(plan, {}, is_reused=False, source=source)
     StepFiles({"gets"}.intersection(plan.get("files", ())), server, Secrets()).receive(inputs, {})

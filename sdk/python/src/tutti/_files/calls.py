@@ -70,4 +70,6 @@ def reaches_reader(path: os.PathLike[str], is_python_step: bool) -> bool:
     """Whether a call needs only the name of this file."""
     if not (files := StepFiles.current) or not (project := ProjectCopy.current):
         return False
-    return files.passes_on(os.path.relpath(path, project.root)) if is_python_step else project.is_as_pushed(os.fspath(path))
+    if is_python_step:
+        return files.passes_on(os.path.relpath(path, project.root))
+    return project.is_as_pushed(os.fspath(path)) and (os.path.isabs(path) or not project.start_name)  # Other types start in the root.

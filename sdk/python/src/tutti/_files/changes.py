@@ -31,6 +31,7 @@ class Change(NamedTuple):
     is_declared: bool = False  # In `output_files`.
     is_log: bool = False  # A logging handler writes it.
     names_directory: bool = False  # It contains the absolute path of its step's working directory.
+    start_directory: str = ""  # Of its step, in the project.
 
     @property
     def content(self) -> str:

@@ -21,7 +21,7 @@ def _version(status: os.stat_result) -> tuple[int, ...]:
 
 class Directory:
     def __init__(self, project: ProjectCopy) -> None:
-        self.root = project.root
+        self.root, self.start = project.root, project.start
         self._project = project
         self.accesses = Accesses(self.root)
         self.accesses.relative.update(os.listdir(self.root))
@@ -99,6 +99,7 @@ class Directory:
                 changes[name] = Change("link", target=portable_text(os.readlink(f"{self.root}/{name}")))
             elif stat.S_ISREG(status.st_mode) and not self._project.is_restored(name):
                 changes[name] = Change("file", size=status.st_size, is_executable=bool(status.st_mode & stat.S_IXUSR), mtime_ns=status.st_mtime_ns,
-                                       is_update=self.accesses.opened.get(name, False), is_log=f"{self.root}/{name}" in logs)
+                                       is_update=self.accesses.opened.get(name, False), is_log=f"{self.root}/{name}" in logs,
+                                       start_directory=self._project.start_name)
         return {name: change._replace(replaces=earlier[name].content if name in earlier else "", is_pushed=self._project.has_pushed(name))
                 for name, change in changes.items()}

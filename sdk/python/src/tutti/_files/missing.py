@@ -12,21 +12,22 @@ def explain_missing_file(error: Exception) -> None:
     if not isinstance(error, FileNotFoundError) or not (bundle := os.environ.get("TUTTI_BUNDLE")) or not isinstance(name := error.filename, str):
         return
     if ProjectCopy.current:
-        if cause := _cause_in_project(error, name, bundle, ProjectCopy.current.root):
+        if cause := _cause_in_project(error, name, bundle, ProjectCopy.current):
             error.strerror = f"{error.strerror}. {cause}"
     elif not os.path.isabs(name) and os.path.isfile(os.path.join(bundle, name)):
         error.strerror = ("The project has this file, but a step starts in an empty directory. Open it relative to Path(__file__).parent, "
                           "or set edition=2")
 
 
-def _cause_in_project(error: Exception, name: str, bundle: str, root: str) -> str:
+def _cause_in_project(error: Exception, name: str, bundle: str, project: ProjectCopy) -> str:
     from tutti._project.layout import is_ignored
 
+    root, start = project.root, os.path.normpath(os.path.join(bundle, project.start_name))
     sources = (frame.f_code.co_filename for frame, _ in traceback.walk_tb(error.__traceback__))
-    for directory in (os.path.dirname(source) for source in sources if source.startswith(f"{bundle}/") and "/.tutti/" not in source):
-        if directory != bundle and not os.path.isabs(name) and os.path.exists(os.path.join(directory, name)):
-            return (f"A step starts in the root of the project, not in {os.path.relpath(directory, bundle)}. Open this file relative to "
-                    "Path(__file__).parent")
+    for directory in (*(os.path.dirname(source) for source in sources if source.startswith(f"{bundle}/") and "/.tutti/" not in source), bundle):
+        if directory != start and not os.path.isabs(name) and os.path.exists(os.path.join(directory, name)):
+            return (f"The step starts in {project.start_name or 'the root'} of the project, not in {directory[len(bundle) + 1:] or 'its root'}. "
+                    "Open this file relative to Path(__file__).parent")
     if os.path.abspath(name).startswith(f"{root}/") and is_ignored(root, os.path.relpath(name, root)):
         return "A push leaves out ignored files, such as this one. To include it, add !NAME to .tuttiignore, for the ignored file or directory"
     return ""

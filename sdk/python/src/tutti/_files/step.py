@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar
 
 from tutti._files import state
@@ -14,7 +14,7 @@ from tutti._files.lookup import resolved
 from tutti._runtime.run_warnings import warn
 from tutti._runtime.server import StepServer
 from tutti._values.params import Param
-from tutti._values.project_copy import ProjectCopy, is_among, output_paths
+from tutti._values.project_copy import IGNORED_FILE, ProjectCopy, is_among, output_paths
 from tutti._values.secrets import Secrets
 from tutti._values.store import BlobStore, file_states
 from tutti.errors import TuttiError
@@ -30,6 +30,22 @@ def _warn_about_losses(losses: Mapping[str, str]) -> None:
     for cause in dict.fromkeys(losses.values()):
         warn("files_discarded", f"later steps do not get {listed(name for name in losses if losses[name] == cause)}, because {cause}. Use an "
                                 "absolute path, object storage or a secret. For scratch files, use tempfile")
+
+
+@contextlib.contextmanager
+def observed_searches() -> Iterator[None]:
+    if not (project := ProjectCopy.current) or not (ignored := project.names_in(IGNORED_FILE)):
+        yield
+        return
+    from tutti._files.searches import Searches
+
+    searches = Searches(project.root, ignored)
+    try:
+        yield
+    finally:
+        if names := searches.finish():
+            warn("files_ignored", f"a search for files misses {listed(names)}, because a push leaves out what Git ignores. Add the line !NAME "
+                                  "to .tuttiignore to include a file or directory, or NAME if steps do not need it")
 
 
 class StepFiles:
@@ -63,7 +79,7 @@ class StepFiles:
             before = state.save(self._all, self.server)
         self._join(state.load(own, self.server))
         self._saved = own if own.count(";") <= 1 else None
-        if "gets" in self._roles and os.getcwd() == project.root:
+        if "gets" in self._roles and project.has_files:
             self.directory = Directory(project)
             self.directory.apply(self._without_uncached(self._all), self.server)
             StepFiles.current, project.is_shared, project.reports_changes = self, self._is_shared, "reports" in self._roles
@@ -126,7 +142,7 @@ class StepFiles:
                                     "Store relative paths, or keep this data outside the project")
         for name in (name for name in read if self._all[name].is_read and "cached" not in self._roles):
             del changes[name]
-        declared = set(output_paths(self._patterns, root))
+        declared = set(output_paths(self._patterns, self.directory.start))
         losses, kept = upload(changes, self._all, root, store, self._secrets), declared.union(returned)
         _warn_about_losses({name: cause for name, cause in losses.items() if not is_among(f"{root}/{name}", kept)})
         for name, change in changes.items():
@@ -163,6 +179,10 @@ class StepFiles:
         text = self.saved_state(store)
         self.server.close()
         return {state.FILES: {"type": "STRING", "value": text}} if state.own_part(text) or (text and status == "succeeded") else {}
+
+    def expose_outputs(self) -> None:
+        if ProjectCopy.current and os.getpid() == self._pid:
+            ProjectCopy.current.expose_outputs(self._patterns)
 
     def outputs_of_failure(self) -> dict[str, Param]:
         """As in a plain call, `except` and `finally` see what the step has written. A retry does not."""

@@ -91,11 +91,15 @@ def _joined(sources: Iterable[str]) -> bytes:
     return b"\n".join(pathlib.Path(source).read_bytes() for source in sources)
 
 
-def ignored_data_notice(root: str, ignored: Iterable[str], sources: Collection[str]) -> str:
-    """For paths whose first component is in a string of the code. They may be outputs of a plain call, so this is no warning."""
-    names = [name for path in ignored if "/." not in f"/{(name := entry_name(path, root))}"]
+def named_in_code(names: list[str], sources: Collection[str]) -> list[str]:
+    """Those whose first component is in a string of the code."""
     named = set(re.findall(r"""(?<=["'/])[^"'/\n]+(?=["'/])""", _joined(sources).decode(errors="replace"))) if names else set()
-    names = [name for name in names if name.partition("/")[0] in named]
+    return [name for name in names if name.partition("/")[0] in named]
+
+
+def ignored_data_notice(root: str, ignored: Iterable[str], sources: Collection[str]) -> str:
+    """The paths may be outputs of a plain call, so this is no warning."""
+    names = named_in_code([name for path in ignored if "/." not in f"/{(name := entry_name(path, root))}"], sources)
     return f"Left out by .gitignore: {changes.listed(names)}. If steps read one, add the line !NAME to .tuttiignore" if names else ""
 
 

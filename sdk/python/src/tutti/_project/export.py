@@ -21,7 +21,7 @@ from tutti._compile.definition import Compiled, compile_workflow
 from tutti._compile.dynamic import reachable
 from tutti._compile.entry_module import EntryModule
 from tutti._compile.plan import plan_text
-from tutti._project.advice import ignored_data_notice, omitted_variables, warn_about_omitted_code, warn_about_steps
+from tutti._project.advice import ignored_data_notice, named_in_code, omitted_variables, warn_about_omitted_code, warn_about_steps
 from tutti._project.archive import entry_name
 from tutti._project.bundle import LIBRARY_DIRECTORY, Bundle, Precompressed, build_bundle, has_data_step_code, package_archive, precompress
 from tutti._project.editions import Edition, edition_of_directory, project_root, source_file
@@ -35,11 +35,12 @@ from tutti._project.pickled import pickled_files, pickled_objects
 from tutti._project.relocation import relocate_paths
 from tutti._project.reporting import take_warnings
 from tutti._project.requirements import complete_lock
+from tutti._project.surroundings import searchable_names, start_directory
 from tutti._project.workspace import Workspace, find_workspace, source_directory
 from tutti._runtime.runner import IMPORT_PATHS_FILE, NAMESPACES_FILE
 from tutti._trace.frames import function_location, is_user_file
 from tutti._values.names import module_of_file, resolve
-from tutti._values.project_copy import EMPTY_DIRECTORIES_FILE
+from tutti._values.project_copy import EMPTY_DIRECTORIES_FILE, IGNORED_FILE, START_DIRECTORY_FILE
 from tutti.errors import DefinitionError, TuttiError
 
 # With this file in a bundle without a lock, a node activates the virtual environment that it was started in.
@@ -231,6 +232,14 @@ class Bundler:
             if not found or not compiled.edition.ships_local_modules:
                 return self._imports[scanned], local
 
+    def _surroundings(self, root: str, listed: ProjectFiles, sources: set[str]) -> dict[str, bytes]:
+        """A deployment, which has listings, depends neither on the current directory nor on ignored files that its code does not name."""
+        ignored = searchable_names(root, set(listed.git_ignored) - sources, sources)
+        lists = {EMPTY_DIRECTORIES_FILE: [entry_name(empty, root) for empty in listed.empty_directories],
+                 IGNORED_FILE: named_in_code(ignored, sources) if self._listings else ignored,
+                 START_DIRECTORY_FILE: [] if self._listings else [start_directory(root)]}
+        return {file: os.fsencode("\0".join(names)) for file, names in lists.items() if any(names)}
+
     def link(self, compiled: Compiled, omitted: frozenset[str] = frozenset()) -> Exported:
         """The bundle has `omitted` files only if steps require them."""
         code, workflow = compiled.code, compiled.workflow
@@ -262,8 +271,7 @@ class Bundler:
         elif compiled.edition.uses_active_environment:
             generated |= _unlocked_environment_files(compiled)
         listed = self._listings.get(root) or (list_files(root) if path else ProjectFiles())
-        if code.runs_in_project and listed.empty_directories:
-            generated[EMPTY_DIRECTORIES_FILE] = b"\0".join(os.fsencode(entry_name(empty, root)) for empty in listed.empty_directories)
+        generated |= self._surroundings(root, listed, files) if code.runs_in_project else {}
         outside = _local_files(shipped, imports.files, left_out)
         outside |= _workspace_files(workspace, imports.files - files - {*outside.values()}, lock, left_out) if workspace else {}
         # Only a project, which has listings, has so many bundles that their size matters.
@@ -288,7 +296,9 @@ class Bundler:
         warnings += _describe_cached_code(compiled, bundle)
         _describe_checkpoint_code(compiled, bundle, imports.files)
         ignored = ignored_data_notice(root, set(listed.git_ignored) - bundle.files, files) if code.runs_in_project else ""
-        notices = filter(None, [compiled.notice, *bundle.notices(has_imported_env), ignored, environment])
+        start = os.fsdecode(generated.get(START_DIRECTORY_FILE, b""))
+        start = start and f"Python steps start in {start}, the current directory. In a project's deployment, they start in the root"
+        notices = filter(None, [compiled.notice, start, *bundle.notices(has_imported_env), ignored, environment])
         return Exported(compiled, bundle, [*notices, *(f"warning: {warning}" for warning in lock_warnings + warnings)])
 
 

@@ -45,8 +45,10 @@ def has_project_file(directory: str) -> bool:
 def find_root(path: str) -> str:
     """The nearest directory with a pyproject.toml, else with a project file. For a script with inline metadata, or without either, its own."""
     directory = module_of_file(path)[0]
-    if script_metadata(path) is not None:
-        return directory
+    return directory if script_metadata(path) is not None else root_above(directory)
+
+
+def root_above(directory: str) -> str:
     ancestors = list(repository_ancestors(directory))
     roots = [above for above in ancestors if os.path.isfile(os.path.join(above, "pyproject.toml"))]
     return next(iter(roots or filter(has_project_file, ancestors)), directory)

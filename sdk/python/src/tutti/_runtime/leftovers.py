@@ -58,7 +58,7 @@ class Leftovers:
         """`returned` are the paths in the step's result."""
         with contextlib.suppress(KeyError, OSError):  # The step may still be removing files.
             directory = os.path.realpath(os.environ["TUTTI_WORK_DIR"])
-            paths = [*returned, *output_paths(output_patterns, directory)]
+            paths = [*returned, *output_paths(output_patterns, ProjectCopy.current.start if ProjectCopy.current else directory)]
             kept = {*paths, *map(os.path.realpath, paths), *filter(None, log_paths())}
             shared = [(path, os.environ["TUTTI_BUNDLE"]) for path, state in bundle_files().items() if state != self._bundle.get(path)]
             for files, problem in ((self._written(directory, store), "the step leaves {} in its working directory, which is deleted"),

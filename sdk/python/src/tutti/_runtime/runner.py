@@ -15,7 +15,7 @@ from typing import Any
 from tutti._api.context import current, set_process_context
 from tutti._api.endings import Ending, Skip, outcome_output
 from tutti._files.missing import explain_missing_file
-from tutti._files.step import StepFiles
+from tutti._files.step import StepFiles, observed_searches
 from tutti._runtime.call import STATE_INPUT, caller_state, carry_outputs, reporting_generators, take_carried_outputs
 from tutti._runtime.context import CONTEXT_PARAM, StepContext
 from tutti._runtime.exceptions import exception_outputs
@@ -338,7 +338,7 @@ def _run_step(params: dict[str, Any]) -> None:
     files = StepFiles(plan.get("files", ()), StepServer(), codec.secrets, patterns)
     changes = take_carried_outputs() if plan.keys() & {"call", "files"} else {}
     try:
-        with unwinding_on_sigterm():
+        with unwinding_on_sigterm(), observed_searches():
             files.receive(inputs, changes)
             try:
                 with contextlib.ExitStack() as stack:
@@ -370,6 +370,7 @@ def _run_step(params: dict[str, Any]) -> None:
     if outcome and status == "rescheduled" and plan.keys() & {"call", "files"}:
         outputs, outcome = {}, carry_outputs(outcome, outputs)
     leftovers.report(codec.store, codec.stored_paths, patterns)
+    files.expose_outputs()
     if outputs or outcome:
         _write_outputs(outputs, outcome)
     summaries.report(has_failed=False)

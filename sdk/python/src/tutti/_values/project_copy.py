@@ -13,6 +13,8 @@ from tutti._values.store import DIRECTORY_PREFIX, file_states
 from tutti.errors import Fatal
 
 EMPTY_DIRECTORIES_FILE = ".tutti/empty-directories"  # A bundle has only files.
+IGNORED_FILE = ".tutti/ignored"  # See tutti._files.searches.
+START_DIRECTORY_FILE = ".tutti/start-directory"  # Unless it is the root.
 
 
 def _have_same_content(one: str, other: str) -> bool:
@@ -53,10 +55,15 @@ class ProjectCopy:
         self.is_shared: Callable[[str], bool] = lambda _: False  # Whether a name is up to date with the changes of earlier steps.
         self.reports_changes = False  # To later steps.
         self._bundle = bundle
+        self.has_files = os.getcwd() == self.root
+        self.start_name = "".join(self.names_in(START_DIRECTORY_FILE))
+        self.start = os.path.normpath(os.path.join(self.root, self.start_name))  # Relative paths lead from here.
+        if self.start_name:
+            self._enter_start()
         self._inputs = file_states(self.root)
         self._pushed: dict[str, tuple[int, int]] = {}
         self._restored: dict[str, tuple[int, int]] = {}
-        if os.getcwd() == self.root:
+        if self.has_files:
             self._copy(bundle, self.root)
             self._create_empty_directories()
         self.provided = self._inputs | self._pushed
@@ -70,10 +77,42 @@ class ProjectCopy:
         if "TUTTI_BUNDLE" not in os.environ:
             raise Fatal("the step has python.copy_bundle, but no bundle; add `bundle`, or remove that setting")
         cls.current = cls(source or os.environ["TUTTI_BUNDLE"])
-        if plan and os.getcwd() == cls.current.root:
+        if plan and cls.current.has_files:
             project_paths.roots[:] = dict.fromkeys([cls.current.root, os.environ["TUTTI_WORK_DIR"]])
             if not is_reused:
                 project_paths.locate_modules_in_copy()
+
+    def names_in(self, file: str) -> list[str]:
+        with contextlib.suppress(FileNotFoundError), open(os.path.join(self._bundle, file), "rb") as listing:
+            return os.fsdecode(listing.read()).split("\0") if self.has_files else []
+        return []
+
+    def _enter_start(self) -> None:
+        """Takes the input files along, which the node has put in the root."""
+        inputs = [name for name in os.listdir() if not name.startswith(".tutti") and not (name.startswith(".") and os.path.isdir(name))]
+        os.mkdir(staged := f"{DIRECTORY_PREFIX}inputs")
+        for name in inputs:
+            os.rename(name, os.path.join(staged, name))
+        _move(staged, self.start)
+        os.chdir(self.start)
+        os.environ["PWD"] = self.start
+
+    def expose_outputs(self, patterns: Collection[str]) -> None:
+        """The node looks for output files in the root, so there the patterns must match what they match in `start`. Call this last."""
+        if not self.start_name or not patterns:
+            return
+        import shutil
+
+        staged = os.path.join(self.root, f"{DIRECTORY_PREFIX}outputs")
+        files = {file for path in output_paths(patterns, self.start) for file in file_states(path) if file.startswith(f"{self.start}/")}
+        for file in filter(os.path.isfile, files):
+            os.makedirs(os.path.dirname(link := staged + file.removeprefix(self.start)), exist_ok=True)
+            (shutil.copy if os.path.islink(file) else os.link)(file, link)
+        for path in filter(os.path.lexists, list(output_paths(patterns, self.root))):
+            if os.path.realpath(os.path.dirname(path)) == os.path.dirname(path) and path.startswith(f"{self.root}/"):
+                (os.remove if os.path.islink(path) or os.path.isfile(path) else shutil.rmtree)(path)
+        if os.path.exists(staged):
+            _move(staged, self.root)
 
     def _copy(self, source: str, target: str) -> None:
         """An input file takes the place of the project's."""
@@ -93,10 +132,9 @@ class ProjectCopy:
                 self._pushed |= file_states(path)
 
     def _create_empty_directories(self) -> None:
-        with contextlib.suppress(FileNotFoundError), open(os.path.join(self._bundle, EMPTY_DIRECTORIES_FILE), "rb") as listing:
-            for name in listing.read().split(b"\0"):
-                with contextlib.suppress(FileExistsError, NotADirectoryError):  # An input file has the name.
-                    os.makedirs(os.path.join(self.root, os.fsdecode(name)))
+        for name in self.names_in(EMPTY_DIRECTORIES_FILE):
+            with contextlib.suppress(FileExistsError, NotADirectoryError):  # An input file has the name.
+                os.makedirs(os.path.join(self.root, name))
 
     def written(self) -> list[str]:
         """The relative names of the files that the step has written, unless later steps get them. Hidden directories belong to libraries."""
@@ -132,15 +170,17 @@ class ProjectCopy:
             for path in files:  # Backdated, for the same reason as the project's files.
                 os.utime(path, ns=(os.stat(path).st_mtime_ns - 10**9,) * 2)
                 self._restored |= file_states(path)
-            return name if os.getcwd() == self.root and not name.startswith("./") else target
+            return self._path_of(name)
         print(f"warning: the Path {name} arrives under a temporary name, because that path is missing or has other content here", file=sys.stderr)
         return copy
 
     def shared_path(self, name: str) -> str | None:
         """For a name from `name_of`, unless the step needs the content that the value has."""
-        if not self.is_shared(relative := name.removeprefix("./")):
-            return None
-        return name if os.getcwd() == self.root and name == relative else os.path.join(self.root, relative)
+        return self._path_of(name) if self.is_shared(name.removeprefix("./")) else None
+
+    def _path_of(self, name: str) -> str:
+        path = os.path.normpath(os.path.join(self.root, name))
+        return os.path.relpath(path) if os.getcwd() == self.start and not name.startswith("./") else path
 
     def has_pushed(self, name: str) -> bool:
         return os.path.lexists(os.path.join(self._bundle, name))
