@@ -18,7 +18,8 @@ IMPORT = 'python3 -c "import greeting; print(greeting.TEXT)"'
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
-    started = Node(tmp_path_factory.mktemp("node"), "--uv", UV, "--shards", 2, "--process-slots", 4, "--bundle-cache", "1KB", "--request-body-max", "20MB")
+    started = Node(tmp_path_factory.mktemp("node"), "--uv", UV, "--shards", 2, "--process-slots", 4, "--bundle-cache", "1KB",
+                   "--request-body-max", "20MB")
     yield started
     started.stop()
 

@@ -202,6 +202,7 @@ def test_steps_and_downloads_follow_the_current_directory(node, project, tmp_pat
 @tutti.step(output_files=["*.txt"])
 def make() -> Path:
     Path("made.txt").write_text("made")
+    write.function("/proc/self/cwd/.library/cache")
     return Path("made.txt")
 @tutti.step
 def show(path: Path) -> str:

@@ -16,18 +16,24 @@ _EVENTS = frozenset({"open", "os.mkdir"})
 class Accesses:
     """Only the latest instance observes."""
 
-    def __init__(self, root: str) -> None:
+    def __init__(self, root: str, start_name: str) -> None:
         self.opened: dict[str, bool] = {}  # Whether the first access to each name has used its earlier content.
-        self.relative: set[str] = set()  # The entries of the root that the code has reached by a relative path.
+        self.relative: set[str] = set()  # The entries that the code has reached by a relative path.
         self._prefix = os.path.join(root, "")
+        self._start = f"{start_name}/"
         self._has_writes = False
         _observers()[:] = [self]
+
+    def entry_of(self, name: str) -> str:
+        """The entry of the start directory, or else of the root, that has this name."""
+        start = self._start if name.startswith(self._start) else ""
+        return start + name.removeprefix(start).partition("/")[0]
 
     def note(self, path: str, flags: int | None) -> None:
         if (absolute := os.path.abspath(path)).startswith(self._prefix):
             name = absolute.removeprefix(self._prefix)
             if not os.path.isabs(path):
-                self.relative.add(name.partition("/")[0])
+                self.relative.add(self.entry_of(name))
             if flags is not None:
                 self.opened.setdefault(name, not flags & (os.O_TRUNC | os.O_EXCL))
                 self._has_writes |= bool(flags & (os.O_WRONLY | os.O_RDWR))

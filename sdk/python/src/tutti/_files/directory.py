@@ -23,22 +23,22 @@ class Directory:
     def __init__(self, project: ProjectCopy) -> None:
         self.root, self.start = project.root, project.start
         self._project = project
-        self.accesses = Accesses(self.root)
-        self.accesses.relative.update(os.listdir(self.root))
+        self.accesses = Accesses(self.root, project.start_name)
+        self.accesses.relative.update(os.listdir(self.root), (f"{project.start_name}/{name}" for name in os.listdir(self.start)))
         self._known = dict(self._scan())
 
     def covers(self, name: str) -> bool:
-        """The root is also the home directory, whose hidden directories libraries reach by absolute paths."""
-        top = name.partition("/")[0]
+        """Libraries reach the hidden directories of their home by absolute paths. That is the root, or `start` for a preloaded one."""
+        top = os.path.basename(entry := self.accesses.entry_of(name))
         return not top.startswith(".") or (not top.startswith((".tutti", "..")) and (
-            top in self.accesses.relative or not os.path.isdir(os.path.join(self.root, top))))
+            entry in self.accesses.relative or not os.path.isdir(os.path.join(self.root, entry))))
 
     def _scan(self) -> Iterator[tuple[str, os.stat_result]]:
         pending = [""]
         for prefix in pending:
             with contextlib.suppress(FileNotFoundError, PermissionError), os.scandir(os.path.join(self.root, prefix)) as entries:
                 for entry in entries:
-                    if entry.name != "__pycache__" and (prefix or self.covers(entry.name)):
+                    if entry.name != "__pycache__" and self.covers(prefix + entry.name):
                         with contextlib.suppress(FileNotFoundError):  # A thread of the step may still be removing files.
                             yield prefix + entry.name, entry.stat(follow_symlinks=False)
                         pending += [f"{prefix}{entry.name}/"] if entry.is_dir(follow_symlinks=False) else []
@@ -74,7 +74,7 @@ class Directory:
             (shutil.copyfile if os.path.exists(path) else shutil.move)(copy, path)  # A workflow function may have the file open.
             shutil.rmtree(os.path.dirname(copy))
             os.chmod(path, 0o755 if change.is_executable else 0o644)
-        self.accesses.relative.add(name.partition("/")[0])
+        self.accesses.relative.add(self.accesses.entry_of(name))
         self.settle(name, change)
 
     def settle(self, name: str, change: Change) -> None:

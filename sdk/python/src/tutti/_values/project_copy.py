@@ -88,11 +88,12 @@ class ProjectCopy:
         return []
 
     def _enter_start(self) -> None:
-        """Takes the input files along, which the node has put in the root."""
-        inputs = [name for name in os.listdir() if not name.startswith(".tutti") and not (name.startswith(".") and os.path.isdir(name))]
+        """Takes the input files along, which the node has put in the root. The home of a preloaded library moves too."""
+        import shutil
+
         os.mkdir(staged := f"{DIRECTORY_PREFIX}inputs")
-        for name in inputs:
-            os.rename(name, os.path.join(staged, name))
+        for name in (name for name in os.listdir() if not name.startswith(".tutti")):
+            (shutil.copytree if name.startswith(".") and os.path.isdir(name) else os.rename)(name, os.path.join(staged, name))
         _move(staged, self.start)
         os.chdir(self.start)
         os.environ["PWD"] = self.start
