@@ -45,8 +45,18 @@ def test_a_function_that_cannot_be_traced_is_dynamic(project, body):
     assert ".py:16: main runs as a dynamic workflow: " in compile_workflow(project(source(body), edition=2)).notice
 
 
+@pytest.mark.parametrize("value", ["time.strftime('%F')", "datetime.now()", "random.random()", "os.urandom(9)"])
+def test_the_clock_and_random_numbers_make_it_dynamic_in_edition_1(project, value):
+    assert "runs as a dynamic workflow" in compile_workflow(project(source(f"a({value})"))).notice
+
+
+def test_a_handler_does_not_get_the_errors_of_the_tracer(project, capsys):
+    project(source("try: a()\nexcept Exception: print('failed')")).definition()
+    assert not capsys.readouterr().out
+
+
 @pytest.mark.parametrize(("body", "problem"), [
-    ("a(1, 2)", "too many"), ("if n: a(undefined)", "NameError"), ("a(datetime.now())", "time of the push"),
+    ("a(1, 2)", "too many"), ("if n: a(undefined)", "NameError"),
     ("for x in tutti.each([1], skip_failed=True): return a(x)", "need independent iterations"),
     ("while a(): tutti.approval('Go?')()", "cannot ask for an approval"), ("if n: (OUT / 'a').write_text('')", "Move it into a step")])
 def test_what_would_go_wrong_in_a_dynamic_workflow_is_still_rejected(project, body, problem):

@@ -64,3 +64,22 @@ def main():
 def test_a_setting_that_no_step_uses_has_no_warning(node, project):
     source = "import netrc\nnetrc.key = 0\n@tutti.step\ndef one(): return 1\ndef main():\n netrc.key = 1\n return one()"
     assert node.start(project(source, dynamic=True, fail_on_warning=True)).result(PATIENCE) == 1
+
+
+@pytest.mark.parametrize(("use", "warned"), [("pass", ["set_up"]), ("register()", [])])
+def test_a_default_that_a_library_keeps_has_a_warning_if_another_step_lacks_it(node, project, use, warned):
+    source = f"""
+import webbrowser
+from webbrowser import register as add
+webbrowser._tryorder = []
+class Model(webbrowser.BaseBrowser): ...
+def register(): add("default", None)
+def save(): return Model().name
+@tutti.step
+def set_up(): register(); return 1
+@tutti.step
+def store(): {use}; save()
+def main(): set_up(); store()
+"""
+    (run := node.start(project(source, edition=2))).result(PATIENCE)
+    assert [warning["step_id"] for warning in run.warnings()] == warned

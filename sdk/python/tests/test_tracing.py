@@ -407,14 +407,6 @@ def test_a_plain_call_iterates_like_itertools_product():
     assert list(tutti.each("ab", [1, 2], concurrency=1)) == list(itertools.product("ab", [1, 2]))
 
 
-@pytest.mark.parametrize("name", ["params", "scheduler", "owner", "step_id", "loop_params", "größe"])
-def test_an_argument_that_cannot_be_a_parameter_is_rejected(name, tmp_path):
-    source = f"import tutti\nfrom control_flow import add\n@tutti.workflow\ndef flow({name}: int = 1):\n    add({name})\n"
-    (tmp_path / "flow.py").write_text(source)
-    with pytest.raises(tutti.DefinitionError, match=rf"flow.py:3: .*the argument {name} .*Rename it"):
-        runpy.run_path(str(tmp_path / "flow.py"))["flow"].definition()
-
-
 def test_an_unknown_option_does_not_suggest_a_dynamic_workflow():
     with pytest.raises(tutti.DefinitionError, match=r"did you mean retries\?$"):
         tutti.workflow(lambda: add.options(retrys=1)(1), id="flow").definition()

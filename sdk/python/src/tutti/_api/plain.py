@@ -19,6 +19,7 @@ from tutti._api.futures import checking_futures, with_results
 from tutti._api.location import calling_frames, format_location, is_package_file
 from tutti._values.codec import Codec
 from tutti._values.conversion import as_annotated
+from tutti._values.hints import hinted_outputs
 from tutti._values.params import from_outputs, to_outputs
 from tutti._values.project_copy import ProjectCopy
 from tutti._values.signature import result_schema
@@ -126,12 +127,12 @@ def call_workflow(function: Callable[..., Any], args: tuple[Any, ...], kwargs: d
     is_dynamic = settings.get("dynamic", inspect.iscoroutinefunction(function))
     with with_settings():
         result = _call(function, args, kwargs, is_workflow=True, is_dynamic=is_dynamic)
-    return finish() if is_dynamic and isinstance(result, Coroutine) else _as_result(function, result)
+        return finish() if is_dynamic and isinstance(result, Coroutine) else _as_result(function, result)
 
 
 def _as_result(function: Callable[..., Any], result: Any) -> Any:
     try:
-        return as_annotated(result, result_schema(function))
+        return result if _has_default(function, "hints_results") else as_annotated(result, result_schema(function))
     except EncodingError:  # A plain call works with an annotation that only a type checker can evaluate.
         return result
 
@@ -150,12 +151,14 @@ def _call_until_done(function: Callable[..., Any], args: tuple[Any, ...], kwargs
         time.sleep(outcome["after"] if "after" in outcome else max(outcome["at"] / 1000 - time.time(), 0))
 
 
-def _runs_in_project(step_function: Callable[..., Any]) -> bool:
+def _has_default(function: Callable[..., Any], name: str) -> bool:
+    """`name` is a field of `Edition`. Inside a step, the copy of the project shows the edition."""
     if current().uuid:
         return ProjectCopy.current is not None
-    from tutti._project.editions import edition_of
+    from tutti._project.editions import edition_for_call
 
-    return edition_of(*_workflow.get() or (step_function, {})).runs_in_project
+    owner, settings = _workflow.get() or (function, {})
+    return bool(getattr(edition_for_call(owner, settings.get("edition")), name))
 
 
 def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
@@ -163,9 +166,10 @@ def call_directly(function: Callable[..., Any], args: tuple[Any, ...], kwargs: d
     token = direct_checkpoints.set({})
     try:
         result = _call_until_done(function, args, kwargs)
-        schema, codec = result_schema(function), Codec(_store, trust=True, names_paths=lambda: _runs_in_project(function))
+        schema = result_schema(function, is_hint := _has_default(function, "hints_results"))
+        codec = Codec(_store, trust=True, names_paths=lambda: _has_default(function, "runs_in_project"))
         try:
-            outputs = to_outputs(result, schema, codec, inline=False)
+            outputs = (hinted_outputs if is_hint else to_outputs)(result, schema, codec, inline=False)
         except EncodingError as error:
             raise EncodingError(f"the result of {function.__name__}: {error}") from None
     finally:

@@ -33,6 +33,7 @@ from tutti._trace.merge import merge_paths
 from tutti._trace.paths import trace_paths
 from tutti._trace.script import user_file_of
 from tutti._values.names import module_of_file
+from tutti._values.params import param_name
 from tutti._values.signature import workflow_schemas
 from tutti.errors import DefinitionError, EncodingError
 
@@ -165,7 +166,7 @@ def _decoded_arguments(nodes: list[Node], defaults: StepOptions) -> set[str]:
     values = [expr for node in nodes if node.kind in ("python", "split") and is_required(node) for expr in node.args.values()]
     for value in values:
         values += value.parts if isinstance(value, Collection) else ()
-    return {value.name for value in values if isinstance(value, Argument)}
+    return {param_name(value.name) for value in values if isinstance(value, Argument)}
 
 
 def _relax_schemas(schemas: Json, nodes: list[Node], defaults: StepOptions, location: str) -> None:
@@ -226,5 +227,6 @@ def _compile(workflow: DeclaredWorkflow, edition: Edition) -> Compiled:
         if "validate_parameters" not in workflow.settings:
             _relax_schemas(fields.get("param_schema", {}), nodes, defaults, location)
     definition = {"properties": properties, "workflow": {"tutti": 1, "id": workflow.id, **fields, "steps": steps}}
-    notice = "\n".join(dict.fromkeys(driver_notices(function, edition))) if is_dynamic else ""
+    renamed = [f"{location}: to set the argument {name}, use the parameter {param_name(name)}" for name in schemas if name != param_name(name)]
+    notice = "\n".join(dict.fromkeys([*(driver_notices(function, edition) if is_dynamic else ()), *renamed]))
     return Compiled(workflow, definition, code, subworkflows, edition, notice)

@@ -56,8 +56,8 @@ def driver_node(workflow: DeclaredWorkflow, arguments: Mapping[str, Expr], editi
     if options.get("sandbox", {}).get("network") is False:
         raise DefinitionError("the function of a dynamic workflow needs the network to start its calls. Set this sandbox on the steps instead "
                               "of in step_defaults", function_location(function))
-    node = Node("python", "result", None, function_location(function), result_schema(function), workflow, options, is_result=True,
-                function=freeze(function), whole_blobs=True)
+    node = Node("python", "result", None, function_location(function), result_schema(function, edition.hints_results), workflow, options,
+                is_result=True, is_hint=edition.hints_results, function=freeze(function), whole_blobs=True)
     node.args = {**arguments, **{BUILT_IN_PREFIX + name: expr for name, expr in BUILTINS.items()}}
     defaults |= {"retry_on": exception_names(defaults["retry_on"], node.location)} if "retry_on" in defaults else {}
     node.driver = {"step_defaults": Codec().encode(defaults, ANY), "signal_sources": list(signal_sources(workflow.settings)),
@@ -126,7 +126,7 @@ def complete_driver(step: dict[str, Any], workflow: DeclaredWorkflow, code: Code
     code.driver_module = DRIVER_MODULE
     for function in (value.function for value in found if isinstance(value, Step) and is_importable(value.function)):
         code.names.add(name_of(function))
-        code.kinds.update(part.kind for part in result_schema(function).walk())
+        code.kinds.update(part.kind for part in result_schema(function, is_hint=True).walk())
     children = [value for value in found if isinstance(value, DeclaredWorkflow) and value.function is not workflow.function]
     if children:
         step["params"][SUBWORKFLOWS_PARAM] = setting_param({f"w{index}": {"name": name, "subworkflow_id": name, "subworkflow_version": "default"}

@@ -12,11 +12,12 @@ from tutti._compile.reads import may_be_nan
 from tutti._trace.capture import capture, literal
 from tutti._trace.computable import as_leaf, is_computable
 from tutti._trace.expr import Builtin, Collection, Compound, Expr, Gather, Item, Known, Literal, Output, Pickled, Position, Select, Splice
-from tutti._trace.graph import Kind, Node
+from tutti._trace.graph import REMOTE_OPTIONS, Kind, Node
 from tutti._values.codec import Codec, build_record, to_text
 from tutti._values.exact import EXACT, LOOP_TABLE_CHARS_MAX, table_name
+from tutti._values.hints import matches
 from tutti._values.items import split
-from tutti._values.params import in_both_forms, literal_forms, tree_to_param
+from tutti._values.params import in_both_forms, literal_forms, param_name, tree_to_param
 from tutti._values.plain import has_two_forms
 from tutti._values.schema import ANY, BOOL, FLOAT, NONE, STR, Schema, list_of
 from tutti._values.signature import argument_schemas, workflow_schemas
@@ -108,14 +109,17 @@ class _Lowering:
         # An empty table keeps that of the argument's default from applying to a value that has the same plain form.
         default = inspect.signature(node.target.function).parameters[name].default
         hides_default = node.kind == "workflow" and default is not inspect.Parameter.empty and literal_forms(default, schema, False)[1]
+        name = param_name(name) if node.kind == "workflow" else name
         return {name: param, table_name(name): table} if table != NO_TABLE or hides_default else {name: param}
 
     def _result(self, node: Node) -> dict[str, Expr]:
         value = node.args["value"]
         # A workflow whose code runs only in workers or images must not need Python on the nodes.
-        has_python = any(other.kind == "python" and not other.options.keys() & {"image", "kubernetes", "labels"} for other in self._nodes)
+        has_python = any(other.kind == "python" and not other.options.keys() & REMOTE_OPTIONS for other in self._nodes)
         allows_nan = has_python and node.schema == FLOAT and any(may_be_nan(as_leaf(part) or part) for part in value.walk())
-        if is_constant(value) or (not node.schema.is_array and not allows_nan and self._is_passed_on(value, node.schema, keeps_trust=True)):
+        may_differ = value.has_hint and not (isinstance(value, Output) and node.schema.param_type == "STRING")
+        is_copied = not (node.schema.is_array or allows_nan or may_differ) and self._is_passed_on(value, node.schema, keeps_trust=True)
+        if (not node.is_hint or matches(constant_value(value), node.schema)) if is_constant(value) else is_copied:
             param, table = self._param(value, node, node.schema, keeps_trust=True)
             return {"value": param} if table == NO_TABLE else {"value": param, EXACT: table}
         # Unlike a NoOp, a Python step can store a large result as a blob, and return NaN.
@@ -129,7 +133,8 @@ class _Lowering:
             node = Node(kind, name, beside.parent, beside.location, schema, condition=beside.condition, after=set(beside.after))
             node.is_named_last = kind == "evaluate" and name != "collect" and is_computable(expr, exact=False) and expr.schema == schema
             node.args = {"value": expr if kind == "value" else self._for_runner(expr, node)}
-            node.args |= {EXACT: TableOf((expr,))} if kind == "value" and has_two_forms(schema) else {}
+            node.is_hint = expr.has_hint and (kind == "value" or name == "collect")
+            node.args |= {EXACT: TableOf((expr,))} if kind == "value" and (has_two_forms(schema) or node.is_hint) else {}
             self._inserted[key] = node
             self._nodes.append(node)
         return Output(self._inserted[key])
@@ -196,7 +201,8 @@ class _Lowering:
             params, tables = zip(*(self._param(part, node, schema, keeps_trust) for part in expr.parts[1:]), strict=True)
             return Select((expr.parts[0], *params)), NO_TABLE if set(tables) == {NO_TABLE} else Select((expr.parts[0], *tables))
         is_plain = isinstance(expr, Builtin) or (isinstance(expr, Output) and expr.node.kind == "job")
-        return expr, NO_TABLE if is_plain or not has_two_forms(schema) else TableOf((expr,), keeps_trust and is_untrusted(expr))
+        is_plain |= not (has_two_forms(schema) or (node.is_result and expr.has_hint))
+        return expr, NO_TABLE if is_plain else TableOf((expr,), keeps_trust and is_untrusted(expr))
 
     def _job_param(self, expr: Expr, node: Node) -> Expr:
         if isinstance(expr, Collection) and expr.kind == "dict":

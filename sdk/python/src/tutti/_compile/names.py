@@ -8,7 +8,7 @@ from collections.abc import Iterable
 
 from tutti._trace.expr import Item
 from tutti._trace.graph import Node
-from tutti._values.params import RESERVED_NAMES
+from tutti._values.params import RESERVED_NAMES, param_name
 
 _NAME_CHARS_MAX = 80
 
@@ -39,7 +39,7 @@ def item_name(loop: Node, index: int, nodes: list[Node]) -> str:
 
 def assign_names(nodes: list[Node], arguments: Iterable[str]) -> Names:
     """Returns the names that are taken among the parameters of the workflow and its loops."""
-    reserved = {*arguments, *RESERVED_NAMES}
+    reserved = {*map(param_name, arguments), *RESERVED_NAMES}
     ids = Names()
     late = [node for node in nodes if node.is_named_last]
     for node in sorted((node for node in nodes if not node.is_named_last), key=lambda node: not node.is_result):

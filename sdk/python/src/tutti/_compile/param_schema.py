@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
 from tutti._values.annotations import type_hints
-from tutti._values.params import takes_file
+from tutti._values.params import param_name, takes_file
 from tutti._values.schema import RECORD_KINDS, SEQUENCE_KINDS, Schema
 
 Rules = dict[str, Any]
@@ -166,11 +166,11 @@ def param_schema(function: Callable[..., Any], schemas: Mapping[str, Schema], pa
         if takes_file(schema):
             rules: Rules = {"anyOf": [{"format": "file"}, {}]}
         elif name in hints:
-            rules = _with_default_param((_native_rules if schema.is_native else _json_rules)(schema, hints[name]), params[name])
+            rules = _with_default_param((_native_rules if schema.is_native else _json_rules)(schema, hints[name]), params[param_name(name)])
         else:
             continue
         if rules and size + (chars := len(json.dumps(rules | _INFERRED))) <= _SCHEMA_CHARS_MAX:
-            result[name], size = rules | _INFERRED, size + chars
+            result[param_name(name)], size = rules | _INFERRED, size + chars
     return result
 
 

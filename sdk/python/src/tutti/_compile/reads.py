@@ -13,6 +13,7 @@ from tutti._trace.computable import Leaf
 from tutti._trace.expr import Argument, Builtin, Expr, Item, Literal, Output, Position
 from tutti._trace.graph import Node
 from tutti._values.exact import EXACT, table_name
+from tutti._values.params import param_name
 from tutti._values.plain import has_two_forms
 from tutti._values.schema import FLOAT, STR
 from tutti.errors import DefinitionError
@@ -48,7 +49,7 @@ def _own_level_code(output: Output) -> str:
 
 def table_source(leaf: Leaf) -> Literal | Leaf | None:
     """What holds the table for a value: a constant, an output, or else the value's own argument or loop. None if its plain form is exact."""
-    if isinstance(leaf, (Builtin, Position)) or not has_two_forms(leaf.schema):
+    if isinstance(leaf, (Builtin, Position)) or not (has_two_forms(leaf.schema) or (isinstance(leaf, Output) and leaf.has_hint)):
         return None
     source = leaf.loop.item_tables.get(leaf.index, NO_TABLE) if isinstance(leaf, Item) and leaf.loop.kind == "foreach" else leaf
     if isinstance(source, Output):
@@ -58,7 +59,7 @@ def table_source(leaf: Leaf) -> Literal | Leaf | None:
 
 
 def _argument_code(argument: Argument) -> str:
-    code = f"params[{quote(argument.name)}]"
+    code = f"params[{quote(param_name(argument.name))}]"
     if not argument.signal:
         return code
     # Only steps can read a signal event. A date may arrive as the integer 20260131.
@@ -73,7 +74,8 @@ def may_be_nan(expr: Expr) -> bool:
 
 def needs_json(leaf: Leaf) -> bool:
     """Whether the type of the parameter is unknown: a list becomes a string if it is stored as a blob, and jobs report what they like."""
-    return isinstance(leaf, Output) and (leaf.schema.is_array or may_be_nan(leaf) or (leaf.node.kind == "job" and not leaf.schema.is_scalar))
+    return isinstance(leaf, Output) and (leaf.schema.is_array or may_be_nan(leaf) or (leaf.node.kind == "job" and not leaf.schema.is_scalar)
+                                         or (leaf.has_hint and leaf.schema.param_type != "STRING"))
 
 
 class Reads:
@@ -109,7 +111,7 @@ class Reads:
         if source is None or isinstance(source, Literal):
             return quote(source.value if source else "")
         if isinstance(source, Argument):
-            name = quote(table_name(source.name))
+            name = quote(table_name(param_name(source.name)))
             return f"(params.containsKey({name}) ? params[{name}] : '')"
         if isinstance(source, Item):
             return _state_part(f"params[{quote(source.loop.item_names[0])}]", source.loop, is_table=True)

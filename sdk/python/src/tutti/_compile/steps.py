@@ -94,7 +94,7 @@ class StepWriter:
     def finish_plans(self) -> None:
         """Whether a result must stay inline is known only when all its readers are written."""
         for node, (plan, param) in self.plans.items():
-            flags = {name: True for name in ("inline", "as_text", "whole_blobs") if getattr(node, name)}
+            flags = {name: True for name in ("inline", "as_text", "whole_blobs", "is_hint") if getattr(node, name)}
             param |= _text(plan_text(with_cache_key(plan | flags, node.options)))
 
     def _param(self, expr: Expr, node: Node) -> Json:

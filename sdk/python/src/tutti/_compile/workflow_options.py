@@ -10,20 +10,15 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tutti._api.options import Trigger, WorkflowOptions, check_options
-from tutti._compile.fingerprint import FINGERPRINT_PARAM
 from tutti._compile.param_schema import param_schema
 from tutti._compile.reads import SIGNALED_PARAM
 from tutti._compile.sel import quote, zero
 from tutti._compile.start_on import key_arguments, start_on_triggers
 from tutti._compile.step_options import duration_json, tag_list, without_none
-from tutti._runtime.context import CONTEXT_PARAM, RUN_PARAM
-from tutti._values.params import argument_params
+from tutti._values.params import argument_params, param_name
 from tutti._values.schema import Schema
 from tutti.errors import DefinitionWarning, EncodingError
 
-_RESERVED_ARGUMENTS = frozenset({"params", "scheduler", "util", "maestro", "owner", "workflow_id", "workflow_instance_id", "workflow_run_id",
-                                 "step_id", "step_attempt_id", "step_instance_uuid", "loop_params", "loop_index", CONTEXT_PARAM, RUN_PARAM,
-                                 FINGERPRINT_PARAM})
 DEFAULT_CONCURRENCY = 20
 _INITIATOR = "params.getFromInstance('INITIATOR_TYPE')"
 
@@ -66,7 +61,8 @@ def _schedule_entry(schedule: str | dt.timedelta | Trigger, schemas: Mapping[str
     if params := own.get("params"):
         if unknown := params.keys() - schemas.keys():
             raise ValueError(f"a trigger sets the parameter {min(unknown)}, but the workflow has no such argument")
-        trigger["params"] = {key: param for name, value in params.items() for key, param in argument_params(name, value, schemas[name]).items()}
+        trigger["params"] = {key: param for name, value in params.items()
+                             for key, param in argument_params(param_name(name), value, schemas[name]).items()}
     return trigger
 
 
@@ -109,8 +105,6 @@ def _run_strategy(options: WorkflowOptions) -> dict[str, Any]:
 
 
 def _argument_param(name: str, schema: Schema, default: Any, from_signal: bool) -> dict[str, Any]:
-    if name in _RESERVED_ARGUMENTS or not name.isascii():
-        raise ValueError(f"the argument {name} becomes a parameter, whose name must be ASCII and not one that Tutti reserves. Rename it")
     if from_signal and schema.kind not in ("int", "str", "date", "datetime"):
         raise ValueError(f"the argument {name} comes from a signal, so it must be an int, a str or a date")
     if default is not inspect.Parameter.empty:
@@ -131,8 +125,10 @@ def _argument_params(function: Callable[..., Any], schemas: Mapping[str, Schema]
         if any(part.kind == "pickle" for part in schemas[name].walk()):
             raise ValueError(f"the argument {name} would be a pickle, and anyone who can start the workflow could run code with it. "
                              "Pass plain data, or remove @tutti.workflow so that the function is inlined where it is called")
+        if param_name(name) in params:
+            raise ValueError(f"the argument {name} has the same parameter as another one, {param_name(name)}. Rename it")
         try:
-            params |= _argument_param(name, schemas[name], parameter.default, name in sources)
+            params |= _argument_param(param_name(name), schemas[name], parameter.default, name in sources)
         except EncodingError as error:
             raise ValueError(f"the default of the argument {name}: {error}") from None
     return params
@@ -143,6 +139,8 @@ def _add_start_on(workflow: dict[str, Any], option: Any, schemas: Mapping[str, S
     for name in sorted(key_arguments(workflow["start_on"])):
         if name not in schemas:
             raise ValueError(f"start_on sets ${name}, but the workflow has no such argument")
+        if name != param_name(name):
+            raise ValueError(f"start_on cannot set ${name}, whose name is reserved. Rename the argument")
         if schemas[name].kind not in ("int", "str", "date", "datetime"):
             raise ValueError(f"the argument {name} comes from a signal, so it must be an int, a str or a date")
         # A date without a default is that of the run, so the workflow can be backfilled.

@@ -35,6 +35,7 @@ from tutti._dynamic.scheduler import Scheduler, Waiter
 from tutti._dynamic.sites import Site, call_site, is_workflow_code, project_location
 from tutti._dynamic.values import FILE_IN_OBJECT, ResultCodec
 from tutti._dynamic.variables import Globals
+from tutti._project.editions import has_result_hint
 from tutti._project.late_imports import reachable_names
 from tutti._runtime.first_result import FirstResult
 from tutti._runtime.process_settings import ProcessSettings
@@ -146,7 +147,8 @@ class Dispatcher:
         values = (bound := _signature(function).bind(*args, **kwargs)).arguments
         kind: Kind = "workflow" if isinstance(called, DeclaredWorkflow) else "worker" if isinstance(called, Worker) else "python"
         with uncatchable(f"call {called._name}"):
-            node = Node(kind, called._name, schema=result_schema(function), target=called, function=function, options=dict(called._options))
+            schema = result_schema(function, is_hint := has_result_hint(called, self.edition))
+            node = Node(kind, called._name, schema=schema, target=called, function=function, options=dict(called._options), is_hint=is_hint)
         if kind == "python":
             node.reread = self._reread_arguments(function, values)
             values = values | file_inputs(called, bound, self.edition.keys_path_arguments,

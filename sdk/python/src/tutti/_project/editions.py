@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import sys
 import warnings
@@ -10,11 +11,13 @@ from typing import Any, NamedTuple
 
 from tutti._api.location import function_location, is_user_file
 from tutti._api.options import OptionError
+from tutti._api.worker import Worker
+from tutti._api.workflow import DeclaredWorkflow
 from tutti._project.layout import find_root
 from tutti._project.lock import script_metadata
 from tutti._project.project_file import find_project
 from tutti._project.workspace import parse_toml, read_pyproject
-from tutti.errors import DefinitionWarning
+from tutti.errors import DefinitionWarning, TuttiError
 
 
 class Edition(NamedTuple):
@@ -33,6 +36,7 @@ class Edition(NamedTuple):
     strict_warnings: bool  # The warnings of a push fail `tutti validate --strict`.
     imports_in_steps: bool  # The default of the option import_in_steps.
     relocates_paths: bool  # An absolute path of a project file in a traced argument leads into the bundle.
+    hints_results: bool  # A result may differ from the return annotation.
 
 
 EDITIONS = {number: Edition._make(number > 1 for _ in Edition._fields) for number in (1, 2)}
@@ -78,3 +82,19 @@ def edition_of(function: Callable[..., Any], options: Mapping[str, Any]) -> Edit
     if "edition" in options:
         return _selected(options, function_location(function))
     return _selected(*_project_settings(project_root(function), source_file(function)))
+
+
+@functools.lru_cache(maxsize=1024)
+def edition_for_call(function: Callable[..., Any], number: int | None) -> Edition:
+    """Outside a push, which reports the errors in the project's files. `number` is the option of the decorator."""
+    try:
+        return edition_of(function, {"edition": number} if number else {})
+    except (TuttiError, OSError):
+        return EDITIONS[1]
+
+
+def has_result_hint(called: object, caller: Edition) -> bool:
+    """A subworkflow has its own edition. The annotation of a worker is a contract with another program."""
+    if isinstance(called, DeclaredWorkflow):
+        return edition_of(called.function, called.settings).hints_results
+    return caller.hints_results and not isinstance(called, Worker)

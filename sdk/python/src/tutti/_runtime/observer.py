@@ -13,7 +13,7 @@ from typing import Any
 
 from tutti._api.configurable import Configurable
 from tutti._runtime.first_result import FirstResult
-from tutti._runtime.process_settings import OPEN_RUN, ProcessSettings, code_names, names_in
+from tutti._runtime.process_settings import OPEN_RUN, ProcessSettings, Setting, code_names, names_in
 from tutti._runtime.run_warnings import warn
 from tutti._runtime.seeds import generator_states
 from tutti._runtime.snapshot import ATOMS, COST_MAX, Snapshot, is_handle, is_users, length_of
@@ -142,13 +142,22 @@ class _Globals:
                 yield name
 
     @functools.cached_property
-    def other_names(self) -> list[set[str]]:
-        """Those in each of the user's functions that this step cannot reach."""
+    def _definitions(self) -> list[Any]:
         modules = [module for key, module in list(sys.modules.items()) if type(module) is ModuleType and is_users(module) and "_launcher" not in key]
         values = [value for module in modules for value in list(vars(module).values())]
-        values += [member for value in values if type(value) is type and is_users(value) for member in vars(value).values()]
-        reached = {function.__code__ for function in self.functions}
-        return [names_in(code) for code in map(_code_of, values) if type(code) is FunctionType and code.__code__ not in reached and is_users(code)]
+        return values + [member for value in values if type(value) is type and is_users(value) for member in vars(value).values()]
+
+    @functools.cached_property
+    def other_names(self) -> list[set[str]]:
+        """Those in each of the user's functions that this step cannot reach."""
+        reached, codes = {function.__code__ for function in self.functions}, map(_code_of, self._definitions)
+        return [names_in(code) for code in codes if type(code) is FunctionType and code.__code__ not in reached and is_users(code)]
+
+    def is_missed(self, setting: Setting) -> bool:
+        """A helper usually opens a connection, so all the code of another step counts as one."""
+        steps = (_code_of(value) for value in self._definitions if issubclass(type(value), Configurable))
+        names = (set[str]().union(*map(names_in, _Globals([step], False).functions)) for step in steps if step not in self.functions)
+        return not setting.package or any(map(setting.is_missed_by, names if setting.is_connection else self.other_names))
 
     def is_named_elsewhere(self, name: str) -> bool:
         return any(name in names for names in self.other_names)
@@ -185,12 +194,13 @@ class Observer:
                                    "call its own seed, or set dynamic=True on the workflow")
         if not self._settings:
             return
-        missed = self._settings.changes(lambda setting: not setting.package or any(map(setting.is_missed_by, self._globals.other_names)))
+        missed = self._settings.changes(self._globals.is_missed)
         if OPEN_RUN in missed:
             warn("global_changed", f"{self._name} leaves an MLflow run open, which later steps do not continue. Use `with mlflow.start_run(run_id)`")
         # A step that takes or returns data configures the process for its own work.
         is_setup = not has_result and ATOMS.issuperset(map(type, self._arguments.values()))
         variables = [f"the environment variable {name}" for name in self._settings.changed_variables() if self._globals.is_named_elsewhere(name)]
-        if changes := [setting.description for setting in missed if setting != OPEN_RUN] if is_setup else variables:
+        settings = [setting.description for setting in missed if setting.is_connection or (is_setup and setting != OPEN_RUN)]
+        if changes := settings if is_setup else settings + variables:
             warn("global_changed", f"{self._name} has changed {', '.join(changes[:5])} only in its own process. Make the change at the top "
                                    "level of the module, which each step runs")

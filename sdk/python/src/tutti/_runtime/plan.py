@@ -188,8 +188,7 @@ class Evaluator:
             raw = self._output(*key)
         schema, codec = Schema.from_json(schema_json), Codec(self._server, trust="trusted" in flags)
         text = None if table is None else self._inputs[table[1]] if table[0] == "input" else self._output(table[1], table[2], EXACT)
-        tree, codec = exact_tree(raw if roots else with_bundle_paths(raw), self._parse_table(text), schema, codec)
-        return _Encoded(tree, schema, codec)
+        return _Encoded(*exact_tree(raw if roots else with_bundle_paths(raw), self._parse_table(text), schema, codec))
 
     def _output(self, loop: str, step_id: str, name: str) -> Any:
         step = self._iterations[loop]["steps"].get(step_id, {})

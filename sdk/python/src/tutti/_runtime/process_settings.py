@@ -16,6 +16,7 @@ from tutti._runtime.snapshot import ATOMS, Snapshot, is_users
 
 HASH_SEED = "PYTHONHASHSEED"  # Seeding helpers set it, which has no effect on a running interpreter.
 _SETTER = re.compile(r"set|config|enable|disable")
+_CONNECTOR = re.compile(r"connect|init|login|authenticate|register")
 _UNWATCHED = ("tutti", "sys", "os", "logging", "warnings", "random", "decimal", "mlflow")  # They affect only output, or have checks of their own.
 
 
@@ -24,6 +25,7 @@ class Setting(NamedTuple):
     package: str = ""  # Only code that names it depends on the setting.
     setters: tuple[str, ...] = ()  # Code that names one of them makes the setting itself.
     is_costly: bool = False  # To read.
+    is_connection: bool = False  # A default that a library keeps for later calls.
 
     def is_missed_by(self, names: Collection[str]) -> bool:
         autologs = self.package == "mlflow" and getattr(sys.modules.get("mlflow.utils.autologging_utils"), "AUTOLOGGING_INTEGRATIONS", None)
@@ -80,14 +82,19 @@ def _package(value: Any) -> str:
 
 
 def names_in(function: FunctionType) -> set[str]:
-    """Also those of the packages that its globals and its imports are from."""
+    """Also those of the packages that its globals, their base classes and its imports are from."""
     names = code_names(function.__code__)
+    names |= {_package(base) for name in names if issubclass(type(cls := function.__globals__.get(name, "")), type) for base in cls.__mro__}
     return names | {_package(function.__globals__[name]) if name in function.__globals__ else name.partition(".")[0] for name in names}
 
 
 def _plain_values(namespace: Any, names: Iterable[str]) -> list[Any]:
     return [{key: item for key, item in dict.items(value) if type(item) in ATOMS} if issubclass(type(value), dict)
             else value if type(value) in ATOMS else None for value in map(namespace.get, names)]
+
+
+def _occupancy(namespace: dict[str, Any]) -> dict[str, int]:
+    return {name: len(value) if type(value) in (dict, list, set) else value is not None for name, value in namespace.items() if name[:2] != "__"}
 
 
 class ProcessSettings:
@@ -110,6 +117,9 @@ class ProcessSettings:
                 elif type(value) is FunctionType and _SETTER.match(name) and not is_users(value):
                     read = functools.partial(_plain_values, value.__globals__, value.__code__.co_names)
                     self._readers[Setting(f"a setting of {package} with {name}()", package, (name,))] = read
+                elif type(value) is FunctionType and _CONNECTOR.match(value.__name__) and not is_users(value):
+                    setting = Setting(f"the state of {package} with {name}()", package, (name,), is_connection=True)
+                    self._readers[setting] = functools.partial(_occupancy, value.__globals__)
                 elif name.startswith("set") and type(getter := namespace.get(f"g{name[1:]}")) is BuiltinFunctionType:
                     self._readers[Setting(f"a setting with {name}()", namespace["__name__"].partition(".")[0], (name,))] = getter
                 elif namespace is not function.__globals__ and not callable(value):

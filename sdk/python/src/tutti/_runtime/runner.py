@@ -32,6 +32,7 @@ from tutti._runtime.summaries import Summaries
 from tutti._values.codec import Codec
 from tutti._values.environment_arguments import with_environment_values
 from tutti._values.exact import EXACT
+from tutti._values.hints import hinted_outputs
 from tutti._values.names import resolve
 from tutti._values.params import Param, to_outputs
 from tutti._values.project_copy import ProjectCopy
@@ -129,6 +130,7 @@ def _call(function: Callable[..., Any], arguments: dict[str, Any], plan: dict[st
         if request.code not in (None, 0) or os.getpid() != pid:
             raise
         result, has_exited = None, True
+        plan.pop("is_hint", None)
     try:
         outputs = encode(result)
     except EncodingError as error:
@@ -206,7 +208,8 @@ def _outputs(result: Any, plan: dict[str, Any], codec: Codec) -> dict[str, Param
     schema = Schema.from_json(plan["returns"])
     if plan.get("as_text") and not schema.is_native and isinstance(tree := codec.encode_plain(result, schema), str):
         return {"value": {"type": "STRING", "value": tree}}
-    return to_outputs(result, schema, codec, plan.get("inline", False), exact=not plan.get("as_text"))
+    write = hinted_outputs if plan.get("is_hint") else functools.partial(to_outputs, exact=not plan.get("as_text"))
+    return write(result, schema, codec, plan.get("inline", False))
 
 
 def _check_no_upload_path(outputs: dict[str, Param], inputs: dict[str, Any], server: StepServer) -> None:

@@ -126,7 +126,7 @@ def on_unknown(tracer: Tracer, name: str, args: tuple[Any, ...], kwargs: dict[st
     """Calls with a placeholder among their arguments."""
     first = args[0] if args else None
     if name == "builtins:isinstance" and isinstance(first, Placeholder) and first._expr.schema.kind in EXACT_TYPES \
-            and not (view_method(first) or is_unknown(args[1])):
+            and not first._expr.has_hint and not (view_method(first) or is_unknown(args[1])):
         return functools.partial(isinstance, EXACT_TYPES[first._expr.schema.kind](), args[1])
     if name == "builtins:getattr" and len(args) == 2 and isinstance(args[1], str) and not args[1].startswith("_"):
         return functools.partial(getattr, *args)

@@ -11,6 +11,7 @@ from tutti._values.schema import ANY, NONE, Schema
 # `evaluate` and `split` are Python steps of this package, for expressions that the engine cannot evaluate. `value` is a NoOp that holds a
 # value, and `next` is the NoOp that sets the state of a while loop. tutti._trace.cleanups describes `marker`.
 Kind = Literal["python", "evaluate", "split", "worker", "job", "workflow", "foreach", "while", "next", "value", "wait_for", "announce", "marker"]
+REMOTE_OPTIONS = frozenset({"image", "kubernetes", "labels"})  # Reading the result of such a step must not need Python on the other nodes.
 CALL_KINDS = ("python", "worker", "job", "workflow")
 
 
@@ -21,6 +22,11 @@ class Expr:
     @property
     def schema(self) -> Schema:
         return getattr(self, "type", ANY)
+
+    @property
+    def has_hint(self) -> bool:
+        """Whether `schema` depends on an annotation that may be wrong."""
+        return any((node := getattr(part, "node", None)) and node.is_hint and node.schema != ANY for part in self.walk())
 
     def walk(self) -> Iterator[Expr]:
         yield self
@@ -43,6 +49,7 @@ class Node:
     options: dict[str, Any] = field(default_factory=dict)
     items: list[Schema] = field(default_factory=list)  # Of a loop's parameters.
     is_result: bool = False  # The step that holds the result of the workflow.
+    is_hint: bool = False  # The result may differ from `schema`. See tutti._values.hints.
     hook_for: Node | None = None  # The step that this one is a hook of.
     function: Any = None  # What a Python step runs: the function of `target`, or a frozen copy of it.
     is_inline: bool = False  # A loop that calls no steps. It is no step itself: whatever reads its results computes them.

@@ -25,7 +25,7 @@ from tutti._trace.ownership import is_own_class
 from tutti._trace.placeholder import UNKNOWN, Placeholder, Spread, is_open, is_tuple, is_unknown, ungrouped
 from tutti._trace.result_types import item_schema
 from tutti._trace.tracer import CATCH_IN_STEP, OPERATIONS, Tracer, current_tracer, selected_key
-from tutti._values.schema import STR, Schema, list_of
+from tutti._values.schema import STR, TUPLE_KINDS, Schema, list_of
 
 _CONVERSIONS: dict[int, Callable[[Any], str]] = {ord("s"): str, ord("r"): repr, ord("a"): ascii}
 _ASSIGN_INSTEAD = "Write `a = a + b` instead of `a += b`"
@@ -67,6 +67,12 @@ def managed(manager: Any, method: str) -> Any:
 def at_try(event: str, line: int) -> None:
     if tracer := current_tracer():
         getattr(cleanups, event)(tracer, sys._getframe(1), line)
+
+
+def at_handler() -> None:
+    """A plain call does not have the errors of the tracer, so no `except` may act on them."""
+    if (tracer := current_tracer()) and (error := sys.exc_info()[1]) is not None and error in tracer.errors:
+        raise error
 
 
 def awaited(value: Any) -> Any:
@@ -118,7 +124,9 @@ def unpack(value: Any, shape: tuple[Any, ...]) -> Any:
         return value
     star = shape.index("*") if "*" in shape else None
     value = collect(tracer, value) if isinstance(value, Iterator) else value
-    if is_unknown(value) and not is_tuple(value):
+    if isinstance(value, Placeholder) and value._expr.schema.kind in TUPLE_KINDS and star is None and len(value._expr.schema.args) == len(shape):
+        value = [value[index] for index in range(len(shape))]
+    elif is_unknown(value) and not is_tuple(value):
         item = item_schema(tracer.expression(value).schema)
         schema = Schema("tuple", tuple(list_of(item) if target == "*" else item for target in shape))
         parts = tracer.invoke(f"{OPERATIONS}:unpack", (value, len(shape), star), None, schema)
@@ -203,7 +211,7 @@ def _change(tracer: Tracer, name: str, left: Placeholder, right: Any) -> Placeho
 def _is_identical(tracer: Tracer, left: Any, right: Any) -> Any:
     value, other = (left, right) if isinstance(left, Placeholder) else (right, left)
     if other is None:
-        return tracer.operation("is_none", (value,)) if value._expr.schema.kind in _MAY_BE_NONE else False
+        return tracer.operation("is_none", (value,)) if value._expr.schema.kind in _MAY_BE_NONE or value._expr.has_hint else False
     if isinstance(other, (bool, enum.Enum, type)):
         return tracer.operation("is_", (value, other))
     # A sentinel that is part of the expression, as in `row.get(key, MISSING)`, is another object in the run.
@@ -316,7 +324,7 @@ def formatted(value: Any, conversion: int, spec: Any) -> Any:
     if isinstance(value, Placeholder) and isinstance(spec, str) and not spec:
         schema = value._expr.schema
         if schema.is_scalar or schema.is_array:
-            return value if schema == STR else prepare(str, value)()
+            return value if schema == STR and not value._expr.has_hint else prepare(str, value)()
     return prepare(format, value, spec)()
 
 

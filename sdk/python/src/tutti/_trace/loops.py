@@ -216,7 +216,7 @@ def trace_repeat(tracer: Tracer, body: Callable[[Any], Any], state: Any, until: 
     loop = tracer.node("while", name or f"repeat_{getattr(body, '__name__', '').replace('<lambda>', '')}", None)
     tracer.record(loop, args, ordered=loop.has_effects)
     if not loop.items:
-        loop.items = [_loop_param(result_schema(body.function) if isinstance(body, (Step, DeclaredWorkflow)) else initial.schema)]
+        loop.items = [_loop_param(result_schema(body.function, is_hint=True) if isinstance(body, (Step, DeclaredWorkflow)) else initial.schema)]
     variables = LoopState(tracer, loop, (body, until))
     variables.start_pass()
     tracer.scopes.append(Scope(loop, older=variables.objects))

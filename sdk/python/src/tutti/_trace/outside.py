@@ -45,19 +45,15 @@ def check_ambient(tracer: Tracer, function: Any, name: str, args: tuple[Any, ...
     owner = getattr(function, "__self__", None)
     if inspects_files(tracer, function, args):
         require_run(tracer, READS_FILE)
-    is_date_class = isinstance(owner, type) and issubclass(owner, dt.date)
-    if (is_date_class and function.__name__ in CLOCK_METHODS) or CLOCK_FUNCTIONS.get(name) == len(args):
-        require_run(tracer, "reads the clock")
-        raise error_here(f"{CLOCK}, or set edition=2", is_final=True)
+    if (isinstance(owner, type) and issubclass(owner, dt.date) and function.__name__ in CLOCK_METHODS) or CLOCK_FUNCTIONS.get(name) == len(args):
+        raise error_here("this reads the clock. Use tutti.run_date(), tutti.run_time() or a step")
     if name in ("time:time", "time:time_ns", "time:monotonic", "time:perf_counter", "pendulum:now", "pendulum:today"):
         require_run(tracer, "reads the clock")
         tracer.warn("this reads the clock when the workflow is pushed, and not in a run. Use tutti.run_time() or a step")
     elif owner is not None and owner is getattr(sys.modules.get("random"), "_inst", None):
         tracer.has_seed |= name == "seed" and bool(args)
         if not tracer.has_seed:
-            require_run(tracer, "draws random numbers")
-            raise error_here("a workflow function runs when it is pushed, so every run would get the same random numbers. Draw them in a step",
-                             is_final=True)
+            raise error_here("this draws random numbers. Do that in a step")
 
 
 def follows_run(tracer: Tracer) -> bool:

@@ -64,10 +64,10 @@ def _user_error(error: BaseException, tracer: Tracer, function: Callable[..., An
 
 def _add_result(tracer: Tracer, function: Callable[..., Any], value: Any) -> None:
     location = function_location(function)
-    schema = result_schema(function)
+    schema = result_schema(function, is_hint := tracer.shared.edition.hints_results)
     if schema != NONE:
         node = tracer.add("value", "result", {"value": tracer.capture(value, location)}, schema=schema, after_all=True, identity="result")
-        node.location, node.is_result = location, True
+        node.location, node.is_result, node.is_hint = location, True, is_hint
     elif value is not None:
         raise FinalError(f"{function.__name__} is annotated to return None, but returns a value", location)
 
@@ -119,7 +119,7 @@ def _check_agreement(first: Tracer, second: Tracer) -> None:
         else:
             locations.append((one or other).node.location)
     if locations or first.decisions != second.decisions:
-        raise (DefinitionError if first.shared.edition.reads_outside_in_run else FinalError)(
+        raise DefinitionError(
             "this differs between two traces of the workflow. It depends on the clock, on random numbers, or on something else that changes "
             "while the workflow is pushed. Compute the value in a step", [*locations, *first.decision_locations, *second.decision_locations][0])
 

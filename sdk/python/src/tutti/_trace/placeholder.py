@@ -12,7 +12,7 @@ from tutti._trace.expr import Collection, Expr, Operation, Splice, Unknown
 from tutti._trace.frames import calling_frames, error_here
 from tutti._trace.result_types import PURE_METHODS
 from tutti._values.names import resolve
-from tutti._values.schema import RECORD_KINDS
+from tutti._values.schema import RECORD_KINDS, TUPLE_KINDS
 
 UNKNOWN = "this value is known only when the workflow runs"
 _OPERATORS = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow", "and", "or", "xor", "lshift", "rshift", "matmul")
@@ -74,7 +74,7 @@ class Placeholder:
         schema = self._expr.schema
         if schema.kind in RECORD_KINDS and (name not in schema.fields or schema.kind == "typeddict") and not hasattr(resolve(schema.cls), name):
             advice = f"write [{name!r}]" if name in schema.fields else f"its fields are {', '.join(schema.names)}"
-            raise error_here(f"{schema} has no attribute {name}; {advice}", is_final=True)
+            raise error_here(f"{schema} has no attribute {name}; {advice}", is_final=not self._expr.has_hint)
         if schema.kind == "dict" and not hasattr(dict, name):
             _tracer().warn(f"{schema} has no attribute {name}, so a run reads the key, but a plain call fails; write [{name!r}]")
         return self._field(name)
@@ -85,14 +85,14 @@ class Placeholder:
             return _tracer().operation("slice", (self, key.start, key.stop, key.step))
         if schema.kind == "typeddict" and isinstance(key, str):
             if key not in schema.fields:
-                raise error_here(f"{schema} has no key {key!r}; its keys are {', '.join(schema.names)}", is_final=True)
+                raise error_here(f"{schema} has no key {key!r}; its keys are {', '.join(schema.names)}", is_final=not self._expr.has_hint)
             return self._field(key)
         if schema.kind == "namedtuple" and isinstance(key, int):
             return self._field(schema.names[key])
         return Placeholder(_tracer().operation("getitem", (self, key))._expr, self)
 
     def __iter__(self) -> Iterator[Any]:
-        if self._expr.schema.kind not in ("tuple", "namedtuple"):
+        if not is_tuple(self):
             _unsupported("iterate over a value here", "Write `for item in tutti.each(items)`, or pass the whole value to a step")(self)
         return iter([self[index] for index in range(len(self._expr.schema.args))])
 
@@ -104,7 +104,7 @@ class Placeholder:
     def __call__(self, /, *args: Any, **kwargs: Any) -> Placeholder:
         expr, owner = self._expr, self._owner
         if owner is not None and owner._expr.schema.kind == "dict" and isinstance(expr, Operation) and expr.key and not hasattr(dict, expr.key):
-            raise error_here(f"{owner._expr.schema} has no attribute {expr.key}", is_final=True)
+            raise error_here(f"{owner._expr.schema} has no attribute {expr.key}", is_final=not expr.has_hint)
         if owner is None or not isinstance(expr, Operation) or expr.key not in PURE_METHODS or owner._expr.schema.kind in _OPAQUE_KINDS:
             _unsupported("call this method of a value", "Pass the value to a step, call the method there, and return what you need")(self)
         assert isinstance(expr, Operation)
@@ -192,4 +192,4 @@ def is_unknown(value: Any) -> bool:
 
 def is_tuple(value: Any) -> bool:
     """Whether this is a placeholder with a known number of items."""
-    return isinstance(value, Placeholder) and value._expr.schema.kind in ("tuple", "namedtuple")
+    return isinstance(value, Placeholder) and value._expr.schema.kind in TUPLE_KINDS and not value._expr.has_hint

@@ -15,13 +15,14 @@ from tutti._api.step import Step
 from tutti._api.worker import Worker
 from tutti._api.workflow import DeclaredWorkflow
 from tutti._cache.files import file_inputs, paths_in
+from tutti._project.editions import has_result_hint
 from tutti._project.late_imports import reachable_names
 from tutti._runtime.seeds import subworkflow_warnings
 from tutti._trace.effects import changed_variables, check_step_state
 from tutti._trace.expr import BUILTINS, Argument, Collection, Expr, Gather, Invocation, Item, Literal, Output
 from tutti._trace.frames import FinalError, error_here, format_location, is_user_file, user_location
 from tutti._trace.frozen import FrozenFunction, freeze
-from tutti._trace.graph import Kind, Node
+from tutti._trace.graph import REMOTE_OPTIONS, Kind, Node
 from tutti._trace.heap import own_functions, placeholders_in, walk
 from tutti._trace.loops import Each, trace_repeat
 from tutti._trace.ownership import is_importable, used_names
@@ -30,7 +31,7 @@ from tutti._trace.rereads import reread_arguments
 from tutti._trace.script import sets_seed
 from tutti._trace.tracer import OTHER_THREAD, Tracer
 from tutti._values.annotations import schema_of_type
-from tutti._values.params import takes_file
+from tutti._values.params import param_name, takes_file
 from tutti._values.schema import NONE, Schema
 from tutti._values.signature import result_schema
 
@@ -38,7 +39,7 @@ from tutti._values.signature import result_schema
 def _file_source(source: Any) -> Any:
     """In `input_files`, a `Path` argument of the workflow stands for its upload."""
     expr = source._expr if isinstance(source, Placeholder) else None
-    return Reference(f"${{{expr.name}}}") if isinstance(expr, Argument) and takes_file(expr.schema) else source
+    return Reference(f"${{{param_name(expr.name)}}}") if isinstance(expr, Argument) and takes_file(expr.schema) else source
 
 
 def outputs_schema(job: Job[Any], inputs: Mapping[str, Any]) -> Schema:
@@ -82,9 +83,11 @@ class Recorder(Tracer):
         # A function that the workflow function defines is a new object in each trace, but has the same code. So have those of one factory.
         target = called.id if isinstance(called, DeclaredWorkflow) else called.step_type if isinstance(called, Worker) else frozen
         identity = (getattr(inspect.unwrap(function), "__code__", function), target.digest if isinstance(target, FrozenFunction) else target)
-        schema = result_schema(function)
+        is_hint = has_result_hint(called, self.shared.edition)
+        schema = result_schema(function, is_hint)
+        is_hint &= called._options.keys().isdisjoint(REMOTE_OPTIONS)
         node = self.add(kind, name, arguments, schema=schema, target=called, function=frozen, options=dict(called._options), after=called._after,
-                        identity=identity, ordered=schema == NONE)
+                        identity=identity, ordered=schema == NONE, is_hint=is_hint)
         if kind == "python":
             node.reread |= {name: use for name, use in reread_arguments(bound.arguments, self.frames()).items() if node.reread.get(name) != "value"}
             if unkeyed:

@@ -210,6 +210,8 @@ class Rewriter(ast.NodeTransformer):
 
     def visit_Try(self, node: ast.Try) -> Any:
         self.generic_visit(node)
+        for handler in node.handlers:
+            handler.body.insert(0, ast.copy_location(ast.Expr(_hook("at_handler", handler)), handler))
         if node.handlers:
             return node
         enter, end_body, leave = (ast.copy_location(ast.Expr(_hook("at_try", node, event, node.lineno)), node)

@@ -286,7 +286,7 @@ class Tracer:
         site = tuple((frame.f_code, frame.f_lasti) for frame in frames)
         scope.repetition = scope.tests[site]
         scope.tests[site] += 1
-        condition = expr if expr.schema == BOOL else Operation((expr,), "truth")
+        condition = expr if expr.schema == BOOL and (not expr.has_hint or getattr(expr, "name", "") in COMPARISONS) else Operation((expr,), "truth")
         # As one decision, `a == b` and `a != b` give no path on which both are false.
         if isinstance(condition, Operation) and condition.name == "ne":
             self.forget(condition)
@@ -295,7 +295,7 @@ class Tracer:
 
     def _answer(self, condition: Expr) -> bool:
         self.forget(condition)
-        if not is_computable(condition):
+        if not is_computable(condition) or condition.has_hint:
             condition = self._evaluated(condition)
         if condition not in self.decisions:
             depth = len(self.decisions)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import re
 import warnings
@@ -13,9 +14,9 @@ from tutti._values.exact import EXACT, Table, table_name, write_table
 from tutti._values.packing import Packer
 from tutti._values.plain import has_two_forms, plain_tree
 from tutti._values.records import with_field_names
-from tutti._values.schema import Schema
-from tutti._values.trees import SPILLED, secret_error
-from tutti.errors import EncodingError
+from tutti._values.schema import ANY, Schema
+from tutti._values.trees import SPILLED, TAG, UNANNOTATED, secret_error
+from tutti.errors import EncodingError, UntrustedValue
 
 Param = dict[str, Any]
 
@@ -33,6 +34,18 @@ RESERVED_NAMES = frozenset({
     "owner", "workflow_id", "workflow_instance_id", "workflow_run_id", "step_id", "step_attempt_id", "step_instance_uuid",
     "subworkflow_id", "subworkflow_version", "params", "artifacts", "failure", "util", "maestro", "scheduler", "tutti_outcome",
 })
+# The engine or this package sets these parameters, or a start must not.
+_RESERVED_ARGUMENTS = frozenset({
+    "params", "scheduler", "util", "maestro", "owner", "workflow_id", "workflow_instance_id", "workflow_run_id", "step_id", "step_attempt_id",
+    "step_instance_uuid", "loop_params", "loop_index", "tutti_context", "tutti_run", "tutti_fingerprint",
+})
+
+
+def param_name(argument: str) -> str:
+    """The parameter for an argument of a workflow."""
+    if argument.isascii() and argument not in _RESERVED_ARGUMENTS:
+        return argument
+    return "arg_" + argument.encode("ascii", "backslashreplace").decode().replace("\\", "")
 
 
 def is_free_name(name: str) -> bool:
@@ -147,10 +160,14 @@ def output_fields(schema: Schema) -> dict[str, Schema]:
     return {name: field for name, field in schema.fields.items() if field.is_scalar and is_free_name(name)}
 
 
-def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool, exact: bool = True) -> dict[str, Param]:
-    """Without `exact`, the readers get only the output `value`."""
+def check_no_outcome(value: Any) -> None:
     if (isinstance(value, BaseException) and hasattr(value, "tutti_ending")) or (isinstance(value, dict) and "tutti_outcome" in value):
         raise EncodingError("a returned outcome has no effect; raise tutti.Skip or tutti.Reschedule, or call tutti.current().skip_downstream")
+
+
+def to_outputs(value: Any, schema: Schema, codec: Codec, inline: bool, exact: bool = True) -> dict[str, Param]:
+    """Without `exact`, the readers get only the output `value`."""
+    check_no_outcome(value)
     value = with_field_names(value, schema)
     tree = codec.encode(value, schema) if exact else codec.encode_plain(value, schema)
     if schema.kind == "none":
@@ -188,15 +205,21 @@ def param_to_tree(raw: Any, schema: Schema, codec: Codec) -> Any:
     return raw if kind in ("str", "path", "decimal") and isinstance(tree, (int, float)) else tree
 
 
-def exact_tree(raw: Any, table: Table, schema: Schema, codec: Codec) -> tuple[Any, Codec]:
-    """The tree of a parameter's value, and the codec that may decode it."""
+def exact_tree(raw: Any, table: Table, schema: Schema, codec: Codec) -> tuple[Any, Schema, Codec]:
+    """The tree of a parameter's value, its schema, and the codec that may decode it."""
     for tree in table.find(raw, codec):
-        return tree, codec if table.is_trusted else codec.without_trust()
-    return param_to_tree(raw, schema, codec), codec
+        reader = codec if table.is_trusted else codec.without_trust()
+        if not isinstance(tree, dict) or tree.get(TAG) != UNANNOTATED:
+            return tree, schema, reader
+        with contextlib.suppress(UntrustedValue):
+            if tree["converted"] and not reader.trust:  # The converted value stands in for one that needs trust.
+                reader.decode(tree["value"], ANY)
+            return tree["value"], ANY, reader
+    return param_to_tree(raw, schema, codec), schema, codec
 
 
 def from_param(raw: Any, schema: Schema, codec: Codec, table: str | None = None) -> Any:
-    tree, codec = exact_tree(raw, Table(table), schema, codec)
+    tree, schema, codec = exact_tree(raw, Table(table), schema, codec)
     return codec.decode(tree, schema)
 
 

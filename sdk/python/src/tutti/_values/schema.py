@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 SCALAR_TYPES = {"int": "LONG", "float": "DOUBLE", "bool": "BOOLEAN", "str": "STRING", "date": "STRING", "datetime": "STRING"}
 RECORD_KINDS = frozenset({"dataclass", "namedtuple", "typeddict", "pydantic"})
+TUPLE_KINDS = frozenset({"tuple", "namedtuple"})
 SEQUENCE_KINDS = frozenset({"list", "set", "frozenset", "vartuple"})
 # The `names` of an enum for which `holds_enum_values` is true. Release 0.3.0 ignores them.
 ENUM_VALUES = ("value",)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import contextlib
 import functools
 import inspect
 import textwrap
@@ -21,8 +22,10 @@ def _returns_value(node: ast.AST) -> bool:
 
 
 @functools.lru_cache(maxsize=1024)
-def result_schema(function: Callable[..., Any]) -> Schema:
-    """A function without an annotation returns None if it has no `return VALUE`, and otherwise anything."""
+def result_schema(function: Callable[..., Any], is_hint: bool = False) -> Schema:
+    """A function without an annotation returns None if it has no `return VALUE`, and otherwise anything.
+
+    With `is_hint`, so does one whose annotation is None or cannot be evaluated."""
     annotations = getattr(function, "__annotations__", {})
     if "return" in annotations:
         # The annotations of a step's arguments are not needed, so they may be imported only for type checkers.
@@ -31,7 +34,9 @@ def result_schema(function: Callable[..., Any]) -> Schema:
         result.__annotations__ = {"return": annotations["return"]}
         result.__qualname__ = function.__qualname__
         result.__dict__["__wrapped__"] = function
-        return schema_of_type(type_hints(result)["return"])
+        with contextlib.suppress(*[Exception] if is_hint else []):
+            if (schema := schema_of_type(type_hints(result)["return"])) != NONE or not is_hint:
+                return schema
     if inspect.isgeneratorfunction(function):
         return schema_of_type(list)
     try:

@@ -16,6 +16,8 @@ TAG = "__tutti__"
 PLAIN = "plain"
 # The tag of a member of an enum, in a place that usually has the value of one.
 MEMBER = "member"
+# The tag of a result that differs from its annotation. See tutti._values.hints.
+UNANNOTATED = "unannotated"
 # A value that is too large for a parameter is replaced by this prefix and a reference to a blob with its JSON.
 SPILLED = "tutti-blob:"
 

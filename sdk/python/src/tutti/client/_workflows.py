@@ -18,7 +18,7 @@ from tutti._http.protocol import Api, Operation, api_path
 from tutti._values.annotations import schema_of_value
 from tutti._values.codec import Codec
 from tutti._values.exact import table_name
-from tutti._values.params import argument_params, literal_param
+from tutti._values.params import argument_params, literal_param, param_name
 from tutti._values.plain import has_two_forms
 from tutti._values.schema import FLOAT, STR, list_of
 from tutti._values.signature import workflow_schemas
@@ -69,14 +69,16 @@ def _reads_exact_forms(workflow: Mapping[str, Any]) -> bool:
 def run_params(api: Api, workflow: Workflow[..., Any] | str, workflow_id: str, version: int | str,
                params: Mapping[str, Any]) -> Operation[dict[str, Any]]:
     """Values are encoded by the function's annotations or, without a function, for the types that the definition declares."""
-    schemas = {} if isinstance(workflow, str) else workflow_schemas(workflow.function)
+    schemas = {} if isinstance(workflow, str) else {param_name(name): schema for name, schema in workflow_schemas(workflow.function).items()}
 
     stored: Mapping[str, Any] = {"steps": []}
-    if any(isinstance(workflow, str) or isinstance(value, ParamText) or has_two_forms(schemas.get(name, STR)) for name, value in params.items()):
+    if any(isinstance(workflow, str) or isinstance(value, ParamText) or has_two_forms(schemas.get(param_name(name), STR))
+           for name, value in params.items()):
         stored = (yield from api.call("GET", api_path("workflows", workflow_id, "versions", version)))["workflow"]
     declared = stored.get("params") or {}
     encoded: dict[str, Any] = {}
-    for name, value in params.items():
+    for argument, value in params.items():
+        name = param_name(argument) if param_name(argument) in {*schemas, *declared} else argument
         declared_type = declared.get(name, {}).get("type")
         if isinstance(value, ParamText) and not declared_type and name != "RUN_TS":
             print(f"tutti: warning: the workflow has no param {name!r}, so it is added as a new one", file=sys.stderr)
