@@ -31,21 +31,23 @@ def rate(x) -> float: return x
 def pair() -> tuple[int]: return 1, "b"
 @tutti.step
 def show(*values) -> "Unknown": return repr(values)
-@tutti.workflow(edition=2)
+@tutti.workflow
 def child() -> str: return name()
+@tutti.workflow
+def all_rows() -> None: return rows()
 def main() -> int:
     n, text, both = count(), child(), pair()
     a, b = both
     rates = [rate(x) for x in tutti.each([1, None])]
     if ready() and n > 0 and text is None:
-        return show(rows(), n + 1, isinstance(n, int), f"{text}/{n}", str(text), a, b, len(both), [*both], rates)
+        return show(all_rows(), n + 1, isinstance(n, int), f"{text}/{n}", str(text), a, b, len(both), [*both], rates)
     return "other"
 """
 
 
 @BOTH_MODES
 def test_wrong_return_annotations(node, project, dynamic):
-    flow = project(WRONG, edition=2, dynamic=dynamic)
+    flow = project(WRONG, {"pyproject.toml": "tool.tutti.edition = 2"}, dynamic=dynamic)
     expected = undecorated.load(pathlib.Path(sys.modules[flow.__module__].__file__).read_text()).main()
     assert node.start(flow).result(PATIENCE) == flow() == expected
 

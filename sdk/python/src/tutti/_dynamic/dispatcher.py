@@ -147,7 +147,7 @@ class Dispatcher:
         values = (bound := _signature(function).bind(*args, **kwargs)).arguments
         kind: Kind = "workflow" if isinstance(called, DeclaredWorkflow) else "worker" if isinstance(called, Worker) else "python"
         with uncatchable(f"call {called._name}"):
-            schema = result_schema(function, is_hint := has_result_hint(called, self.edition))
+            schema = result_schema(function, is_hint := has_result_hint(kind, called, self.edition))
             node = Node(kind, called._name, schema=schema, target=called, function=function, options=dict(called._options), is_hint=is_hint)
         if kind == "python":
             node.reread = self._reread_arguments(function, values)

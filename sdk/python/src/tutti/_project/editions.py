@@ -11,8 +11,6 @@ from typing import Any, NamedTuple
 
 from tutti._api.location import function_location, is_user_file
 from tutti._api.options import OptionError
-from tutti._api.worker import Worker
-from tutti._api.workflow import DeclaredWorkflow
 from tutti._project.layout import find_root
 from tutti._project.lock import script_metadata
 from tutti._project.project_file import find_project
@@ -93,8 +91,6 @@ def edition_for_call(function: Callable[..., Any], number: int | None) -> Editio
         return EDITIONS[1]
 
 
-def has_result_hint(called: object, caller: Edition) -> bool:
+def has_result_hint(kind: str, called: Any, caller: Edition) -> bool:
     """A subworkflow has its own edition. The annotation of a worker is a contract with another program."""
-    if isinstance(called, DeclaredWorkflow):
-        return edition_of(called.function, called.settings).hints_results
-    return caller.hints_results and not isinstance(called, Worker)
+    return kind != "worker" and (edition_of(called.function, called.settings) if kind == "workflow" else caller).hints_results

@@ -321,10 +321,8 @@ def subject(value: Any, depth: int) -> Any:
 def formatted(value: Any, conversion: int, spec: Any) -> Any:
     if conversion in _CONVERSIONS:
         value = prepare(_CONVERSIONS[conversion], value)()
-    if isinstance(value, Placeholder) and isinstance(spec, str) and not spec:
-        schema = value._expr.schema
-        if schema.is_scalar or schema.is_array:
-            return value if schema == STR and not value._expr.has_hint else prepare(str, value)()
+    if isinstance(value, Placeholder) and isinstance(spec, str) and not spec and value._expr.schema.is_native:
+        return value if value._expr.schema == STR and not value._expr.has_hint else prepare(str, value)()
     return prepare(format, value, spec)()
 
 

@@ -83,11 +83,9 @@ class Recorder(Tracer):
         # A function that the workflow function defines is a new object in each trace, but has the same code. So have those of one factory.
         target = called.id if isinstance(called, DeclaredWorkflow) else called.step_type if isinstance(called, Worker) else frozen
         identity = (getattr(inspect.unwrap(function), "__code__", function), target.digest if isinstance(target, FrozenFunction) else target)
-        is_hint = has_result_hint(called, self.shared.edition)
-        schema = result_schema(function, is_hint)
-        is_hint &= called._options.keys().isdisjoint(REMOTE_OPTIONS)
+        schema = result_schema(function, is_hint := has_result_hint(kind, called, self.shared.edition))
         node = self.add(kind, name, arguments, schema=schema, target=called, function=frozen, options=dict(called._options), after=called._after,
-                        identity=identity, ordered=schema == NONE, is_hint=is_hint)
+                        identity=identity, ordered=schema == NONE, is_hint=is_hint and REMOTE_OPTIONS.isdisjoint(called._options))
         if kind == "python":
             node.reread |= {name: use for name, use in reread_arguments(bound.arguments, self.frames()).items() if node.reread.get(name) != "value"}
             if unkeyed:
