@@ -31,9 +31,9 @@ def rate(x) -> float: return x
 def pair() -> tuple[int]: return 1, "b"
 @tutti.step
 def show(*values) -> "Unknown": return repr(values)
-@tutti.workflow
+@tutti.workflow()
 def child() -> str: return name()
-@tutti.workflow
+@tutti.workflow()
 def all_rows() -> None: return rows()
 def main() -> int:
     n, text, both = count(), child(), pair()
@@ -68,7 +68,7 @@ def test_arguments_with_reserved_names(node, project, dynamic):
     flow = project("""
 @tutti.step
 def echo(owner, params): return [owner, params]
-@tutti.workflow
+@tutti.workflow()
 def named_child(owner: str, params): return echo(owner, params)
 def main(owner: str, größe: int = 1, loop_index: int = 7): return [named_child(owner, [größe, loop_index]) for _ in tutti.each([1])]
 """, dynamic=dynamic, edition=2)
