@@ -17,6 +17,8 @@ bool download_leaves_a_file(const std::string& name, const std::string& body, ex
     "GET /api/v3/workflows/wf/instances/3/runs/latest/files", 200,
     R"({"files":[{"step_id":"a","kind":"output","size":2,"url":"/blob","name":")" + name
       + R"(","sha256":"44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a"}]})");
+  for (const std::string view : {"outputs", "progress"})
+    server.answer("GET /api/v3/workflows/wf/instances/3/runs/latest/" + view, 200, "{}");
   server.answer("GET /blob", 200, body);
   const std::filesystem::path root = "ctl-files-" + std::to_string(::getpid());
   std::filesystem::create_directories(root);
