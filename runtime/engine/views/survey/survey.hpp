@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/messages/uses.hpp"
 #include "runtime/engine/views/views.hpp"
 
 #include <boost/json/array.hpp>
