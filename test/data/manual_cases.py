@@ -136,7 +136,7 @@ CASES = {
     "guide/copy:load#2": Case(("copied 2 rows", '"cursor": "2026-01-15')),
     "guide/copy:load#3": Case("sales.orders: id text, price decimal\n", before=write_workbook),
     "guide/copy:export": Case("copied 1 row"),
-    "guide/dbt:dbt-example": Case('dbt build…--vars={"minimum": "10"}', files={"dbt_project.yml": "name: shop\n"}),
+    "guide/dbt:dbt-example": Case('dbt build…--vars={"minimum": 10}', files={"dbt_project.yml": "name: shop\n"}),
     "guide/dbt:marts": Case("dbt build…tag:daily…--target=prod", files=DBT_PROJECT),
     "guide/dbt:fresh": Case(("dbt source freshness…source:shop", "dbt run-operation…grant_select", "dbt build…--selector nightly --fail-fast"),
                             files=DBT_PROJECT),

@@ -9,6 +9,8 @@
 #include "runtime/model/trial_ids.hpp"
 #include "test/scenario/support/world.hpp"
 
+#include <set>
+
 /// Environments: their names, what their runs leave alone, and their deletion.
 namespace tutti::scenario {
 

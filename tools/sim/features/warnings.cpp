@@ -55,8 +55,9 @@ workflow: {{id: warnings, owner: sim, run_strategy: parallel, jobs: [
     job.report.step_uuid = launch->step_uuid;
     job.report.phase = engine::job_update::phase_type::ended;
     job.report.exit_code = restarts_left_ > 1 && dice(4) == 0 ? 1 : 0;
-    job.report.outputs_json = fmt::format(R"({{"tutti_warnings": "[step_warning] {}"}})",
-                                          job.message);
+    if (!job.message.empty())
+      job.report.outputs_json = fmt::format(R"({{"tutti_warnings": "[step_warning] {}"}})",
+                                            job.message);
   }
 
   void sabotage_read(std::string_view key, std::optional<std::string>& row) override {
