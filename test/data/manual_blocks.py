@@ -12,7 +12,7 @@ MARKER = "not run: "
 SAME_IN_YAML = "The same in YAML:"
 # The root key that identifies each kind of document.
 DOCUMENT_KINDS = {"by_type": "default_params", "template": "template", "connection": "connection", "source": "source", "sink": "sink",
-                  "signal": "signal", "workflow": "workflow"}
+                  "signal": "signal", "workflow": "workflow", "project": "project"}
 # Prometheus, Kubernetes and the Helm chart.
 FOREIGN_KEYS = {"scrape_configs", "rules", "spec", "bootstrap", "executors"}
 PROGRAM = "/opt/example/work"

@@ -51,6 +51,10 @@ class Trial:
         if self.block.kind == "foreign":
             assert self.block.reason_not_to_run, "this is not a definition, so it needs a marker"
             return
+        if self.block.kind == "project":
+            write_file(self.path("daily.yaml"), "tutti: 2\nworkflow: {id: sales.daily, params: {schema: sales}, jobs: [job: {id: a, type: noop}]}\n")
+            self.node.tutti("validate", write_file(self.path("tutti.yaml"), text).parent)
+            return
         if self.block.kind == "workflow":
             text = complete_workflow(text, self.world.workflow_keys, self.case.context)
         file = self.save(text)
