@@ -73,6 +73,7 @@ export const VIEWS: Record<string, View> = {
   catalog: ['/catalog', selectFailedPartition],
   'signal-list': ['/s'],
   signals: ['/s/forecast/ready?hops=4'],
+  usages: ['/catalog/usages?kind=signal&name=forecast/ready'],
   lineage: ['/s?workflow=sales.daily'],
   editor: ['/edit/finance.payouts', typeMisspelledKey],
   new: ['/new/Sql', previewQuery],
