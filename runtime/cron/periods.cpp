@@ -37,6 +37,27 @@ std::optional<std::int64_t> period_offset_of(std::string_view text) {
 
 } // namespace
 
+period_calendar::period_calendar(model::period_unit unit, const zone& where,
+                                 const std::optional<model::business_calendar>& business_days)
+  : unit_(unit), zone_(where) {
+  if (business_days && (unit == model::period_unit::hour || unit == model::period_unit::day))
+    business_days_ = std::make_shared<model::business_calendar>(*business_days);
+}
+
+bool period_calendar::is_open(std::int64_t start_s) const {
+  return !business_days_
+         || business_days_->is_business_day(wall_time_at(zone_, start_s).local_s / period_day_s);
+}
+
+std::int64_t period_calendar::offset(std::int64_t start_s, std::int64_t count) const {
+  // Periods are not defined before 1970, so the search must not depend on them there.
+  for (auto remaining = std::abs(count); remaining > 0;) {
+    start_s = count > 0 ? next(start_s) : previous(start_s);
+    remaining -= start_s < period_day_s || is_open(start_s) ? 1 : 0;
+  }
+  return start_s;
+}
+
 std::vector<std::int64_t> period_calendar::instants_of(std::int64_t local_s) const {
   std::vector<std::int64_t> instants;
   for (const auto around : {local_s - period_day_s, local_s + period_day_s}) {
@@ -133,14 +154,14 @@ std::vector<std::string> period_calendar::keys_in(const model::day_window& days)
   const auto first = start_of_day(days.first);
   const auto end = start_of_day(days.last + 1);
   for (auto start = start_of(first); start < end; start = next(start))
-    if (start >= first)
+    if (start >= first && is_open(start))
       keys.push_back(key(start));
   return keys;
 }
 
 std::size_t period_calendar::count_in(const model::day_window& days) const {
   const auto seconds = start_of_day(days.last + 1) - start_of_day(days.first);
-  if (unit_ == model::period_unit::hour && seconds % period_hour_s == 0)
+  if (unit_ == model::period_unit::hour && seconds % period_hour_s == 0 && !business_days_)
     return static_cast<std::size_t>(seconds / period_hour_s);
   return keys_in(days).size();
 }

@@ -4,6 +4,7 @@
 #include "runtime/model/signals/windows.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,14 +17,24 @@ class period_calendar {
 public:
   period_calendar(model::period_unit unit, const zone& where) : unit_(unit), zone_(where) {}
 
+  /// Hours and days outside the business days are closed: no partition is expected for them.
+  period_calendar(model::period_unit unit, const zone& where,
+                  const std::optional<model::business_calendar>& business_days);
+
   model::period_unit unit() const { return unit_; }
 
   /// The period that has the instant.
   std::int64_t start_of(std::int64_t epoch_s) const;
 
+  /// The adjacent periods, which may be closed.
   std::int64_t next(std::int64_t start_s) const;
 
   std::int64_t previous(std::int64_t start_s) const { return start_of(start_s - 1); }
+
+  bool is_open(std::int64_t start_s) const;
+
+  /// The `count`th open period after this one, or before it if `count` is negative; itself for 0.
+  std::int64_t offset(std::int64_t start_s, std::int64_t count) const;
 
   /// The first instant of a local day.
   std::int64_t start_of_day(std::int64_t day) const;
@@ -35,7 +46,7 @@ public:
   /// `2026-01-05T06:00:00Z`, with any offset. An error continues the sentence "the value ...".
   result<std::int64_t> parse(std::string_view value) const;
 
-  /// The keys of the periods that start on these days, in order.
+  /// The keys of the open periods that start on these days, in order.
   std::vector<std::string> keys_in(const model::day_window& days) const;
 
   /// The size of `keys_in`.
@@ -48,6 +59,7 @@ private:
 
   model::period_unit unit_;
   zone zone_;
+  std::shared_ptr<const model::business_calendar> business_days_; ///< null = all are open
 };
 
 } // namespace tutti::cron

@@ -19,7 +19,7 @@ result<cron::period_calendar> calendar_of_param(const model::partition_scheme& s
                                    "a signal document with partitions: {{{0}: hourly}} or daily",
                                    param));
   const auto zone = TUTTI_TRY(cron::find_zone(scheme.timezone));
-  return cron::period_calendar{*dimension->period, zone};
+  return cron::period_calendar{*dimension->period, zone, scheme.calendar};
 }
 
 } // namespace

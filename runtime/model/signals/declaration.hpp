@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/model/calendars/business_calendar.hpp"
 #include "runtime/model/fields.hpp"
 
 #include <cstdint>
@@ -38,6 +39,8 @@ inline constexpr std::size_t rollup_members_max = 5000;
 struct partition_scheme {
   std::string timezone{}; ///< empty = UTC
   std::vector<partition_dimension> dimensions{};
+  /// Only its business days have hours and days. Protocol 6.
+  std::optional<business_calendar> calendar{};
 
   /// At most one dimension has a period. Null if none has.
   const partition_dimension* time_dimension() const {
@@ -52,7 +55,8 @@ struct partition_scheme {
   template <class Self = partition_scheme>
   static constexpr auto fields() {
     return field_list(field(1, "timezone", &Self::timezone),
-                      field(2, "dimensions", &Self::dimensions));
+                      field(2, "dimensions", &Self::dimensions),
+                      field(985, "calendar", &Self::calendar));
   }
 };
 

@@ -56,7 +56,7 @@ std::optional<value_calendar> value_calendar::declared(const model::partition_sc
   const auto zone = cron::find_zone(scheme.timezone);
   if (!dimension || dimension->param != param || !zone)
     return std::nullopt;
-  return value_calendar{cron::period_calendar{*dimension->period, *zone}};
+  return value_calendar{cron::period_calendar{*dimension->period, *zone, scheme.calendar}};
 }
 
 std::optional<value_calendar>
@@ -99,7 +99,7 @@ std::string value_calendar::value_at(std::int64_t start_s) const {
 }
 
 bool value_calendar::is_expected(std::int64_t start_s) const {
-  return (!only_midnights_ || start_s % value_day_s == 0)
+  return periods_.is_open(start_s) && (!only_midnights_ || start_s % value_day_s == 0)
          && (!expects_day_ || expects_day_(start_s / value_day_s));
 }
 

@@ -38,7 +38,7 @@ public:
                                 std::size_t count) const;
 
 private:
-  explicit value_calendar(cron::period_calendar periods) : periods_(periods) {}
+  explicit value_calendar(cron::period_calendar periods) : periods_(std::move(periods)) {}
 
   std::string value_at(std::int64_t start_s) const;
   bool is_expected(std::int64_t start_s) const;
