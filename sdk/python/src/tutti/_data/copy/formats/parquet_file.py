@@ -11,11 +11,10 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet
 
-from tutti._data.copy.arrays import is_binary
+from tutti._data.copy.arrow_batches import column_of, record_batches, schema_of, tables
 from tutti._data.copy.conversion import with_decimal_digits
 from tutti._data.copy.formats import spark_schema
-from tutti._data.copy.limits import second_digits
-from tutti._data.copy.rows import BATCH_BYTES, Batch, Column, Rows, arrow_type_of, cast, limited, numbered, sized
+from tutti._data.copy.rows import BATCH_BYTES, Batch, Column, Rows, limited, numbered, sized
 from tutti._data.copy.settings import Location
 from tutti._data.errors import DataError
 
@@ -26,36 +25,9 @@ _FIRST_GREGORIAN_DATE = -141_427  # 1582-10-15
 _FIRST_GREGORIAN_TIMESTAMP = -25_567  # 1900-01-01
 
 
-def _column(name: str, arrow_type: Any) -> Column:
-    types = pa.types
-    if types.is_dictionary(arrow_type):
-        return _column(name, arrow_type.value_type)
-    if types.is_decimal(arrow_type):
-        return Column(name, "decimal", precision=arrow_type.precision, scale=arrow_type.scale, arrow_type=arrow_type)
-    if types.is_uint64(arrow_type):
-        return Column(name, "decimal", precision=20, scale=0, arrow_type=arrow_type)
-    if types.is_timestamp(arrow_type) or types.is_time(arrow_type):
-        type_name = "time" if types.is_time(arrow_type) else "timestamptz" if arrow_type.tz else "timestamp"
-        return Column(name, type_name, arrow_type, fraction_digits=second_digits(arrow_type))
-    if types.is_floating(arrow_type):
-        return Column(name, "float", arrow_type, float_bits=max(32, arrow_type.bit_width))
-    if types.is_nested(arrow_type):
-        return Column(name, "json", arrow_type, parts=_parts(arrow_type))
-    for test, type_name in ((types.is_integer, "integer"), (types.is_boolean, "boolean"), (types.is_null, "text")):
-        if test(arrow_type):
-            return Column(name, type_name, arrow_type)
-    return Column(name, "binary" if is_binary(arrow_type) else "date" if types.is_date(arrow_type) else "text")
-
-
-def _parts(kind: Any) -> tuple[Column, ...]:
-    if pa.types.is_map(kind):
-        return _column("key", kind.key_type), _column("value", kind.item_type)
-    return tuple(_column(field.name, field.type) for field in kind) if pa.types.is_struct(kind) else (_column("", kind.value_type),)
-
-
 def _restored_column(field: Any, restoration: spark_schema.Restoration | None) -> Column:
-    stored = _column(field.name, field.type)
-    return _marked(_column(field.name, restoration.apply(pa.array([], field.type)).type), stored) if restoration else stored
+    stored = column_of(field.name, field.type)
+    return _marked(column_of(field.name, restoration.apply(pa.array([], field.type)).type), stored) if restoration else stored
 
 
 def _marked(column: Column, stored: Column) -> Column:
@@ -147,15 +119,6 @@ def with_digits(rows: Rows) -> Rows:
 
 def write(rows: Rows, path: str, location: Location) -> None:
     rows = with_digits(rows)
-    schema = pa.schema([(column.name, pa.string() if column.arrow_type == pa.null() else arrow_type_of(column)) for column in rows.columns])
-    group: list[Any] = []
-    size = 0
-    with pyarrow.parquet.ParquetWriter(path, schema) as writer:
-        for batch in rows.batches():
-            group.append(pa.record_batch([cast(rows, batch, index, field.type) for index, field in enumerate(schema)], schema=schema))
-            size += group[-1].nbytes
-            if size >= _ROW_GROUP_BYTES:
-                writer.write_table(pa.Table.from_batches(group))
-                group, size = [], 0
-        if group:
-            writer.write_table(pa.Table.from_batches(group))
+    with pyarrow.parquet.ParquetWriter(path, schema_of(rows.columns)) as writer:
+        for group in tables(record_batches(rows), _ROW_GROUP_BYTES):
+            writer.write_table(group)
