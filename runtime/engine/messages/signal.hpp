@@ -147,6 +147,7 @@ struct signal_came {
   std::vector<std::string> chain{};    ///< `stored_signal::chain`
   std::optional<entity_id> producer{}; ///< `stored_signal::producer`
   time_ms replayed_time = 0;           ///< in response to `replay_signal`: when it was announced
+  bool is_withdrawal = false;          ///< `stored_signal::is_withdrawal`
 
   template <class self = signal_came>
   static constexpr auto fields() {
@@ -155,7 +156,8 @@ struct signal_came {
                       field(3, "name", &self::name), field(4, "seq_id", &self::seq_id),
                       field(5, "params", &self::params), field(330, "chain", &self::chain),
                       field(670, "producer", &self::producer),
-                      field(650, "replayed_time", &self::replayed_time));
+                      field(650, "replayed_time", &self::replayed_time),
+                      field(960, "is_withdrawal", &self::is_withdrawal));
   }
 };
 

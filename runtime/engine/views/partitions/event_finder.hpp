@@ -25,6 +25,8 @@ struct partition_event {
   bool is_refreshed = false; ///< that was by a later run, which has created no new event
   /// The top-level run that has last announced it; nothing for a client or a source.
   std::optional<entity_id> producer{};
+  bool is_withdrawal = false; ///< the partition has been absent since then
+  bool is_withdrawn = false;  ///< by a later event; no search returns it
 };
 
 /// Compares by `model::key_text`.
