@@ -55,7 +55,7 @@ result<engine::views::located_inputs> locate_inputs_on(const node& owner,
                                                        const engine::entity_id& step,
                                                        const ordered_map<std::string>& inputs) {
   return read_shards(owner, [&](const engine::shard_reader& reader) {
-    return engine::views::locate_inputs(reader, step, inputs);
+    return engine::views::locate_inputs(reader, step, inputs, owner.blobs().get());
   });
 }
 

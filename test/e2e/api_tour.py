@@ -203,7 +203,7 @@ def visit_run(call):
     eventually(lambda: call.node.get("/signals?name=orders_ready&first=1")["elements"])
     call.each("find_run_by_request get_run get_instance get_run_outputs get_step_outputs list_latest_steps "
               "get_latest_step list_steps get_attempt get_progress stream_progress get_grid get_run_actions "
-              "get_step_actions get_signal_instance list_run_files list_step_files get_step_values")
+              "get_step_actions get_signal_instance list_run_files list_project_files list_step_files get_step_values")
     call.each("list_instances list_instance_runs", first=1)
     call("read_log", times="true")
     call("search_log", find="rows")

@@ -7,12 +7,12 @@
 #include "runtime/base/not_found.hpp"
 #include "runtime/base/reason.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/engine/cache/state.hpp"
 #include "runtime/engine/messages/blob_reasons.hpp"
 #include "runtime/engine/params/param_schema.hpp"
 #include "runtime/engine/state/blob.hpp"
 #include "runtime/engine/state/deployment.hpp"
 #include "runtime/engine/state/earlier_runs.hpp"
+#include "runtime/engine/views/instance_tree.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/model/projects/project.hpp"
 
@@ -154,20 +154,6 @@ void get_blob(const api_deps& deps, const request& incoming, const responder& re
   serve_blob(deps, incoming, std::move(*scope), std::move(sha256), respond);
 }
 
-/// The topmost instance above a subworkflow, or the instance itself. Nothing if it does not exist.
-result<std::optional<model::blob_scope>> root_instance_of(const api_deps& deps,
-                                                          const model::blob_scope& instance) {
-  const auto run = engine::instance_entity(instance.workflow_id, instance.instance_id, 1);
-  const auto spec = TUTTI_TRY(engine::load_run_spec(run, deps.rows.of(run)));
-  if (!spec)
-    return std::optional<model::blob_scope>{};
-  const auto& ancestors = spec->initiator.ancestors;
-  if (ancestors.empty())
-    return std::optional{instance};
-  return std::optional{
-    model::blob_scope{ancestors.front().workflow_id, ancestors.front().instance_id}};
-}
-
 /// Whether the instance is a subworkflow of the one that has the blob as a file param.
 result<bool> is_inherited_upload(const api_deps& deps, const model::blob_scope& instance,
                                  const model::upload_ref& upload) {
@@ -198,13 +184,7 @@ result<bool> reads_blob_of_own_tree(const api_deps& deps, const request& incomin
   if (scope->holds_bundles())
     return is_inherited_upload(deps, {step->workflow_id, step->instance_id},
                                {scope->workflow_id, params.required_text("sha256")});
-  const auto own_root = TUTTI_TRY(root_instance_of(deps, {step->workflow_id, step->instance_id}));
-  const auto other_root = TUTTI_TRY(root_instance_of(deps, *scope));
-  if (!own_root || own_root == other_root)
-    return own_root.has_value();
-  // A cache hit in the tree refers to the blobs of the instance that has computed the result.
-  return engine::has_row_with_prefix(deps.rows.of(engine::workflow_entity(scope->workflow_id)),
-                                     engine::cache_reader_prefix(*scope, *own_root).key);
+  return engine::views::shares_blobs(deps.rows, *scope, {step->workflow_id, step->instance_id});
 }
 
 void put_project_blob(const api_deps& deps, request incoming, const responder& respond) {

@@ -1,4 +1,5 @@
 #include "actors/api/runs/operations.hpp"
+#include "actors/executors/blobs/blob_service.hpp"
 #include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/job/credentials.hpp"
 #include "runtime/engine/job/process_spec.hpp"
@@ -59,7 +60,8 @@ engine::views::json_result job_inputs_of(const api_deps& deps, param_reader& par
     return bad_request("step " + to_string(step) + " does not run as a process");
   // The options only name programs of the node, which are not part of the response.
   const auto job = TUTTI_TRY(engine::make_job(memory, engine::engine_options{}));
-  const auto inputs = TUTTI_TRY(engine::views::locate_inputs(deps.rows, step, job.files.inputs));
+  const auto inputs
+    = TUTTI_TRY(engine::views::locate_inputs(deps.rows, step, job.files.inputs, deps.blobs.get()));
   const auto credentials = engine::credentials_of(memory);
   const auto scope = engine::blob_scope_of(credentials, step);
   boost::json::object body{{"workflow_id", scope.workflow_id},

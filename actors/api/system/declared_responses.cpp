@@ -9,6 +9,7 @@
 #include "runtime/engine/bulk/json.hpp"
 #include "runtime/engine/plan/plan.hpp"
 #include "runtime/engine/views/backfills/responses.hpp"
+#include "runtime/engine/views/project_files.hpp"
 #include "runtime/engine/views/survey/calendar.hpp"
 #include "runtime/engine/views/survey/starts.hpp"
 #include "runtime/engine/views/uses/usages.hpp"
@@ -27,6 +28,7 @@ void add_declared_schemas(boost::json::object& schemas) {
     &table_of<engine::action_plan_response>(),
     &table_of<environment_response>(),
     &table_of<engine::views::usages_response>(),
+    &table_of<engine::views::project_files_response>(),
     &table_of<dangling_name>(),
     &table_of<join_token_response>(),
     &table_of<deployment_consequence>(),

@@ -67,7 +67,7 @@ status add_external_digests(const node& owner, const engine::entity_id& step,
   if (inputs.input_files.empty())
     return unit{};
   const auto files = read_shards(owner, [&](const engine::shard_reader& rows) {
-    return engine::views::input_files_digest(rows, step, inputs.input_files);
+    return engine::views::input_files_digest(rows, step, inputs.input_files, owner.blobs().get());
   });
   TUTTI_TRY(files);
   digests.set("input files", *files);

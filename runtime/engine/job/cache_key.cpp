@@ -1,6 +1,7 @@
 #include "runtime/engine/job/cache_key.hpp"
 
 #include "runtime/engine/job/built_in_variables.hpp"
+#include "runtime/engine/job/file_params.hpp"
 #include "runtime/params/defaults.hpp"
 #include "runtime/params/interval_dates.hpp"
 #include "runtime/params/iso_dates.hpp"
@@ -57,6 +58,7 @@ void apply_code_digests(const model::cache_policy& policy, input_digests& digest
   digests.erase("parameter tutti_code");
   digests.erase("parameter job_resources");
   digests.erase("parameter job_memory_mb");
+  digests.erase("parameter tutti_files"); // The digest of the input files has their content.
   if (const auto plan = digests.extract("python.runner"))
     digests["types of the arguments or the result"] = plan.mapped();
   if (!policy.code)
@@ -129,6 +131,9 @@ result<input_digests> cache_key_inputs(const step_memory& mem, const surrounding
   auto digests = step_input_digests(mem, own);
   TUTTI_TRY(omit_ignored_inputs(policy, own, digests));
   apply_code_digests(policy, digests);
+  for (const auto& input : input_files_of(own))
+    if (input.second.starts_with(call_source_prefix)) // Its address differs in each run.
+      digests.erase("parameter input_files");
   const visible_params visible{mem};
   for (const auto& [name, value] : built_in_values(mem, ctx))
     digests["workflow parameter " + name] = bytes_digest(value);

@@ -11,6 +11,8 @@ namespace tutti::engine {
 
 namespace {
 
+constexpr std::string_view project_files_param = "tutti_files";
+
 const model::value* known_value(const model::param* param) {
   if (param && param->evaluated_result)
     return &*param->evaluated_result;
@@ -41,6 +43,12 @@ std::string bundle_of(const model::step& step) {
   const auto* param = step.params ? step.params->find(model::bundle_param) : nullptr;
   const auto* text = param && param->literal ? param->literal->as<std::string>() : nullptr;
   return text ? model::bundle_digest(*text).value_or("") : "";
+}
+
+std::string project_files_state(const model::param_map& params) {
+  const auto* value = known_value(params.find(project_files_param));
+  const auto* state = value != nullptr ? value->as<std::string>() : nullptr;
+  return state != nullptr ? *state : "";
 }
 
 ordered_map<std::string> input_files_of(const model::param_map& params) {
@@ -119,6 +127,11 @@ model::job_files job_files_of(const std::vector<model::step>& steps, const model
   model::job_files files{.bundle = bundle_of(step),
                          .inputs = input_files_of(params),
                          .outputs = stored_files_of(step, params)};
+  // A state without a space or a question has no changes.
+  if (auto state = project_files_state(params); state.find_first_of(" ?") != std::string::npos
+                                                && step.params
+                                                && step.params->contains(project_files_param))
+    files.inputs.set(std::string{project_files_input}, std::move(state));
   std::set<std::string> required;
   if (!files.outputs.empty())
     collect_required_outputs(steps, step.id, required);

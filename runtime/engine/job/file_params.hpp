@@ -18,6 +18,15 @@ inline constexpr std::string_view output_files_param = "output_files";
 /// Empty unless the definition of the step names a bundle. A run cannot choose another one.
 std::string bundle_of(const model::step& step);
 
+/// Starts a source that names a dynamic call: `tutti-call:WORKFLOW/INSTANCE/RUN/STEP/PATH`.
+inline constexpr std::string_view call_source_prefix = "tutti-call:";
+
+/// The entry of `job_files::inputs` that has the `project_files_state` instead of a source.
+inline constexpr std::string_view project_files_input = "/tutti_files";
+
+/// Which files Python steps have written: an output of those, and a param of other step types.
+std::string project_files_state(const model::param_map& params);
+
 /// The string entries of `input_files`: evaluated if they are, and otherwise as written.
 ordered_map<std::string> input_files_of(const model::param_map& params);
 

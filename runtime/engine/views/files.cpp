@@ -5,6 +5,8 @@
 #include "runtime/engine/job/file_params.hpp"
 #include "runtime/engine/params/param_schema.hpp"
 #include "runtime/engine/start/single_step_run.hpp"
+#include "runtime/engine/views/instance_tree.hpp"
+#include "runtime/engine/views/project_files.hpp"
 #include "runtime/engine/views/rows.hpp"
 #include "runtime/engine/views/values/attempts.hpp"
 
@@ -139,6 +141,31 @@ public:
     return ok;
   }
 
+  /// `source` is what follows `call_source_prefix`.
+  status add_from_call(const run_name& reader, std::string_view source, const std::string& target) {
+    const run_name call{std::string{take_component(source)}, take_number(source),
+                        take_number(source)};
+    const auto is_shared = TUTTI_TRY(shares_blobs(from_, {call.workflow_id, call.instance_id},
+                                                  {reader.workflow_id, reader.instance_id}));
+    if (!is_shared)
+      return bad_request("it is no call of this run");
+    return add_from_run(call, source, target);
+  }
+
+  /// Call this last: an input file takes the place of the run's file or directory of that name.
+  void add_project_files(const std::vector<project_file>& files,
+                         const ordered_map<std::string>& inputs) {
+    std::vector<std::string> targets;
+    for (const auto& input : inputs)
+      if (auto target = normalize_relative_path(input.first); target && !found_.files.empty())
+        targets.push_back(std::move(*target));
+    for (const input_file& file : files)
+      if (std::ranges::none_of(targets, [&](const std::string& target) {
+            return is_at_or_below(file.path, target) || is_at_or_below(target, file.path);
+          }))
+        found_.files.push_back(file);
+  }
+
 private:
   static status too_many() {
     return error{ec::too_large,
@@ -150,15 +177,10 @@ private:
     return view ? add(*view, source, target) : view.error();
   }
 
-  /// A restart keeps iterations, so the run of one is its latest that is not after `limit`.
-  status add_from_iteration(run_name limit, std::string_view source, const std::string& target) {
-    const auto spec = TUTTI_TRY(read_last_row<run_spec>(
-      from_.of(instance_entity(limit.workflow_id, limit.instance_id, 1)),
-      rows::run_spec(limit.workflow_id, limit.instance_id, 0),
-      rows::run_spec(limit.workflow_id, limit.instance_id, limit.run_id + 1)));
-    if (spec)
-      limit.run_id = spec->run_id;
-    return add_from_run(limit, source, target);
+  status add_from_iteration(const run_name& limit, std::string_view source,
+                            const std::string& target) {
+    const auto view = read_kept_iteration(from_, limit);
+    return view ? add(*view, source, target) : view.error();
   }
 
   /// Leaves out the iterations in which a step has failed or the source has not run, as
@@ -230,6 +252,9 @@ status locate_input(input_locator& locator, const std::vector<run_view>& runs,
   }
   if (!target || !path)
     return bad_request("both names must be relative paths without ..");
+  if (path->starts_with(call_source_prefix))
+    return locator.add_from_call(runs.back().name, path->substr(call_source_prefix.size()),
+                                 *target);
   const auto id = path->substr(0, path->find('/'));
   const auto run = std::find_if(runs.begin(), runs.end(), [&](const run_view& view) {
     return view.run->workflow->position(id) != compiled_workflow::npos;
@@ -324,23 +349,33 @@ json_result run_files(const shard_reader& from, const run_name& name) {
 }
 
 result<located_inputs> locate_inputs(const shard_reader& from, const entity_id& step,
-                                     const ordered_map<std::string>& inputs) {
+                                     const ordered_map<std::string>& inputs, blob_client* blobs) {
   const auto runs = TUTTI_TRY(enclosing_runs(from, step));
   const auto names_producer = [&](const auto& input) {
     return std::any_of(runs.begin(), runs.end(), [&](const run_view& view) {
       return names_file_producer(view.steps(), input.second)
              || model::parse_upload_ref(input.second)
+             || input.second.starts_with(call_source_prefix)
              || (!is_unset_file(input.second) && is_file_param_value(*view.run, input.second));
     });
   };
-  if (std::none_of(inputs.begin(), inputs.end(), names_producer))
-    return located_inputs{};
+  const auto has_sources = std::any_of(inputs.begin(), inputs.end(), names_producer);
   input_locator locator{from};
-  for (const auto& [name, source] : inputs)
+  for (const auto& [name, source] : inputs) {
+    if (!has_sources || name == project_files_input)
+      continue;
     if (const auto added = locate_input(locator, runs, name, source); !added)
       return error{added.error().code,
                    fmt::format("Cannot provide the input file [{}] from [{}]: {}", name, source,
                                added.error().message)};
+  }
+  if (const auto* state = inputs.find(project_files_input); state != nullptr && blobs != nullptr) {
+    const auto files = project_files_in(from, *blobs, runs.back(), *state);
+    if (!files)
+      return error{files.error().code,
+                   "Cannot provide the files of earlier steps: " + files.error().message};
+    locator.add_project_files(*files, inputs);
+  }
   return locator.take();
 }
 

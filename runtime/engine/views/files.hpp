@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/views/views.hpp"
 #include "runtime/model/blob.hpp"
 #include "runtime/model/step_files.hpp"
@@ -42,8 +43,9 @@ struct located_inputs {
 
 /// Finds the stored files that the `input_files` of a step name. Finds nothing if no source names a
 /// step that can have files. Fails with bad_request or too_large where a retry would not help.
+/// With `blobs`, it adds the files of earlier Python steps, and blocks.
 result<located_inputs> locate_inputs(const shard_reader& from, const entity_id& step,
-                                     const ordered_map<std::string>& inputs);
+                                     const ordered_map<std::string>& inputs, blob_client* blobs);
 
 struct located_attachments {
   std::vector<input_file> files{}; ///< each path is `STEP/PATH`

@@ -65,7 +65,7 @@ result<json_value> list_run_files(const invocation& call, const server_link& lin
                                   const std::string& run_target) {
   const auto response = TUTTI_TRY(link.get(run_target + "/files"));
   auto files = elements_of(response, "files");
-  // The outputs of a run can be too large for one response, which must not hide the other files.
+  // This list needs the blob store, whose outage must not hide the other files.
   if (const auto project = project_files_of_run(link, run_target))
     files.insert(files.end(), project->begin(), project->end());
   else

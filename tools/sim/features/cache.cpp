@@ -160,7 +160,8 @@ private:
     if (std::exchange(last_act_time_, server().now()) == server().now())
       return;
     for (const auto& [step, read] : std::exchange(reads_, {}))
-      if (const auto digest = engine::views::input_files_digest(reader(), step, read.input_files))
+      if (const auto digest = engine::views::input_files_digest(reader(), step, read.input_files,
+                                                                nullptr))
         server().tell(step, engine::make_message(engine::cache_inputs_read{
                               .attempt = read.attempt, .digests = {{"input files", *digest}}}));
     for (auto& [uuid, job] : jobs_)

@@ -70,8 +70,8 @@ json::object cache_json(const cache_state& state) {
 }
 
 result<std::string> input_files_digest(const shard_reader& from, const entity_id& step,
-                                       const ordered_map<std::string>& inputs) {
-  const auto located = TUTTI_TRY(locate_inputs(from, step, inputs));
+                                       const ordered_map<std::string>& inputs, blob_client* blobs) {
+  const auto located = TUTTI_TRY(locate_inputs(from, step, inputs, blobs));
   input_digests digests;
   for (const auto& input : located.files)
     digests[input.path] += input.file.sha256 + (input.file.executable ? "x" : "");

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/engine/blob/client.hpp"
 #include "runtime/engine/cache/state.hpp"
 #include "runtime/engine/views/views.hpp"
 
@@ -22,6 +23,6 @@ boost::json::object cache_json(const cache_state& state);
 
 /// The content of the input files of a step, as one digest. Errors: those of `locate_inputs`.
 result<std::string> input_files_digest(const shard_reader& from, const entity_id& step,
-                                       const ordered_map<std::string>& inputs);
+                                       const ordered_map<std::string>& inputs, blob_client* blobs);
 
 } // namespace tutti::engine::views

@@ -2,8 +2,12 @@
 
 #include "runtime/base/error_reasons.hpp"
 #include "runtime/base/reason.hpp"
+#include "runtime/base/relative_path.hpp"
 
 #include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
 
 namespace tutti::engine::views {
 
@@ -34,6 +38,23 @@ result<attempt_in_run> requested_attempt(const shard_reader& from, const run_vie
   if (number != 0 && found->state.attempt == 0)
     return missing(fmt::format("step [{}] has no attempt {}", step_id, number));
   return found;
+}
+
+result<run_view> read_kept_iteration(const shard_reader& from, run_name limit) {
+  const auto spec = TUTTI_TRY(read_last_row<run_spec>(
+    from.of(instance_entity(limit.workflow_id, limit.instance_id, 1)),
+    rows::run_spec(limit.workflow_id, limit.instance_id, 0),
+    rows::run_spec(limit.workflow_id, limit.instance_id, limit.run_id + 1)));
+  if (spec)
+    limit.run_id = spec->run_id;
+  return read_run(from, limit);
+}
+
+std::int64_t take_number(std::string_view& path) {
+  const auto digits = take_component(path);
+  std::int64_t number = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  return std::max<std::int64_t>(number, 0);
 }
 
 result<std::vector<run_view>> enclosing_runs(const shard_reader& from, entity_id step) {
