@@ -2,27 +2,28 @@
 
 #include "runtime/dsl/scalar.hpp"
 #include "runtime/model/definition.hpp"
+#include "runtime/model/step_types/copy/copy.hpp"
 #include "runtime/model/step_types/descriptor.hpp"
 
 namespace tutti::dsl {
 
 namespace {
 
-void default_to_bundle_copy(model::param& python) {
-  if (!python.literal)
+void default_to_true(model::param& map, const std::string& setting) {
+  if (!map.literal)
     return;
   model::param_map settings;
-  if (const auto* entries = python.literal->as<model::param_map>())
+  if (const auto* entries = map.literal->as<model::param_map>())
     settings = *entries;
-  else if (const auto* strings = python.literal->as<model::string_map>())
+  else if (const auto* strings = map.literal->as<model::string_map>())
     for (const auto& [name, text] : *strings)
       settings.set(name, model::make_param(model::value{text}));
-  if (settings.empty() || settings.contains("copy_bundle"))
+  if (settings.empty() || settings.contains(setting))
     return;
-  settings.set("copy_bundle", model::make_param(model::value{true}));
+  settings.set(setting, model::make_param(model::value{true}));
   auto completed = model::make_param(model::value{std::move(settings)});
-  python.type = completed.type;
-  python.literal = std::move(completed.literal);
+  map.type = completed.type;
+  map.literal = std::move(completed.literal);
 }
 
 } // namespace
@@ -55,7 +56,11 @@ void apply_edition(const edition& defaults, std::vector<model::step>& steps) {
     if (defaults.copies_bundle && to_string(step.type) == "Python" && step.params
         && step.params->contains("bundle"))
       if (auto* python = step.params->find("python"))
-        default_to_bundle_copy(*python);
+        default_to_true(*python, "copy_bundle");
+    // The default would override the setting of a template.
+    if (defaults.evolves_tables && !step.sub_type && step.params
+        && model::step_types::copy::loads_table(step))
+      default_to_true(*step.params->find("copy"), "evolve");
   }
 }
 

@@ -29,6 +29,8 @@ struct edition {
   bool pins_runs = false;
   /// A deployment that breaks a dependent needs `allow_breaking`.
   bool protects_dependents = false;
+  /// A Copy step adds and widens the columns of its table.
+  bool evolves_tables = false;
   /// The last scope whose warnings fail a strict validation.
   warning_scope strict_warnings = warning_scope::strict_format;
 };
@@ -41,6 +43,7 @@ inline constexpr std::array editions{edition{},
                                              .has_personal_trials = true,
                                              .pins_runs = true,
                                              .protects_dependents = true,
+                                             .evolves_tables = true,
                                              .strict_warnings = warning_scope::edition_2}};
 
 /// Reports a value that is not the number of an edition.

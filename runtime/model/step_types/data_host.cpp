@@ -94,7 +94,10 @@ result<process_command> data_host_command(const command_inputs& inputs, std::str
   process_command command{.python = python_launch{.entry = std::string{entry}, .warm = true}};
   // Executors are upgraded apart from the members. The host of 0.3.0 would ignore the newer
   // settings, and replace a whole table instead of `where`. Without this function it fails instead.
-  if (protocol_of_settings(*find(inputs.definition.type), inputs.settings) >= settings_protocol_5)
+  const auto protocol = protocol_of_settings(*find(inputs.definition.type), inputs.settings);
+  if (protocol >= settings_protocol_6)
+    command.python->entry += "_requires_tutti_0_5";
+  else if (protocol >= settings_protocol_5)
     command.python->entry += "_requires_tutti_0_4";
   command.env.set(std::string{drivers_variable}, std::move(names));
   return command;

@@ -28,6 +28,20 @@ TEST_CASE("an edition is stored as the settings that it implies") {
         == stored_python_job(1, ", copy_bundle: false"));
 }
 
+TEST_CASE("in edition 2, a Copy step evolves a table unless it says otherwise") {
+  const auto stored = [](const std::string& edition, const std::string& settings) {
+    const auto request = dsl::read_workflow(
+      "tutti: " + edition + "\nworkflow: {id: w, owner: me, jobs: [{job: {id: a, copy: {"
+      + "from: {path: /a.csv}, mode: append, " + settings + "}}}]}");
+    REQUIRE(request);
+    return model::to_text(model::to_json(request->workflow));
+  };
+  const std::string table = "to: {connection: dwh, table: a}";
+  CHECK(stored("2", table) == stored("1", table + ", evolve: true"));
+  CHECK(stored("2", table + ", evolve: false") == stored("1", table + ", evolve: false"));
+  CHECK(stored("2", "to: {path: /b.csv}") == stored("1", "to: {path: /b.csv}"));
+}
+
 TEST_CASE("a project file declares a known edition") {
   CHECK_FALSE(dsl::read_project_file("project: {name: a}")->defaults.copies_bundle);
   CHECK(dsl::read_project_file("project: {name: a, edition: 2}")->defaults.copies_bundle);

@@ -5,6 +5,9 @@
 #include "runtime/model/step_types/descriptor.hpp"
 #include "runtime/model/step_types/setting_protocol.hpp"
 
+#include <algorithm>
+#include <iterator>
+
 namespace tutti::model::step_types::copy {
 
 namespace {
@@ -66,6 +69,10 @@ status check_mode(const param_map& settings, const param_map& target) {
     return bad_request("mode merge requires copy.key, the columns that identify a row");
   if ((mode == "replace" || mode == "append") && settings.contains("key"))
     return bad_request("copy.key applies only to mode merge");
+  if ((mode == "replace" || mode == "append") && settings.contains("newest"))
+    return bad_request("copy.newest applies only to mode merge");
+  if (mode == "append" && map_entry(settings, "cursor").contains("lookback"))
+    return bad_request("copy.cursor.lookback copies rows again, so it requires mode merge");
   if ((mode == "append" || mode == "merge") && settings.contains("where"))
     return bad_request("copy.where applies only to mode replace");
   if (settings.contains("where") && !target.contains("table") && !target.contains("partition_by"))
@@ -148,6 +155,9 @@ std::vector<param_spec> source_entries() {
      {.name = "null_values",
       .type = param_type::string_array,
       .help = "Cell values that mean NULL, besides the empty cell"},
+     {.name = "records",
+      .help = "The path to the array of rows inside a JSON document, such as `data.items`",
+      .min_protocol = settings_protocol_6},
      {.name = "normalize",
       .type = param_type::boolean,
       .help = "With `false`, text cells keep surrounding spaces and their Unicode form"}});
@@ -173,6 +183,9 @@ std::vector<param_spec> cursor_entries() {
     {.name = "column", .help = "A source column whose values only grow", .required = true},
     {.name = "start", .help = "The lowest value that the first load copies"},
     {.name = "name", .help = "Distinguishes the cursors of one target. Default: by the source"},
+    {.name = "lookback",
+     .help = "For `merge`: how far below the cursor rows are copied again, such as `7d` or `1000`",
+     .min_protocol = settings_protocol_6},
     {.name = "reset",
      .type = param_type::boolean,
      .help = "Whether the load ignores the stored value and starts again"},
@@ -185,8 +198,44 @@ param_spec where_params_setting() {
   return setting;
 }
 
-std::vector<param_spec> entries() {
+std::vector<param_spec> column_entries() {
   return {
+    {.name = "evolve",
+     .type = param_type::boolean,
+     .help = "Whether a table gets new columns and wider types when the rows need them. The "
+             "default depends on the [edition](editions.md)",
+     .min_protocol = settings_protocol_6},
+    {.name = "new_columns",
+     .help = "What happens to a source column that the target lacks. Default: `fail`, unless "
+             "`evolve` is set",
+     .choices = {"fail", "add", "ignore"},
+     .min_protocol = settings_protocol_5},
+    {.name = "column_names",
+     .help = "How source columns are named in the target. Default: `keep`",
+     .choices = {"keep", "lower", "snake_case"},
+     .min_protocol = settings_protocol_5},
+    {.name = "columns",
+     .type = param_type::string_map,
+     .help = "The type of a source column, or `skip`"},
+    {.name = "rename",
+     .type = param_type::string_map,
+     .help = "New names of source columns. Several old names can have the same new one"},
+    {.name = "add_columns",
+     .type = param_type::string_map,
+     .help
+     = "Further columns, each with a constant, `file_name()`, `file_name(PATTERN)` or `now()`",
+     .is_data = true,
+     .min_protocol = settings_protocol_6},
+    {.name = "null_values",
+     .type = param_type::map,
+     .help = "For each named column, a list of the values that mean NULL. Overrides "
+             "`from.null_values`",
+     .min_protocol = settings_protocol_6},
+  };
+}
+
+std::vector<param_spec> entries() {
+  std::vector<param_spec> all{
     {.name = "from",
      .type = param_type::map,
      .help = "The source",
@@ -214,18 +263,9 @@ std::vector<param_spec> entries() {
      .in_form = false,
      .entries = cursor_entries(),
      .min_protocol = settings_protocol_5},
-    {.name = "new_columns",
-     .help = "What happens to a source column that the target lacks. Default: `fail`",
-     .choices = {"fail", "add", "ignore"},
-     .min_protocol = settings_protocol_5},
-    {.name = "column_names",
-     .help = "How source columns are named in the target. Default: `keep`",
-     .choices = {"keep", "lower", "snake_case"},
-     .min_protocol = settings_protocol_5},
-    {.name = "columns",
-     .type = param_type::string_map,
-     .help = "The type of a source column, or `skip`"},
-    {.name = "rename", .type = param_type::string_map, .help = "New names of source columns"},
+    {.name = "newest",
+     .help = "For `merge`: the column whose greatest value wins among rows with the same key",
+     .min_protocol = settings_protocol_6},
     {.name = "allow_empty",
      .type = param_type::boolean,
      .help = "Whether a source without rows is accepted",
@@ -236,9 +276,11 @@ std::vector<param_spec> entries() {
      .min_protocol = settings_protocol_5},
     {.name = "preview",
      .type = param_type::boolean,
-     .help = "Reads the first rows of the source and changes nothing",
+     .help = "Shows the first rows of the source and the plan of their load, and changes nothing",
      .default_value = value{false}},
   };
+  std::ranges::move(column_entries(), std::back_inserter(all));
+  return all;
 }
 
 } // namespace
@@ -256,6 +298,13 @@ std::string run_file_target(const step& definition, const param_map& params) {
   if (target.contains("partition_by"))
     path += path.ends_with('/') ? "**" : "/**";
   return normalize_relative_path(path).value_or("");
+}
+
+bool loads_table(const step& definition) {
+  if (definition.type != copy_id || !definition.params)
+    return false;
+  const auto target = map_entry(map_entry(*definition.params, "copy"), "to");
+  return target.contains("table") || text_entry(target, "format") == "delta";
 }
 
 descriptor describe() {

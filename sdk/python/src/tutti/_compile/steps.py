@@ -246,8 +246,8 @@ class StepWriter:
                 step["params"][name] = _map({key: {"type": "STRING", "value": value} for key, value in param["value"].items()})
         if job.type == "Notebook" and "notebook" in step["params"]:  # Otherwise it would not get an empty string, or an argument named owner.
             step["params"]["notebook"]["strict"] = True
-        if self._edition.checks_templates and "sub_type" in step and job.type.lower() not in ("worker", *CALLER_TYPES):
-            step["strict_template"] = True
+        if job.type.lower() not in ("worker", *CALLER_TYPES):
+            self._edition.apply_to_job(step, job.params)
         if job.bundle:
             self._code.bundled_params.append(step["params"])
         return self._with_options(step, job.type, node)

@@ -125,4 +125,4 @@ def _run(database: Database, statements: list[Statement], bindings: Bindings, pa
 
 
 # The entry point of a step with settings that an executor of 0.3.0 would ignore; see data_host.cpp.
-main_requires_tutti_0_4 = main
+main_requires_tutti_0_4 = main_requires_tutti_0_5 = main

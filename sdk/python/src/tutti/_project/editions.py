@@ -34,7 +34,17 @@ class Edition(NamedTuple):
     strict_warnings: bool  # The warnings of a push fail `tutti validate --strict`.
     imports_in_steps: bool  # The default of the option import_in_steps.
     relocates_paths: bool  # An absolute path of a project file in a traced argument leads into the bundle.
+    evolves_tables: bool  # A Copy step adds and widens the columns of its table.
     hints_results: bool  # A result may differ from the return annotation.
+
+    def apply_to_job(self, step: dict[str, Any], params: Mapping[str, Any]) -> None:
+        """Adds the settings that the edition implies. `step` is the JSON form of a job with the `params`."""
+        if "sub_type" in step:
+            step |= {"strict_template": True} if self.checks_templates else {}
+        elif self.evolves_tables and step["type"] == "Copy" and isinstance(settings := params.get("copy"), dict):
+            target = settings.get("to")
+            if isinstance(target, dict) and ("table" in target or (isinstance(target.get("format"), str) and target["format"] == "delta")):
+                step["params"]["copy"]["value"].setdefault("evolve", {"type": "BOOLEAN", "value": True})
 
 
 EDITIONS = {number: Edition._make(number > 1 for _ in Edition._fields) for number in (1, 2)}

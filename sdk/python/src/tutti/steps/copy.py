@@ -37,7 +37,8 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
          key: str | Sequence[str] | None = None, columns: Mapping[str, str] | None = None, rename: Mapping[str, str] | None = None,
          allow_empty: bool = False, where: str | None = None, cursor: str | Mapping[str, Any] | None = None,
          new_columns: Literal["fail", "add", "ignore"] | None = None, column_names: Literal["keep", "lower", "snake_case"] | None = None,
-         **options: Unpack[StepOptions]) -> Job[CopyResult]:
+         add_columns: Mapping[str, Any] | None = None, null_values: Mapping[str, Sequence[str]] | None = None, newest: str | None = None,
+         evolve: bool | None = None, preview: bool = False, **options: Unpack[StepOptions]) -> Job[CopyResult]:
     """Describes a Copy step, which moves rows between files and databases. Call the result in a workflow, where it returns a `CopyResult`.
 
     Args:
@@ -50,8 +51,13 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
         allow_empty: Succeed if the source has no rows. Default: the step fails.
         where: For "replace": a SQL condition for the rows to replace, such as "day = :day". It binds the arguments of the call.
         cursor: The column of an incremental load, or the entries of `cursor` in YAML.
-        new_columns: "fail", "add" or "ignore", for a source column that the target lacks. Default: "fail".
+        new_columns: "fail", "add" or "ignore", for a source column that the target lacks. Default: "fail", unless `evolve` is set.
         column_names: "keep", "lower" or "snake_case". Default: "keep".
+        add_columns: Further columns, each with a constant, "file_name()", "file_name(PATTERN)" or "now()".
+        null_values: The values that mean NULL, by column.
+        newest: For "merge": the column whose greatest value wins among rows with the same key.
+        evolve: Give a table new columns and wider types when the rows need them. Default: true in edition 2.
+        preview: Print the plan of the load, and change nothing.
         options: Those of `tutti.step`, such as `retries` and `timeout`.
     """
     source = dict(source)
@@ -60,6 +66,8 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
     settings = {"from": source, "to": dict(target), "mode": mode, "key": [key] if isinstance(key, str) else key and list(key),
                 "columns": columns and dict(columns), "rename": rename and dict(rename), "allow_empty": allow_empty,
                 "where": where and Reference(where), "cursor": {"column": cursor} if isinstance(cursor, str) else cursor and dict(cursor),
-                "new_columns": new_columns, "column_names": column_names}
-    params = {"copy": {name: value for name, value in settings.items() if value}}
+                "new_columns": new_columns, "column_names": column_names, "add_columns": add_columns and dict(add_columns), "newest": newest,
+                "null_values": null_values and {name: [values] if isinstance(values, str) else list(values) for name, values in null_values.items()},
+                "preview": preview}
+    params = {"copy": {name: value for name, value in settings.items() if value} | ({} if evolve is None else {"evolve": evolve})}
     return _CopyJob(type="Copy", name="copy", params=params, outputs=CopyResult, options=options, ordered=True)

@@ -27,7 +27,7 @@ IDENTIFIER = r"[-(]?0\d.*|\+\d[\d ]{6,}|\d+[eE]\d+"  # 007, +4930123456, 12E3
 _TYPED_BYTES = TYPED.encode()
 _CHARACTERS = {"integer": b"0123456789-", "float": b"0123456789-+.eE", "decimal": b"0123456789-."}
 _BOOLEANS = dict.fromkeys(("true", "t", "yes", "y", "1"), "true") | dict.fromkeys(("false", "f", "no", "n", "0"), "false")
-_HINT = "fix the cell, list it in from.null_values, or set another type in copy.columns"
+_HINT = "fix the cell, list it in copy.null_values for this column or in from.null_values for all, or set another type in copy.columns"
 
 
 class BadCell(Exception):
@@ -79,6 +79,8 @@ class CellReader:
         self.index = index
         self.conventions = conventions
         self._options = rows.location
+        own_markers = rows.columns[index].null_values
+        self._null_values = rows.location.null_values if own_markers is None else own_markers
         self._is_canonical = rows.columns[index].type not in ("", "text")
         self._is_declared_number = bool(rows.declared_types) and rows.declared_types[index].startswith(tuple(_CHARACTERS))
         self._zone = zoneinfo.ZoneInfo(self._options.timezone) if self._options.timezone else None
@@ -87,9 +89,9 @@ class CellReader:
             self.date_format = date_text.strptime_format(self.date_format)
 
     def without_nulls(self, array: Array) -> Array:
-        if not self._options.null_values:
+        if not self._null_values:
             return array
-        values = [prefix + text for text in self._options.null_values for prefix in ("", TYPED)]
+        values = [prefix + text for text in self._null_values for prefix in ("", TYPED)]
         is_null = pc.is_in(pc.utf8_trim_whitespace(array), strings(values))
         if self.rows.columns[self.index].type in ("float", "decimal"):  # -999 is also -999.0.
             is_null = pc.or_(is_null, pc.is_in(pc.replace_substring_regex(array, r"(?:(\.\d*[1-9])0+|\.0+)$", r"\1"), strings(values)))
@@ -121,7 +123,7 @@ class CellReader:
 
     def convert(self, array: Array, column: Column) -> Array:
         own_type = self.rows.columns[self.index].type
-        if column.type == own_type != "text" and not self._options.null_values:
+        if column.type == own_type != "text" and not self._null_values:
             return array
         if own_type == "boolean" and column.type in _CHARACTERS:
             array = array.cast(pa.bool_()).cast(pa.int8())

@@ -16,77 +16,10 @@ from tutti._data.copy.arrays import to_text, with_parts, without_zone
 from tutti._data.copy.cells import BadCell, CellReader
 from tutti._data.copy.conventions import Conventions
 from tutti._data.copy.inference import infer_types
-from tutti._data.copy.rows import Array, Batch, Column, Rows, binary_paths_of, find_name, text
-from tutti._data.copy.settings import Location, Settings
+from tutti._data.copy.rows import Array, Batch, Column, Rows, binary_paths_of, find_name, listing, text
+from tutti._data.copy.settings import Location
 from tutti._data.copy.sheet_cells import shown_digits
 from tutti._data.errors import DataError
-
-
-def _listing(names: Sequence[str]) -> str:
-    return ", ".join(f'"{name}"' for name in names[:30]) + (", ..." if len(names) > 30 else "")
-
-
-def _by_index(rows: Rows, entries: dict[str, str], option: str, aliases: dict[int, str]) -> dict[int, str]:
-    names = [column.name for column in rows.columns]
-    found = {}
-    for name, value in entries.items():
-        index = find_name(name, names)
-        if index is None:
-            index = find_name(name, [aliases.get(position, "") for position in range(len(names))])
-        if index is None:
-            raise DataError(f'copy.{option} names "{name}", but the columns of {rows.name} are {_listing(names)}')
-        found[index] = value
-    return found
-
-
-def select(rows: Rows, settings: Settings) -> Rows:
-    """Applies `columns`, `rename` and `column_names`."""
-    if not rows.columns:
-        return rows
-    names = _by_index(rows, settings.rename, "rename", {})
-    types = _by_index(rows, settings.columns, "columns", names)
-    kept = [index for index in range(len(rows.columns)) if types.get(index) != "skip"]
-    if not kept:
-        raise DataError("copy.columns skips all columns")
-    columns = [dataclasses.replace(rows.columns[index], name=names.get(index) or _styled(rows.columns[index].name, settings.column_names),
-                                   prefers_number=rows.columns[index].prefers_number and index not in types)
-               for index in kept]
-    seen = set()
-    for column in columns:
-        if column.name in seen:
-            raise DataError(f'{rows.name} has two columns named "{column.name}"; give them different names')
-        seen.add(column.name)
-    return dataclasses.replace(rows.select(kept), columns=columns, declared_types=[types.get(index, "") for index in kept])
-
-
-def skipped_indexes(rows: Rows, settings: Settings) -> set[int]:
-    types = _by_index(rows, settings.columns, "columns", _by_index(rows, settings.rename, "rename", {}))
-    return {index for index, type_name in types.items() if type_name == "skip"}
-
-
-def _styled(name: str, style: str) -> str:
-    if style == "snake_case":
-        name = re.sub(r"[\W_]+", "_", re.sub(r"(?<=[a-z\d])(?=[A-Z])", "_", name)).strip("_") or name
-    return name if style == "keep" else name.lower()
-
-
-def fit_columns(rows: Rows, existing: list[Column], target_name: str, new_columns: str) -> tuple[Rows, list[Column]]:
-    """Applies `new_columns`. Returns the rows, and for each of their columns that of the target. One that is to be added has no type."""
-    names = [column.name for column in existing]
-    kept, added = [], []
-    for index, column in enumerate(rows.columns):
-        found = find_name(column.name, names)
-        if found is None and new_columns == "ignore":
-            print(f'the column "{column.name}" is ignored, because {target_name} does not have it')
-        elif found is not None and existing[found].is_generated:
-            print(f'the column "{column.name}" is not copied, because {target_name} computes it')
-        else:
-            kept.append(index)
-            added += [Column(column.name)] if found is None and new_columns == "add" else []
-    if not kept:
-        raise DataError(f"{rows.name} has none of the columns of {target_name}, which are {_listing(names)}")
-    rows = rows.select(kept)
-    return rows, match_columns(rows, existing + added, target_name)
 
 
 def match_columns(rows: Rows, existing: list[Column], target_name: str) -> list[Column]:
@@ -96,7 +29,7 @@ def match_columns(rows: Rows, existing: list[Column], target_name: str) -> list[
     for column in rows.columns:
         index = find_name(column.name, names)
         if index is None:
-            raise DataError(f'{rows.name} has the column "{column.name}", but the columns of {target_name} are {_listing(names)}. '
+            raise DataError(f'{rows.name} has the column "{column.name}", but the columns of {target_name} are {listing(names)}. '
                             f'Map it in copy.rename, leave it out with columns: {{"{column.name}": skip}}, or set copy.new_columns')
         if index in matched:
             raise DataError(f'the columns "{matched[index]}" and "{column.name}" of {rows.name} both match "{names[index]}" in {target_name}')
@@ -109,28 +42,30 @@ def key_indexes(rows: Rows, key: Sequence[str], option: str = "key") -> list[int
     indexes = []
     for name in key:
         if (index := find_name(name, names)) is None:
-            raise DataError(f'copy.{option} names "{name}", but the copied columns are {_listing(names)}')
+            raise DataError(f'copy.{option} names "{name}", but the copied columns are {listing(names)}')
         indexes.append(index)
     return list(dict.fromkeys(indexes))
 
 
-def _declared(name: str, type_text: str) -> Column:
+def declared_column(name: str, type_text: str) -> Column:
     if match := re.fullmatch(r"decimal\((\d+),(\d+)\)", type_text):
         return Column(name, "decimal", precision=int(match[1]), scale=int(match[2]))
     return Column(name, type_text)
 
 
-def _read_columns(rows: Rows, targets: list[Column], readers: list[CellReader]) -> list[Column]:
+def _read_columns(rows: Rows, targets: list[Column], readers: list[CellReader], wanted: Sequence[int]) -> list[Column]:
     """How to read the cells. A declared type applies even if the target has another one."""
     columns = []
     for source, target, declared in zip(rows.columns, targets, rows.declared_types or [""] * len(targets), strict=True):
         type_text = declared or target.type or source.type or ("text" if rows.location.exact else "")
         if target.needs_decimal_point and rows.location.decimal == "," and not declared:
             type_text = "decimal"
-        columns.append(source if type_text == source.type else _declared(source.name, type_text))
-    unknown = [reader for reader in readers if not columns[reader.index].type]
+        columns.append(source if type_text == source.type else declared_column(source.name, type_text))
+        if source.arrow_type == pa.null() and not declared and not target.type:
+            columns[-1] = dataclasses.replace(source, is_untyped=True)
+    unknown = [readers[index] for index in wanted if not columns[index].type]
     for reader, type_name in zip(unknown, infer_types(rows, unknown), strict=True):
-        columns[reader.index] = Column(columns[reader.index].name, type_name)
+        columns[reader.index] = Column(columns[reader.index].name, type_name or "text", is_untyped=not type_name)
     return columns
 
 
@@ -188,19 +123,23 @@ def _warns_of_json_text(cells: Array, column: Column) -> bool:
     return bool(found)
 
 
-def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | None = None, conventions: Conventions | None = None) -> Rows:
-    """Rows with checked values. A column gets the type of its target, else the declared type, else its own, else an inferred one."""
+def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | None = None, conventions: Conventions | None = None,
+            only: Sequence[int] | None = None) -> Rows:
+    """Rows with checked values. A column gets the type of its target, else the declared type, else its own, else an inferred one.
+
+    With `only`, the result has just these columns. The others still show how the source writes numbers and dates."""
+    wanted = range(len(rows.columns)) if only is None else only
     targets = targets or [Column(column.name) for column in rows.columns]
     rows = _without_union_tags(rows, targets)
     conventions = conventions or Conventions(rows)
     readers = [CellReader(rows, index, conventions) for index in range(len(targets))]
-    read_columns = _read_columns(rows, targets, readers)
+    read_columns = _read_columns(rows, targets, readers, wanted)
     stored_forms = [_stored_form(source.name, source, target if source.parts else read, is_utc=rows.location.timezone in ("", "UTC"))
                     for source, read, target in zip(rows.columns, read_columns, targets, strict=True)]
     keys = key_indexes(dataclasses.replace(rows, columns=targets), key or []) if targets else []
     columns = [dataclasses.replace(target if target.type else read, name=target.name, not_null=target.not_null or index in keys,
                                    native_type=target.native_type, is_interval=target.is_interval, respell=None, is_counted_interval=False,
-                                   binary_paths=binary_paths_of(rows.columns[index]))
+                                   binary_paths=binary_paths_of(rows.columns[index]), origin="", is_added=False, null_values=None)
                for index, (read, target) in enumerate(zip(read_columns, targets, strict=True))]
     read = Rows(rows.name, Location("from", timezone=rows.location.timezone), read_columns, lambda: iter(()), row_word=rows.row_word,
                 file_names=rows.file_names, declared_types=rows.declared_types)
@@ -245,11 +184,11 @@ def convert(rows: Rows, targets: list[Column] | None = None, key: list[str] | No
         for batch in rows.batches():
             stop.check()
             conventions.use_file_of(batch)
-            yield Batch([convert_column(batch, index) for index in range(len(columns))], batch.row_numbers)
+            yield Batch([convert_column(batch, index) for index in wanted], batch.row_numbers)
 
     # A later conversion may round the declared floats too.
     floats = [name if name == column.type == "float" else "" for name, column in zip(rows.declared_types, columns, strict=False)]
-    return dataclasses.replace(read, columns=columns, batches=batches, declared_types=floats)
+    return dataclasses.replace(dataclasses.replace(read, columns=columns, declared_types=floats).select(wanted), batches=batches)
 
 
 def with_decimal_digits(rows: Rows, precision_max: int, scale_max: int) -> Rows:

@@ -12,10 +12,10 @@ from collections.abc import Iterator
 
 import pyarrow as pa
 
-from tutti._data.copy import files, partitions, settings, storage, table_formats
+from tutti._data.copy import files, partitions, selection, storage, table_formats
 from tutti._data.copy.arrays import mapped, to_text, without_zone
-from tutti._data.copy.rows import FILE_ROWS, Array, Batch, Column, Rows, find_name, limited
-from tutti._data.copy.settings import Location
+from tutti._data.copy.rows import FILE_ROWS, Array, Batch, Column, Rows, find_name, fold, limited
+from tutti._data.copy.settings import Location, Settings, format_of, with_format
 from tutti._data.datasets import Dataset
 from tutti._data.errors import DataError
 from tutti._data.sources.pattern import Pattern
@@ -32,15 +32,16 @@ class _NoFilesError(DataError):
     """The path names no file in this store."""
 
 
-def read(location: Location, limit: int | None) -> tuple[Rows, Dataset]:
+def read(settings: Settings, limit: int | None) -> tuple[Rows, Dataset]:
+    location = settings.source
     try:
-        return _read_from(storage.open_store(location), location, limit)
+        return _read_from(storage.open_store(location), settings, limit)
     except _NoFilesError:
         bundle = os.environ.get("TUTTI_BUNDLE")
         # With working_dir, the path is that of a file on the node, which a sample in the bundle must not replace.
         if not bundle or location.connection or os.path.isabs(location.path) or not os.path.samefile(".", os.environ.get("TUTTI_WORK_DIR", ".")):
             raise
-    return _read_from(storage.LocalStore(location, bundle), location, limit)
+    return _read_from(storage.LocalStore(location, bundle), settings, limit)
 
 
 def reject_target_among(rows: Rows, target: Location) -> None:
@@ -55,14 +56,15 @@ def reject_target_among(rows: Rows, target: Location) -> None:
             raise DataError(f"{name} is in both the source and the target, so rows could be copied twice; write to another directory")
 
 
-def _read_from(store: storage.Store, location: Location, limit: int | None) -> tuple[Rows, Dataset]:
+def _read_from(store: storage.Store, settings: Settings, limit: int | None) -> tuple[Rows, Dataset]:
+    location = settings.source
     if store.is_file(location.path):
         file = store.file(location.path)
-        location = settings.with_format(location, location.format or settings.format_of("from", location.path))
+        location = with_format(location, location.format or format_of("from", location.path))
         return _read_file(file, location, limit), file.dataset
     directory, names = _list(store, location)
     name, dataset = store.describe(location.path)
-    location = settings.with_format(location, _format_of(name, names, location))
+    location = with_format(location, _format_of(name, names, location))
     parts = []
     columns = _partition_columns(names, location)
     for relative in names[:_PREVIEW_FILES if limit else None]:
@@ -70,7 +72,7 @@ def _read_from(store: storage.Store, location: Location, limit: int | None) -> t
         if rows.columns:
             parts.append(_with_partition(rows, partitions.values_in(relative), columns))
     print(f"{name} has {len(names):,} {'file' if len(names) == 1 else 'files'}")
-    rows = _union(name, location, parts)
+    rows = _union(name, location, parts, settings)
     return dataclasses.replace(rows, batches=lambda: limited(rows.batches(), limit)), dataset
 
 
@@ -139,7 +141,7 @@ def _unfinished_error(name: str) -> DataError:
 
 
 def _format_of(name: str, names: list[str], location: Location) -> str:
-    formats = {settings.format_of("from", relative, required=not location.format) or location.format: relative for relative in names}
+    formats = {format_of("from", relative, required=not location.format) or location.format: relative for relative in names}
     if len(formats) > 1:
         first, second = itertools.islice(formats.values(), 2)
         raise DataError(f"{name} has files of several formats, such as {first} and {second}; select some with a glob, such as *.csv")
@@ -153,7 +155,7 @@ def _partition_columns(paths: list[str], location: Location) -> dict[str, Column
         for name, value in partitions.values_in(path).items():
             # Some versions of DuckDB write NULL. Among numbers or dates, the conversion asks for `null_values`.
             forms[name] = [form for form in forms.get(name, _TYPED_PARTITIONS)
-                           if value is None or value in ("NULL", *location.null_values) or re.fullmatch(form, value, re.ASCII)]
+                           if value is None or value in ("NULL", *location.any_null_values) or re.fullmatch(form, value, re.ASCII)]
     return {name: Column(name, "" if fitting else "text") for name, fitting in forms.items()}
 
 
@@ -172,10 +174,10 @@ def _with_partition(rows: Rows, values: dict[str, str | None], columns: dict[str
 def _common(column: Column, other: Column, rows: Rows) -> Column:
     """A column that holds the values of both."""
     types = {column.type, other.type}
-    if other == column or other.arrow_type == pa.null():
+    if dataclasses.replace(other, name=column.name) == column or other.arrow_type == pa.null():
         return column
     if column.arrow_type == pa.null():
-        return other
+        return dataclasses.replace(other, name=column.name)
     has_optional_zone = types == {"timestamp", "timestamptz"} and (column.has_implied_utc or other.has_implied_utc)
     if len(types) == 1 or types == {"integer", "decimal"} or has_optional_zone:
         finest = next((each.arrow_type for each in (column, other) if getattr(each.arrow_type, "unit", "") == "ns"), None)
@@ -188,16 +190,26 @@ def _common(column: Column, other: Column, rows: Rows) -> Column:
                     "copy the files separately")
 
 
-def _union(name: str, location: Location, parts: list[Rows]) -> Rows:
+def _positions(rows: Rows, names: list[str], settings: Settings) -> list[int | None]:
+    """Of a file's columns among those of the earlier files: by name, or else by their name in the target."""
+    own = [find_name(column.name, names) for column in rows.columns]
+    free = {fold(selection.target_name(name, settings)): index for index, name in enumerate(names) if index not in own} if None in own else {}
+    return [free.pop(fold(selection.target_name(column.name, settings)), None) if position is None else position
+            for column, position in zip(rows.columns, own, strict=True)]
+
+
+def _union(name: str, location: Location, parts: list[Rows], settings: Settings) -> Rows:
     """Columns are matched by name. A file without a column has NULL in it."""
     columns: list[Column] = []
     positions = []
     for rows in parts:
         names = [column.name for column in columns]
-        own = [find_name(column.name, names) for column in rows.columns]
-        if rows.is_grid and columns and None in own and len(set(own) - {None}) < len(columns):
+        own = _positions(rows, names, settings)
+        shared = len(set(own) - {None})
+        if rows.is_grid and None in own and shared < len(columns) and not (shared and settings.new_columns in ("add", "ignore")):
             raise DataError(f"{rows.name} has other columns than {parts[0].name}: {', '.join(column.name for column in rows.columns[:30])}. "
-                            "If the files have no header, set from.header_row to 0")
+                            "If the files have no header, set from.header_row to 0. If a column was renamed, map it in copy.rename. "
+                            "Otherwise set copy.new_columns to add")
         for index, column in enumerate(rows.columns):
             if (position := own[index]) is None or (own.count(position) > 1 and column.name != names[position]):
                 own[index] = len(columns)

@@ -12,11 +12,12 @@ from collections.abc import Iterator
 import pyarrow as pa
 
 from tutti._data import external_id, stop
-from tutti._data.copy import conversion, storage
+from tutti._data.copy import conversion, planning, storage
 from tutti._data.copy.arrays import strings
 from tutti._data.copy.csv_keys import CsvKeys
 from tutti._data.copy.formats import csv_file, jsonl_file, parquet_file, xlsx_file
 from tutti._data.copy.key_index import Cells, KeyIndex, keyed_records, with_same_timestamps, with_text_keys
+from tutti._data.copy.plan import Plan, Target
 from tutti._data.copy.rows import Batch, Column, Rows, batches_of, cast, padded
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Tally
@@ -34,26 +35,43 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
     if settings.mode == "replace":
         if location.sheet and (existing := file.fetch()):
             xlsx_file.check_replaceable(existing, file.name, location.sheet)
-        _WRITERS[location.format](_rendered(tally.count(conversion.convert(rows)), location), path, location)
+        plan = planning.make(rows, _describe(file.name, None, location, settings), settings)
+        _WRITERS[location.format](_rendered(tally.follow(plan), location), path, location)
         file.publish(path)
         return tally.report(file.name, file.dataset).write()
     with file.locked():
         existing = file.fetch()
         if existing and not rows.columns:
             return tally.report(file.name, file.dataset).write()
-        old = _read_target(existing, file.name, location) if existing and os.path.getsize(existing) else None
-        if existing and old and old.columns:
-            _write_combined(existing, old, rows, path, _with_dialect_of(old, location), settings, tally)
+        old = _read_target(existing, file.name, location)
+        plan = planning.make(rows, _describe(file.name, old, location, settings), settings)
+        if existing and old:
+            _write_combined(existing, old, plan, path, _with_dialect_of(old, location), tally)
         else:
-            rows = _rendered(tally.count(conversion.convert(rows, key=settings.key)), location)
-            if settings.key and rows.columns:
-                KeyIndex(rows, conversion.key_indexes(rows, settings.key))
+            rows = _rendered(tally.follow(plan), location)
+            if plan.key:
+                KeyIndex(rows, plan.key)
             _WRITERS[location.format](rows, path, location)
         if settings.mode == "append":
             _publish_once(file, path, existing, tally)
         else:
             file.publish(path)
     return tally.report(file.name, file.dataset).write()
+
+
+def preview(rows: Rows, location: Location, settings: Settings) -> Plan:
+    file = storage.open_file(location)
+    old = None if settings.mode == "replace" else _read_target(file.fetch(), file.name, location)
+    return planning.make(rows, _describe(file.name, old, location, settings), settings)
+
+
+def _describe(name: str, old: Rows | None, location: Location, settings: Settings) -> Target:
+    target = Target(name, prepare_new=parquet_file.with_digits) if location.format == "parquet" else Target(name)
+    if old is None:
+        return target
+    # The objects of JSON Lines need not have the same keys.
+    return dataclasses.replace(target, columns=old.columns, new_columns="add" if location.format == "jsonl" else "fail", stored=lambda: old,
+                               adapt=lambda rows, targets: conversion.with_zones_of(old, with_text_keys(old, rows, targets, settings.key)))
 
 
 def _publish_once(file: storage.File, path: str, existing: str | None, tally: Tally) -> None:
@@ -105,26 +123,24 @@ def _rendered(rows: Rows, location: Location) -> Rows:
     return csv_file.rendered(rows, location) if location.format == "csv" else rows
 
 
-def _read_target(path: str, name: str, location: Location) -> Rows:
+def _read_target(path: str | None, name: str, location: Location) -> Rows | None:
     """The rows of a CSV file or a sheet keep their text."""
+    if not path or not os.path.getsize(path):
+        return None
     old = READERS[location.format](path, name, dataclasses.replace(location, footer_rows=0, normalize=False, exact=location.format == "csv"), None)
     if old.header_row > 1:
         raise DataError(f"{name} has rows above its header, which rewriting it would lose; write to another file")
-    return old
+    return old if old.columns else None
 
 
 def _with_dialect_of(old: Rows, location: Location) -> Location:
     return dataclasses.replace(location, delimiter=old.location.delimiter, encoding=old.location.encoding, sheet=old.location.sheet)
 
 
-def _write_combined(existing: str, old: Rows, new: Rows, path: str, location: Location, settings: Settings, tally: Tally) -> None:
-    # The objects of JSON Lines need not have the same keys.
-    source, targets = conversion.fit_columns(new, old.columns, old.name, settings.new_columns or ("add" if location.format == "jsonl" else ""))
-    new = conversion.convert(conversion.with_zones_of(old, with_text_keys(old, source, targets, settings.key)), targets, settings.key)
-    new = tally.count(parquet_file.with_digits(new) if location.format == "parquet" else new)
-    columns = old.columns + [column for column, target in zip(new.columns, targets, strict=True) if target not in old.columns]
-    positions = [columns.index(target if target in old.columns else column) for column, target in zip(new.columns, targets, strict=True)]
-    key = conversion.key_indexes(new, settings.key)
+def _write_combined(existing: str, old: Rows, plan: Plan, path: str, location: Location, tally: Tally) -> None:
+    new, key, columns = tally.follow(plan), plan.key, old.columns + plan.added
+    names = [column.name for column in columns]
+    positions = [names.index(column.name) for column in new.columns]
     if any(positions[index] >= len(old.columns) for index in key):
         raise DataError(f"{old.name} does not have all columns of copy.key")
     old_keys = old.select([positions[index] for index in key])
@@ -133,7 +149,7 @@ def _write_combined(existing: str, old: Rows, new: Rows, path: str, location: Lo
         fractions = [position for position, column in zip(positions, new.columns, strict=True)
                      if column.type in ("float", "decimal") and position < len(old.columns)]
         location = dataclasses.replace(location, decimal=location.decimal or csv_file.decimal_separator(old, fractions))
-        csv_keys = CsvKeys(old_keys, source, new, key, location) if key else None
+        csv_keys = CsvKeys(old_keys, plan.source, new, key, location) if key else None
         new = csv_file.rendered(new, location)
         if not key and columns == old.columns:
             return csv_file.append(existing, old, new, [old.positions[position] for position in positions], path, location)

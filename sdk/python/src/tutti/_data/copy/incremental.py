@@ -6,6 +6,8 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import datetime
+import decimal
 import hashlib
 import json
 import os
@@ -18,19 +20,18 @@ import pyarrow.compute as pc
 
 from tutti._data import connection, database_file, drivers
 from tutti._data.binding import Bindings
-from tutti._data.copy import conversion
+from tutti._data.copy import conversion, selection
 from tutti._data.copy.arrays import strings, to_text, to_type
 from tutti._data.copy.databases.cursor_store import CursorStore, Move, Position
 from tutti._data.copy.databases.query import Floor
 from tutti._data.copy.databases.tables import open_table
-from tutti._data.copy.rows import TYPED, Array, Batch, Column, Rows, cast, find_name, first_true, quoted, records_of, spool
+from tutti._data.copy.rows import ORDERED_TYPES, TYPED, Array, Batch, Column, Rows, cast, find_name, first_true, quoted, records_of, spool
 from tutti._data.copy.settings import Cursor, Location, Settings
 from tutti._data.errors import DataError
 from tutti._data.sql import read_statements
 
 _DIGESTS_MAX = 100_000
-_ORDERED_TYPES = {"integer": pa.int64(), "decimal": pa.decimal256(76, 30), "float": pa.float64(), "date": pa.date32(),
-                  "timestamp": pa.timestamp("us"), "timestamptz": pa.timestamp("us", "UTC")}
+_UNIT_SECONDS = {"s": 1, "min": 60, "m": 60, "h": 3600, "d": 86_400, "w": 604_800}
 
 
 class Increment:
@@ -56,30 +57,34 @@ class Increment:
     def floor(self) -> Floor | None:
         """None if the database may order the column differently."""
         settings, before = self._settings, self._before
-        if before is None or settings.source.null_values or re.search(r"\.\d{7}", before.cursor_value):
+        if before is None or settings.source.any_null_values or re.search(r"\.\d{7}", before.cursor_value):
+            return None
+        if find_name(self._cursor.column, list(settings.add_columns)) is not None:
             return None
 
         def index_in(columns: list[Column]) -> int:
-            return self._index(Rows("the source", settings.source, columns, lambda: iter(())))
+            return self._index(selection.resolve(Rows("the source", settings.source, columns, lambda: iter(())), settings))
 
-        return Floor(index_in, before.value_type, before.cursor_value)
+        if not self._cursor.lookback:
+            return Floor(index_in, before.value_type, before.cursor_value)
+        stored = to_type(strings([before.cursor_value]), ORDERED_TYPES[before.value_type])[0]
+        return Floor(index_in, before.value_type, _text_of(_earlier(stored, self._cursor.lookback)))
 
-    def _index(self, source: Rows) -> int:
-        """By the name in the source, or else the new one."""
-        old_names = [old for old, new in self._settings.rename.items() if find_name(self._cursor.column, [new]) is not None]
-        is_own = find_name(self._cursor.column, [column.name for column in source.columns]) is not None
-        return conversion.key_indexes(source, [self._cursor.column] if is_own or not old_names else old_names, "cursor.column")[0]
+    def _index(self, resolved: Rows) -> int:
+        index = selection.find(resolved, self._cursor.column, self._settings)
+        return conversion.key_indexes(resolved, [self._cursor.column], "cursor.column")[0] if index is None else index
 
     def select(self, source: Rows) -> tuple[Rows, Move]:
         """Takes the rows before `columns` and `rename` apply."""
         if not any(map(len, source.batches())):
-            return source, self._without_rows()
-        column = self._column(source)
+            return self._without_rows(source)
+        resolved = selection.resolve(source, self._settings)
+        column = self._column(resolved)
         type_name = column.columns[0].type
-        kind = _ORDERED_TYPES[type_name]
+        kind = ORDERED_TYPES[type_name]
         if getattr(column.columns[0].arrow_type, "unit", "") == "ns":
             kind = pa.timestamp("ns", kind.tz)
-        lowest = self._lowest(source, type_name, kind)
+        stored, lowest = self._bounds(type_name, kind)
 
         def with_values() -> Iterator[tuple[Batch, Array]]:
             for batch, own in zip(source.batches(), column.batches(), strict=True):
@@ -89,10 +94,9 @@ class Increment:
                 yield batch, values
 
         names = [column.name for column in source.columns]
-        skipped = conversion.skipped_indexes(source, self._settings)
-        kept = [name for index, name in enumerate(names) if index not in skipped]
+        kept = [own.origin for own, declared in zip(resolved.columns, resolved.declared_types, strict=True) if declared != "skip" and not own.is_added]
         earlier = json.loads(self._before.copied_rows) if self._before else {"columns": kept, "digests": []}
-        copied = collections.Counter(earlier["digests"])
+        copied = collections.Counter([] if self._cursor.lookback else earlier["digests"])
         highest = None
         seen: list[str] = []
         late_row = None  # The first new one with the value at which the cursor stands.
@@ -119,7 +123,9 @@ class Increment:
 
         rows = dataclasses.replace(source, batches=spool(new_rows()), unfiltered=source.batches if is_file else None)
         if not any(map(len, rows.batches())):
-            return rows, self._without_rows()
+            return self._without_rows(rows)
+        if self._before and pc.less(highest, stored).as_py():  # All rows are from the lookback.
+            return rows, Move(self._stored, self._before)
         if self._settings.mode == "append" and late_row is not None and has_old_rows and +copied:
             raise DataError(f"{source.place(late_row)}: a copied row with the same cursor value, {quoted(self.value)}, has changed or is gone, so "
                             "appending this row could duplicate it. Use mode merge for rows that change, also through a column such as now()")
@@ -132,30 +138,61 @@ class Increment:
         remembered = json.dumps({"columns": kept, "digests": seen[:_DIGESTS_MAX]})
         return rows, Move(self._stored, Position(self._name, self._cursor.column, type_name, self.value, remembered))
 
-    def _without_rows(self) -> Move:
-        return Move(self._stored, None, is_reset=self._stored is not None and self._before is None)
+    def _without_rows(self, rows: Rows) -> tuple[Rows, Move]:
+        """Without columns too, because there is nothing to infer the types of new ones from."""
+        return dataclasses.replace(rows, columns=[]), Move(self._stored, None, is_reset=self._stored is not None and self._before is None)
 
-    def _column(self, source: Rows) -> Rows:
-        index = self._index(source)
-        aliases = [source.columns[index].name, self._cursor.column]
-        aliases += [new for old, new in self._settings.rename.items() if find_name(old, aliases[:1]) is not None]
-        declared = next((kind for name, kind in self._settings.columns.items() if kind != "skip"
-                         and any(find_name(name, [alias]) is not None for alias in aliases)), "")
-        column = conversion.convert(dataclasses.replace(source.select([index]), declared_types=[declared]))
-        if column.columns[0].type not in _ORDERED_TYPES:
-            raise DataError(f'the cursor column "{aliases[0]}" has the type {column.columns[0].type}, but must have numbers, dates or timestamps; '
-                            "set its type in copy.columns")
+    def _column(self, resolved: Rows) -> Rows:
+        column = resolved.select([self._index(resolved)])
+        column = conversion.convert(dataclasses.replace(column, declared_types=[column.declared_types[0].removeprefix("skip")]))
+        if column.columns[0].type not in ORDERED_TYPES:
+            raise DataError(f'the cursor column "{self._cursor.column}" has the type {column.columns[0].type}, but must have numbers, dates or '
+                            "timestamps; set its type in copy.columns")
         return column
 
-    def _lowest(self, source: Rows, type_name: str, kind: Any) -> Any:
-        if not self.value:
+    def _bounds(self, type_name: str, kind: Any) -> tuple[Any, Any]:
+        """The cursor's value, and the lowest one that is copied."""
+        cursor = self._cursor
+        value = self._scalar(self.value, "stored value" if self._before else "start", type_name, kind)
+        if cursor.lookback:
+            _distance(cursor.lookback, kind)  # The first load rejects an invalid one too.
+        if not cursor.lookback or not self._before:
+            return value, value
+        lowest, start = _earlier(value, cursor.lookback), self._scalar(cursor.start, "start", type_name, kind)
+        return value, lowest if start is None else pc.min_element_wise(value, pc.max_element_wise(lowest, start))
+
+    def _scalar(self, text: str, name: str, type_name: str, kind: Any) -> Any:
+        if not text:
             return None
-        cells = Rows("copy.cursor", Location("from", timezone=source.location.timezone), [Column("stored value" if self._before else "start")],
-                     lambda: iter([Batch([strings([self.value])], [1])]), declared_types=[type_name])
+        cells = Rows("copy.cursor", Location("from", timezone=self._settings.source.timezone), [Column(name)],
+                     lambda: iter([Batch([strings([text])], [1])]), declared_types=[type_name])
         try:
-            return to_type(strings([self.value]), kind)[0]
+            return to_type(strings([text]), kind)[0]
         except ValueError:
             return to_type(next(conversion.convert(cells).batches()).arrays[0], kind)[0]
+
+
+def _distance(lookback: str, kind: Any) -> Any:
+    if not pa.types.is_temporal(kind):
+        if not re.fullmatch(r"\d{1,18}", lookback):
+            raise DataError(f"copy.cursor.lookback is {quoted(lookback)}, but the cursor column has numbers; write a whole number, or set the "
+                            "type date in copy.columns")
+        return int(lookback)
+    part = rf"(\d{{1,7}}) *({'|'.join(_UNIT_SECONDS)}) *"
+    if not re.fullmatch(f"(?:{part}){{1,5}}", lookback):
+        raise DataError(f"copy.cursor.lookback is {quoted(lookback)}, but the cursor column has times; write a duration such as 7d, 2h or 30min")
+    seconds = sum(int(count) * _UNIT_SECONDS[unit] for count, unit in re.findall(part, lookback))
+    return datetime.timedelta(days=-(-seconds // 86_400)) if pa.types.is_date(kind) else datetime.timedelta(seconds=seconds)
+
+
+def _earlier(value: Any, lookback: str) -> Any:
+    kind = value.type
+    own = value.cast(pa.timestamp("us", kind.tz), safe=False) if pa.types.is_timestamp(kind) else value
+    try:
+        with decimal.localcontext(decimal.Context(prec=80)):
+            return pa.scalar(own.as_py() - _distance(lookback, kind), kind)
+    except (OverflowError, ValueError):
+        raise DataError(f"copy.cursor.lookback, {lookback}, reaches below the lowest value of the cursor's type; shorten it") from None
 
 
 def _text_of(scalar: Any) -> str:

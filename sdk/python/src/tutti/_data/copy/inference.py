@@ -43,6 +43,7 @@ class _Spelling:
 
 
 def infer_types(rows: Rows, readers: list[CellReader]) -> list[str]:
+    """The type of a column without values is empty."""
     kinds: list[set[str]] = [set() for _ in readers]
     spellings = {reader: _Spelling() for reader in readers}
     for batch in rows.batches() if readers else ():
@@ -51,6 +52,8 @@ def infer_types(rows: Rows, readers: list[CellReader]) -> list[str]:
                 continue
             reader.conventions.use_file_of(batch)
             array = reader.without_nulls(batch.arrays[reader.index])
+            if array.null_count == len(array):
+                continue
             if text := _add_kinds(reader, array, seen, spellings[reader]):
                 row_number = batch.row_numbers[pc.index(pc.utf8_trim_whitespace(array), text).as_py()]
                 others = {_kind_of(reader, cell) for cell in reader.trimmed(array[:10]).drop_null().to_pylist() if cell != text}
@@ -58,6 +61,10 @@ def infer_types(rows: Rows, readers: list[CellReader]) -> list[str]:
                     print(f'column "{rows.columns[reader.index].name}" is text, because {rows.row_word} {row_number % FILE_ROWS} has {quoted(text)}')
         if all("text" in seen for seen in kinds):
             break
+    for reader, seen in zip(readers, kinds, strict=True):
+        if seen == {"placeholder"}:
+            print(f'warning: the column "{rows.columns[reader.index].name}" is text, because it has only values such as n/a. If they mean NULL, '
+                  "list them in copy.null_values")
     types = [_type_of(seen) for seen in kinds]
     numbers = [reader for reader, name in zip(readers, types, strict=True) if name in ("float", "decimal") and spellings[reader].varies]
     spelled_twice = _numbers_spelled_twice(rows, numbers)
@@ -86,6 +93,8 @@ def _numbers_spelled_twice(rows: Rows, readers: list[CellReader]) -> list[CellRe
 
 
 def _type_of(kinds: set[str]) -> str:
+    if not kinds:
+        return ""
     kinds = kinds - {"placeholder"}
     if kinds & _NUMBERS and kinds <= _NUMBERS | _WEAK_NUMBERS:
         if not kinds & {"float", "decimal", "fraction_as_text", "non_finite"}:
@@ -113,8 +122,6 @@ def _add_kinds(reader: CellReader, array: Array, seen: set[str], spelling: _Spel
 
 
 def _regular_kind(reader: CellReader, array: Array) -> str | None:
-    if array.null_count == len(array):
-        return "placeholder"
     is_canonical = reader.is_canonical(array)
     if reader.rows.has_typed_cells and not is_canonical:
         return None

@@ -146,7 +146,7 @@ def _check_incomplete_header(grid: Rows, above: list[_Row], header: _Row, body: 
             continue
         unnamed = next((index for index, cell in enumerate(header.cells) if cell and not row.cell(index)), None)
         is_adjacent = header.number == above[-1].number + 1
-        if unnamed is not None and _could_be_data_of(row, header, body, is_adjacent, grid.location.null_values):
+        if unnamed is not None and _could_be_data_of(row, header, body, is_adjacent, grid.location.any_null_values):
             raise DataError(f"{grid.name}: it is ambiguous whether row {row.number} or row {header.number} has the column names, because "
                             f"column {unnamed + 1} has no name in row {row.number}. Name the column, or set from.header_row to "
                             f"{header.number} if row {row.number} is a title")
@@ -210,7 +210,7 @@ def _check_second_header(grid: Rows, body: list[_Row]) -> None:
         return
     typed = [index for index in range(len(body[1].cells)) if _value_kind(body[1].cell(index))
              and all(_value_kind(row.cell(index)) or not row.cell(index) for row in body[2:10])]
-    labels = [cell for cell in map(body[0].cell, typed) if cell and cell not in grid.location.null_values]
+    labels = [cell for cell in map(body[0].cell, typed) if cell and cell not in grid.location.any_null_values]
     if labels and (len(labels) > 1 or body[0].filled == 1) and all(_UNIT.fullmatch(cell) for cell in labels):
         raise DataError(f"{grid.name}: row {body[0].number} has {quoted(labels[0])} where the other rows have numbers or dates. If it holds "
                         f"units, set from.data_row to {body[0].number + 1}; if it is data, to {body[0].number}; if it is the header, "

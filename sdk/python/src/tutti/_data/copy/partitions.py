@@ -20,10 +20,11 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tutti._data import external_id, stop
-from tutti._data.copy import conversion, partition_filter, storage, table_formats
+from tutti._data.copy import conversion, partition_filter, planning, storage, table_formats
 from tutti._data.copy.arrays import to_text
 from tutti._data.copy.formats import parquet_file
 from tutti._data.copy.partition_filter import Values
+from tutti._data.copy.plan import Plan, Target
 from tutti._data.copy.rows import Batch, Column, Rows, arrow_type_of, cast, find_name
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Tally
@@ -55,16 +56,13 @@ def _directory_of(names: list[str], values: Values) -> str:
 def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> None:
     store = storage.open_store(location)
     name, dataset = store.describe(location.path)
-    if store.is_file(location.path):
-        raise DataError(f"{name} is a file, but with to.partition_by it must be a directory")
     existing = _existing(store, location)
     names = list(values_in(next(iter(existing)))) if existing else list(location.partition_by)
-    # Files that remain decide the types, because readers apply one schema to all.
-    columns = _existing_columns(store, location, max(existing)) if existing and (settings.where or settings.mode == "append") else []
-    rows, key = _converted(rows, location, settings, columns, name)
+    plan, key = _plan(rows, store, location, settings, existing)
+    columns = plan.target.columns or []
+    rows, key = _completed(tally.follow(plan), key, plan)
     if rows.columns and not existing:
         names = [rows.columns[index].name for index in key]
-    rows = tally.count(rows)
     first_rows, read_partition = _split(rows, key)
     types = [rows.columns[index].type for index in key] if first_rows else [""] * len(names)
     selected = partition_filter.selected(settings, names, types, {*first_rows, *existing.values()})
@@ -87,6 +85,11 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
         external_id.report(json.dumps({"file": file_name}))
     _publish(store, location, written, obsolete)
     tally.report(name, dataset).write()
+
+
+def preview(rows: Rows, location: Location, settings: Settings) -> Plan:
+    store = storage.open_store(location)
+    return _plan(rows, store, location, settings, _existing(store, location))[0]
 
 
 def _publish(store: storage.Store, location: Location, written: dict[str, str], obsolete: list[str]) -> None:
@@ -112,6 +115,8 @@ def cancel(location: Location) -> None:
 
 def _existing(store: storage.Store, location: Location) -> dict[str, Values]:
     """The partition of each file. Only files that belong to the data set may be replaced."""
+    if store.is_file(location.path):
+        raise DataError(f"{store.describe(location.path)[0]} is a file, but with to.partition_by it must be a directory")
     table_formats.reject_tables_around(store, store.describe(location.path)[0], [location.path])
     found = {}
     for relative in store.walk(location.path, len(location.partition_by) + 1):
@@ -135,30 +140,28 @@ def _existing_columns(store: storage.Store, location: Location, relative: str) -
     return columns + [Column(name) for name in values_in(relative) if find_name(name, [column.name for column in columns]) is None]
 
 
-def _converted(rows: Rows, location: Location, settings: Settings, columns: list[Column], name: str) -> tuple[Rows, list[int]]:
-    """Also returns the indexes of the partition columns. `columns` are those that the target keeps."""
-    if not rows.columns:
-        return rows, []
-    targets = None
-    if columns:
-        rows, targets = conversion.fit_columns(rows, columns, name, settings.new_columns)
-        rows, targets = _completed(rows, targets, columns)
-    rows = parquet_file.with_digits(conversion.convert(rows, targets))
+def _plan(rows: Rows, store: storage.Store, location: Location, settings: Settings, existing: dict[str, Values]) -> tuple[Plan, list[int]]:
+    """Also returns the indexes of the partition columns."""
+    # Files that remain decide the types, because readers apply one schema to all.
+    columns = _existing_columns(store, location, max(existing)) if existing and (settings.where or settings.mode == "append") else None
+    plan = planning.make(rows, Target(store.describe(location.path)[0], columns, prepare_new=parquet_file.with_digits), settings)
+    if not (rows := plan.rows).columns:
+        return plan, []
     key = conversion.key_indexes(rows, location.partition_by, "to.partition_by")
     for column in (rows.columns[index] for index in key):
         if column.type not in partition_filter.TYPES:
             raise DataError(f'the partition column "{column.name}" has the type {column.type}, but must be text, an integer, a date or a boolean')
-    if len(key) == len(rows.columns):
+    if len(key) == len(rows.columns) + len(plan.missing):
         raise DataError("copy.to.partition_by names all columns, so the files would have none")
-    return rows, key
+    return plan, key
 
 
-def _completed(rows: Rows, targets: list[Column], columns: list[Column]) -> tuple[Rows, list[Column]]:
+def _completed(rows: Rows, key: list[int], plan: Plan) -> tuple[Rows, list[int]]:
     """With the columns of the existing files in their order, and then the new ones."""
-    missing = [column for column in columns if column.type and column not in targets]
-    rows, targets = rows.with_null_columns(missing), targets + missing
-    order = sorted(range(len(targets)), key=lambda index: columns.index(targets[index]) if targets[index] in columns else len(columns))
-    return rows.select(order), [targets[index] for index in order]
+    rows = rows.with_null_columns(plan.missing)
+    positions = {column.name: position for position, column in enumerate(plan.target.columns or [])}
+    order = sorted(range(len(rows.columns)), key=lambda index: positions.get(rows.columns[index].name, len(positions)))
+    return rows.select(order), [order.index(index) for index in key]
 
 
 def _split(rows: Rows, key: list[int]) -> tuple[dict[Values, int], Callable[[Values], Callable[[], Iterator[Batch]]]]:

@@ -34,6 +34,15 @@ FILE_ROWS = 1 << 40  # In a source with several files, a row's number is this ti
 
 _ARROW_TYPES = {"integer": pa.int64(), "float": pa.float64(), "boolean": pa.bool_(), "date": pa.date32(), "timestamp": pa.timestamp("us"),
                 "timestamptz": pa.timestamp("us", "UTC"), "time": pa.time64("us"), "binary": pa.binary()}
+# The types that a cursor and `copy.newest` can compare.
+ORDERED_TYPES = {"decimal": pa.decimal256(76, 30)} | {name: _ARROW_TYPES[name] for name in ("integer", "float", "date", "timestamp", "timestamptz")}
+
+
+class CellError(DataError):
+    def __init__(self, message: str, row_number: int, column: str) -> None:
+        super().__init__(message)
+        self.row_number = row_number
+        self.column = column
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,6 +60,11 @@ class Column:
     parts: tuple[Column, ...] = ()  # The fields of a struct, the `key` and `value` of a map, or the unnamed element of a list.
     has_nested_keys: bool = False  # A map whose JSON has a list of the keys and a list of the values.
     binary_paths: frozenset[tuple[str, ...]] = frozenset()  # After a conversion: the result of `binary_paths_of` for the source.
+    is_untyped: bool = False  # Text only because it has had no value.
+    # From the settings, until the conversion.
+    origin: str = ""  # Its name in the source, or its entry in `copy.add_columns`.
+    is_added: bool = False  # By `copy.add_columns`.
+    null_values: tuple[str, ...] | None = None  # In place of `from.null_values`.
     # What a target demands of the values.
     is_interval: bool = False
     takes_booleans: bool = False  # An integer column that stands for BOOLEAN.
@@ -122,7 +136,7 @@ class Rows:
         return f"{self.file_names[index] if self.file_names else self.name}, {self.row_word} {number}"
 
     def cell_error(self, row_number: int, column: str, problem: str) -> DataError:
-        return DataError(f'{self.place(row_number)}, column "{column}": {problem}')
+        return CellError(f'{self.place(row_number)}, column "{column}": {problem}', row_number, column)
 
     def same_key_error(self, first: int, second: int, key: str) -> DataError:
         if self.file_names:
@@ -158,6 +172,10 @@ def quoted(text: str) -> str:
     """A cell for a message."""
     text = text.removeprefix(TYPED)
     return json.dumps(text if len(text) <= 60 else text[:57] + "...", ensure_ascii=False)
+
+
+def listing(names: Sequence[str]) -> str:
+    return ", ".join(f'"{name}"' for name in names[:30]) + (", ..." if len(names) > 30 else "")
 
 
 def fold(name: str) -> str:

@@ -3,25 +3,23 @@
 from __future__ import annotations
 
 import dataclasses
-import json
+import datetime
+from types import ModuleType
 from typing import Any
 
 from tutti._data import external_id
-from tutti._data.copy import conversion, file_source, files, partitions, sheets
-from tutti._data.copy.conventions import Conventions
+from tutti._data.copy import added_columns, file_source, files, partitions, preview, selection, sheets
 from tutti._data.copy.databases import cell_source
 from tutti._data.copy.databases import source as database_source
 from tutti._data.copy.databases import target as database_target
 from tutti._data.copy.databases.query import Floor
 from tutti._data.copy.incremental import Increment
+from tutti._data.copy.plan import Plan
 from tutti._data.copy.rows import Rows
 from tutti._data.copy.settings import Cursor, Location, Settings
 from tutti._data.copy.tally import Tally
 from tutti._data.datasets import Dataset
 from tutti._data.errors import DataError
-
-# A preview reads more rows than it shows, to infer the types.
-_PREVIEW_SAMPLE_ROWS = 1000
 
 
 def run(settings: Settings, params: dict[str, Any]) -> None:
@@ -30,7 +28,7 @@ def run(settings: Settings, params: dict[str, Any]) -> None:
     if target is None or settings.preview:
         _preview(settings)
         return
-    module = database_target if target.table else sheets if target.spreadsheet else partitions if target.partition_by else files
+    module = _module_of(target)
     if external_id.is_cancel_run():
         module.cancel(target)
     # The source may be gone by now, so an earlier commit is looked up before the source is opened.
@@ -40,20 +38,32 @@ def run(settings: Settings, params: dict[str, Any]) -> None:
         _copy_new_rows(settings, settings.cursor, target)
     else:
         rows, sources = _read(settings, None)
-        file_source.reject_target_among(rows, target)
-        if not target.table and target.format != "parquet":
-            rows = cell_source.with_stored_timestamps(rows)
-        if not settings.allow_empty and not any(map(len, rows.batches())):
-            raise DataError(f"{rows.name} has no rows, so the target is unchanged. Set copy.allow_empty if that is expected")
-        module.write(conversion.select(rows, settings), target, settings, Tally(sources, rows, settings.text_rows))
+        settings = added_columns.with_bound_constants(settings)
+        module.write(_selected(rows, target, settings), target, settings, Tally(sources, rows, settings.text_rows))
+
+
+def _module_of(target: Location) -> ModuleType:
+    """It has the functions `write`, `preview`, `finish_earlier_attempt` and `cancel`."""
+    return database_target if target.table else sheets if target.spreadsheet else partitions if target.partition_by else files
 
 
 def _read(settings: Settings, limit: int | None, floor: Floor | None = None) -> tuple[Rows, list[Dataset]]:
     location = settings.source
     if not location.path and not location.spreadsheet:
-        return database_source.read(location, settings.params, limit, floor)
-    rows, source = (file_source if location.path else sheets).read(location, limit)
-    return rows, [source]
+        rows, sources = database_source.read(location, settings.params, limit, floor)
+    else:
+        rows, source = file_source.read(settings, limit) if location.path else sheets.read(location, limit)
+        sources = [source]
+    return added_columns.extend(rows, settings, datetime.datetime.now(datetime.timezone.utc)), sources
+
+
+def _selected(rows: Rows, target: Location, settings: Settings) -> Rows:
+    file_source.reject_target_among(rows, target)
+    if not target.table and target.format != "parquet":
+        rows = cell_source.with_stored_timestamps(rows)
+    if not settings.allow_empty and not any(map(len, rows.batches())):
+        raise DataError(f"{rows.name} has no rows, so the target is unchanged. Set copy.allow_empty if that is expected")
+    return selection.select(rows, settings)
 
 
 def _copy_new_rows(settings: Settings, cursor: Cursor, target: Location) -> None:
@@ -62,35 +72,22 @@ def _copy_new_rows(settings: Settings, cursor: Cursor, target: Location) -> None
     rows, move = increment.select(source)
     tally = Tally(sources, source, settings.text_rows)
     tally.outputs["cursor"] = increment.value
-    # Without rows, there is nothing to infer the types of new columns from.
-    database_target.write(conversion.select(rows if move.after else dataclasses.replace(rows, columns=[]), settings), target, settings, tally, move)
+    database_target.write(selection.select(rows, settings), target, settings, tally, move)
     print(f"the cursor is at {increment.value}" if increment.value else "the cursor has no value yet")
 
 
 def _preview(settings: Settings) -> None:
-    source, sources = _read(settings, _PREVIEW_SAMPLE_ROWS)
-    tally = Tally(sources, source, settings.text_rows)
-    if settings.cursor and settings.target:
-        tally.outputs["cursor"] = value = Increment(settings, settings.cursor, settings.target).value
+    source, sources = _read(settings, preview.SAMPLE_ROWS)
+    tally, target = Tally(sources, source, settings.text_rows), settings.target
+    if settings.cursor and target:
+        tally.outputs["cursor"] = value = Increment(settings, settings.cursor, target).value
         print(f"the cursor is at {value}" if value else "the cursor has no value yet")
-    selected = conversion.select(source, settings)
-    conventions = Conventions(selected)
-    rows = conversion.convert(selected, conventions=conventions)
-    for _ in tally.count(rows).batches():
-        pass
-    report = tally.report("", None)
-    report.outputs["row_count"] = report.data["row_count"] = len(report.data["preview"]["rows"])
-    if fixed := _fixed_guesses(selected, rows, conventions):
-        report.data["settings"] = fixed
-        print("These settings fix what the preview has guessed:")
-        for name, entries in fixed.items():
-            print(f"  {name}: {json.dumps(entries, ensure_ascii=False).replace('$', '$$')}")
-    report.write()
 
+    def make_plan() -> Plan:
+        if target is None:
+            raise DataError(settings.target_error)
+        rows = selection.select(source, settings) if settings.cursor else _selected(source, target, settings)
+        plan: Plan = _module_of(target).preview(rows, target, added_columns.with_bound_constants(settings))
+        return plan
 
-def _fixed_guesses(source: Rows, rows: Rows, conventions: Conventions) -> dict[str, Any]:
-    numbers = [index for index, column in enumerate(rows.columns) if column.type in ("integer", "float", "decimal")]
-    options = {name: value for name, value in (source.guesses | conventions.guesses(numbers)).items() if name not in source.location.options}
-    types = {column.name: column.type for column, own, declared in zip(rows.columns, source.columns, source.declared_types, strict=True)
-             if not own.type and not declared}
-    return {name: entries for name, entries in (("from", options), ("columns", types)) if entries}
+    preview.report(source, settings, tally, make_plan if target or settings.target_error else None)

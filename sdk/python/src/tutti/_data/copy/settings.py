@@ -24,7 +24,7 @@ _GRID_OPTIONS = _CELL_OPTIONS | {"header_row", "data_row", "footer_rows", "norma
 _OPTIONS = {
     "from": {"table": _CELL_OPTIONS, "query": _CELL_OPTIONS | {"params", "references"}, "parquet": _CELL_OPTIONS,
              "csv": _GRID_OPTIONS | {"delimiter", "encoding", "quote", "escape", "pad_rows", "exact"},
-             "jsonl": _CELL_OPTIONS | {"encoding"}, "xlsx": _GRID_OPTIONS | {"sheet"}, "spreadsheet": _GRID_OPTIONS | {"sheet"}},
+             "jsonl": _CELL_OPTIONS | {"encoding", "records"}, "xlsx": _GRID_OPTIONS | {"sheet"}, "spreadsheet": _GRID_OPTIONS | {"sheet"}},
     "to": {"table": set(), "parquet": {"partition_by"}, "csv": {"delimiter", "encoding", "decimal", "escape_formulas", "exact"},
            "jsonl": set(), "xlsx": {"sheet"}, "spreadsheet": {"sheet"}},
 }
@@ -53,6 +53,8 @@ class Location:
     data_row: int | None = None
     footer_rows: int | None = None
     null_values: tuple[str, ...] = ()
+    any_null_values: tuple[str, ...] = ()  # Including those of single columns.
+    records: str = ""
     normalize: bool = True
     escape_formulas: bool = True
     quote: str = '"'  # Empty if fields are not quoted.
@@ -77,12 +79,13 @@ class Cursor:
     start: str = ""
     name: str = ""
     reset: bool = False
+    lookback: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
 class Settings:
     source: Location
-    target: Location | None  # None in a preview, unless that shows a cursor
+    target: Location | None  # None in a preview without a valid one
     mode: str
     key: list[str]
     columns: dict[str, str]
@@ -95,6 +98,11 @@ class Settings:
     new_columns: str  # Empty for the default of the target.
     column_names: str
     text_rows: int
+    add_columns: dict[str, str]
+    null_values: dict[str, tuple[str, ...]]
+    newest: str
+    evolve: bool
+    target_error: str = ""  # Why a preview has no target, although `to` is set.
 
 
 def parse(entries: dict[str, Any]) -> Settings:
@@ -106,11 +114,22 @@ def parse(entries: dict[str, Any]) -> Settings:
         columns={name: _type(name, text) for name, text in _map(entries, "columns").items()}, rename=_map(entries, "rename"),
         allow_empty=entries.get("allow_empty", False), preview=entries.get("preview", False), where=entries.get("where", ""),
         params=entries.get("params", {}), cursor=Cursor(**entries["cursor"]) if "cursor" in entries else None,
-        new_columns=entries.get("new_columns", ""), column_names=entries.get("column_names", "keep"), text_rows=entries.get("text_rows", 0))
+        new_columns=entries.get("new_columns", ""), column_names=entries.get("column_names", "keep"), text_rows=entries.get("text_rows", 0),
+        add_columns=_map(entries, "add_columns"), newest=entries.get("newest", ""), evolve=entries.get("evolve", False),
+        null_values={name: _markers(name, values) for name, values in entries.get("null_values", {}).items()})
+    markers = (*settings.source.null_values, *(marker for values in settings.null_values.values() for marker in values))
+    settings = dataclasses.replace(settings, source=dataclasses.replace(settings.source, any_null_values=markers))
     if not 1 <= entries.get("text_rows", 1) <= text_table.ROWS_MAX:
         raise DataError(f"copy.text_rows must be between 1 and {text_table.ROWS_MAX}")
-    if settings.preview and not settings.cursor:
-        return settings
+    try:
+        return _with_target(settings, entries)
+    except DataError as error:
+        if not settings.preview or settings.cursor:
+            raise
+        return dataclasses.replace(settings, target_error=str(error) if "to" in entries else "")
+
+
+def _with_target(settings: Settings, entries: dict[str, Any]) -> Settings:
     if "to" not in entries:
         raise DataError("copy.to is required")
     target = _location("to", entries["to"])
@@ -129,6 +148,9 @@ def _check_mode(settings: Settings, target: Location) -> None:
             (mode == "merge" and not settings.key, "mode merge requires copy.key, the columns that identify a row"),
             (mode != "merge" and settings.key, "copy.key applies only to mode merge"),
             (mode == "merge" and target.partition_by, "mode merge does not apply to to.partition_by; replace partitions with copy.where"),
+            (mode != "merge" and settings.newest, "copy.newest applies only to mode merge"),
+            (mode != "merge" and settings.cursor and settings.cursor.lookback, "copy.cursor.lookback copies rows again, so it requires mode merge"),
+            (settings.evolve and not target.table and target.format != "delta", "copy.evolve requires a table as the target; use copy.new_columns"),
             (settings.where and mode != "replace", "copy.where applies only to mode replace"),
             (settings.where and not target.table and not target.partition_by, "copy.where requires a table, or a directory with to.partition_by"),
             (settings.params and not settings.where and not settings.source.query, "copy.params applies only to copy.where and copy.from.query"),
@@ -147,6 +169,14 @@ def _map(entries: dict[str, Any], name: str) -> dict[str, str]:
         if not value:
             raise DataError(f'copy.{name} has no value for "{key}"')
     return values
+
+
+def _markers(column: str, values: Any) -> tuple[str, ...]:
+    values = values if isinstance(values, list) else [values]
+    if any(type(value) not in (str, int, float) for value in values):
+        raise DataError(f'copy.null_values must have a list of strings for "{column}", such as [NA, "-"]')
+    # In a list with a fraction, -999 arrives as a float.
+    return tuple(text for value in values for text in {str(value), str(value).removesuffix(".0" if type(value) is float else "")})
 
 
 def _type(column: str, text: str) -> str:

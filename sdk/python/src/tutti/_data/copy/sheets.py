@@ -14,8 +14,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from tutti._data import external_id
-from tutti._data.copy import conversion, date_text
+from tutti._data.copy import conversion, date_text, planning
 from tutti._data.copy.key_index import KeyIndex, keyed_records, with_same_timestamps
+from tutti._data.copy.plan import Plan, Target
 from tutti._data.copy.rows import Column, Rows
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.sheet_cells import NUMBER_FORMATS, sheet_value
@@ -47,15 +48,12 @@ def read(location: Location, limit: int | None) -> tuple[Rows, Dataset]:
 def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> None:
     spreadsheet = Spreadsheet(location)
     found = spreadsheet.chosen_tab()
-    old = spreadsheet.read(found) if found and settings.mode != "replace" else None
-    if old and not old.columns:
-        old = None
-    rows, targets = conversion.fit_columns(rows, old.columns, old.name, settings.new_columns) if old and rows.columns else (rows, [])
-    rows = tally.count(conversion.convert(conversion.with_zones_of(old, rows) if old else rows, targets, settings.key))
+    plan, old = _plan(rows, spreadsheet, found, location, settings)
+    rows = tally.follow(plan)
     for _ in _values(rows):  # Checks all cells and counts the rows before anything is uploaded.
         pass
     header = [] if old or not rows.columns else [[column.name for column in rows.columns]]
-    row_spans, column_spans = _placement(old, rows, settings, len(header) + tally.row_count)
+    row_spans, column_spans = _placement(old, rows, plan.key, len(header) + tally.row_count)
     target = found or Tab(_new_tab_id(), location.sheet, 2, 1)
     staging_id = _new_tab_id()
     staging = Tab(staging_id, f"tutti-copy-{staging_id}", max(1, len(header) + tally.row_count), max(1, len(rows.columns)))
@@ -74,6 +72,20 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally) -> N
     external_id.report(json.dumps({"tab": staging.id, "outputs": report.outputs}))
     spreadsheet.update(requests)
     report.write()
+
+
+def preview(rows: Rows, location: Location, settings: Settings) -> Plan:
+    spreadsheet = Spreadsheet(location)
+    return _plan(rows, spreadsheet, spreadsheet.chosen_tab(), location, settings)[0]
+
+
+def _plan(rows: Rows, spreadsheet: Spreadsheet, tab: Tab | None, location: Location, settings: Settings) -> tuple[Plan, Rows | None]:
+    """Also returns the rows that the sheet keeps."""
+    old = spreadsheet.read(tab) if tab and settings.mode != "replace" else None
+    if not old or not old.columns:
+        return planning.make(rows, Target(f'the sheet "{tab.title if tab else location.sheet}"'), settings), None
+    target = Target(old.name, old.columns, adapt=lambda new, _: conversion.with_zones_of(old, new), stored=lambda: old)
+    return planning.make(rows, target, settings), old
 
 
 def finish_earlier_attempt(location: Location) -> bool:
@@ -133,9 +145,8 @@ def _too_scattered() -> DataError:
                      "Sort the source like the sheet, or use mode replace")
 
 
-def _placement(old: Rows | None, rows: Rows, settings: Settings, count: int) -> tuple[list[Span], list[Span]]:
+def _placement(old: Rows | None, rows: Rows, key: list[int], count: int) -> tuple[list[Span], list[Span]]:
     """Where the rows and columns of the hidden tab go. Other cells of the target, and their formulas, are not touched."""
-    key = conversion.key_indexes(rows, settings.key) if rows.columns else []
     if not count:
         return [], []
     if old is None:

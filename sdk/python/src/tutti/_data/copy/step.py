@@ -27,5 +27,5 @@ def main(params: dict[str, Any]) -> None:
             raise DataError(f"{error.filename}: {error.strerror}" if error.filename else str(error), retryable=not is_final) from None
 
 
-# The entry point of a step with settings that an executor of 0.3.0 would ignore; see data_host.cpp.
-main_requires_tutti_0_4 = main
+# The entry points of steps with settings that an older executor would ignore; see data_host.cpp.
+main_requires_tutti_0_4 = main_requires_tutti_0_5 = main

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from tutti._data import datasets, results
+from tutti._data.copy.plan import Plan
 from tutti._data.copy.rows import Batch, Rows, limited, records_of
 from tutti._data.copy.text_table import TextTable
 from tutti._data.datasets import Dataset
@@ -22,6 +23,14 @@ class Tally:
         self._table = TextTable([], 0)
         self._columns: list[results.Column] = []
         self._first_rows: list[Any] = []
+        self._plan: dict[str, Any] = {}
+
+    def follow(self, plan: Plan) -> Rows:
+        """The rows to write. The report gets their plan."""
+        self._plan = {"plan": plan.to_json()}
+        for note in plan.notes():
+            print(note)
+        return self.count(plan.rows)
 
     def count(self, rows: Rows) -> Rows:
         """The same rows. The last complete pass over them counts."""
@@ -48,6 +57,7 @@ class Tally:
         data = {"row_count": self.row_count, "reads": datasets.to_json(self._sources),
                 "writes": [target._asdict()] if target else [],
                 "preview": results.preview(columns, self._first_rows, truncated=self.row_count > len(self._first_rows))}
+        data |= self._plan
         if self._text_rows:
             self.outputs["text"] = self._table.to_text(self.row_count)
         if target:

@@ -16,6 +16,7 @@ from tutti._data.copy.cells import BadCell
 from tutti._data.copy.conversion import with_decimal_digits
 from tutti._data.copy.databases import duckdb_maps, duckdb_parts, literal_forms
 from tutti._data.copy.databases.table import ROW_NUMBER, Table, integer_range
+from tutti._data.copy.plan import UNTYPED_COMMENT
 from tutti._data.copy.rows import Array, Batch, Column, Rows, arrow_type_of, quoted, text
 from tutti._data.drivers.base import Database
 
@@ -32,7 +33,9 @@ _TYPE_NAME = re.compile(r""""(?:[^"]|"")*"|'(?:[^']|'')*'|(TIME(?:STAMP)? WITH T
 _ZONE_NAME = r"(?i)(:[\d.]+) (?:[EMHJ]ST|(?:UTC|GMT)[-+][\d:]+|[a-z][\w-]{3,}|GB|NZ|PRC|RO[CK]|UCT)$"
 _INSERT_BYTES = 16 << 20
 _BATCH = "tutti_copy_batch"
-_EXISTS_QUERY = """SELECT count(*) FROM information_schema.tables WHERE lower($1) IN (
+_SCHEMA_QUERY = """SELECT count(*) FROM duckdb_schemas() WHERE lower($1) IN (
+    lower(database_name), lower(database_name || '.' || schema_name), CASE WHEN database_name = current_database() THEN lower(schema_name) END)"""
+_COMMENTS_QUERY = """SELECT column_name, column_comment FROM information_schema.columns WHERE lower($1) IN (
     lower(concat_ws('.', table_catalog, table_schema, table_name)),
     CASE WHEN table_schema = 'main' THEN lower(concat_ws('.', table_catalog, table_name)) END,
     CASE WHEN table_catalog = current_database() THEN lower(concat_ws('.', table_schema, table_name)) END,
@@ -76,23 +79,29 @@ def _with_parts(column: Column, duckdb_type: Any) -> Column:
 class DuckTable(Table):
     TYPES: ClassVar = {"text": "VARCHAR", "integer": "BIGINT", "float": "DOUBLE", "boolean": "BOOLEAN", "date": "DATE", "timestamp": "TIMESTAMP",
                        "timestamptz": "TIMESTAMPTZ", "time": "TIME", "json": "JSON", "binary": "BLOB"}
+    RETYPES = COMPARES_NEWEST = True
 
     def columns(self) -> list[Column] | None:
         # A failed DESCRIBE would abort the transaction.
-        if not self.database.one_row(_EXISTS_QUERY, [self.name])[0]:
+        if not (comments := {row[0]: row[1] for row in self.database.execute(_COMMENTS_QUERY, [self.name]).rows}):
             return None
         described = list(self.database.execute(f"DESCRIBE {self.quoted_name}").rows)
         query = "SELECT sql FROM duckdb_tables() WHERE lower(table_name) = lower($1) AND lower($2) IN ('', lower(schema_name), lower(database_name))"
         *schemas, table = self.name.split(".")
         definitions = [sql for (sql,) in self.database.execute(query, [table, "".join(schemas[-1:])]).rows]
         return [dataclasses.replace(column_with_parts(self.database, name, native), not_null=nullable == "NO", has_default=default is not None,
-                                    is_generated=self._is_generated(name, native, definitions))
+                                    is_generated=self._is_generated(name, native, definitions),
+                                    is_untyped=native == "VARCHAR" and comments.get(name) == UNTYPED_COMMENT)
                 for name, native, nullable, _, default, _ in described]
 
     def _is_generated(self, name: str, native: str, definitions: list[str]) -> bool:
         """Before DuckDB 2, only the definition of the table shows it."""
         marks = [f"{start}{spelled} {native} GENERATED ALWAYS" for start in ("(", ", ") for spelled in (name, self.database.quote_identifier(name))]
         return bool(definitions) and all(any(mark in sql for mark in marks) for sql in definitions)
+
+    def missing_schema(self) -> str:
+        schema = self.name.rpartition(".")[0]
+        return schema if schema and not self.database.one_row(_SCHEMA_QUERY, [schema])[0] else ""
 
     def prepare_new(self, rows: Rows) -> Rows:
         return with_decimal_digits(rows, 38, 37)

@@ -15,6 +15,7 @@ import pyarrow.compute as pc
 from tutti._data.copy.arrays import data_bytes, joined, mapped, strings, to_text
 from tutti._data.copy.conversion import with_decimal_digits
 from tutti._data.copy.databases.table import STAGING, Table, integer_range
+from tutti._data.copy.plan import UNTYPED_COMMENT
 from tutti._data.copy.rows import Array, Batch, Column, Rows, cast, text
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
@@ -26,7 +27,8 @@ _UTC_COMMENT = "UTC"
 # A value that is invalid, too large or adjusted, or that violates a constraint.
 _ROW_ERRORS = frozenset({1048, 1062, 1264, 1265, 1292, 1299, 1366, 1367, 1406, 1416, 1452, 3140, 3819, 4025})
 _COLUMNS_QUERY = """
-    SELECT column_name, column_type, is_nullable = 'NO', column_default IS NOT NULL, extra, column_comment FROM information_schema.columns
+    SELECT column_name, column_type, is_nullable = 'NO', coalesce(column_default, 'NULL') <> 'NULL' OR is_nullable = 'NO' AND column_default IS NOT NULL,
+           extra, column_comment FROM information_schema.columns
     WHERE table_schema = coalesce({}, database()) AND table_name = {} ORDER BY ordinal_position"""
 # In MariaDB, JSON is LONGTEXT with a check that has the name of the column.
 _CHECKS_QUERY = """
@@ -65,6 +67,7 @@ class MysqlTable(Table):
     TYPES: ClassVar = {"text": "LONGTEXT CHARACTER SET utf8mb4", "integer": "BIGINT", "float": "DOUBLE", "boolean": "BOOLEAN", "date": "DATE",
                        "timestamp": "DATETIME(6)", "timestamptz": f"DATETIME(6) COMMENT '{_UTC_COMMENT}'", "time": "TIME(6)",
                        "json": "LONGTEXT CHARACTER SET utf8mb4", "binary": "LONGBLOB"}
+    RETYPES = COMPARES_NEWEST = True
     DROP_STAGING = f"DROP TEMPORARY TABLE {STAGING}"
 
     def __init__(self, database: Database, name: str) -> None:
@@ -84,7 +87,7 @@ class MysqlTable(Table):
         checked = {name for (name,) in self._catalog(_CHECKS_QUERY)}
         return [dataclasses.replace(_column_of(name, native, comment), not_null=bool(not_null), has_default=bool(has_default or extra),
                                     is_generated=re.search("(VIRTUAL|STORED) GENERATED", extra) is not None,
-                                    parses_json=native == "longtext" and name in checked)
+                                    parses_json=native == "longtext" and name in checked, is_untyped=native == "longtext" and comment == UNTYPED_COMMENT)
                 for name, native, not_null, has_default, extra, comment in described] or None
 
     def lock(self) -> None:
@@ -108,7 +111,26 @@ class MysqlTable(Table):
         if is_key and column.type in ("text", "json", "binary"):
             kind = "VARBINARY(255)" if column.type == "binary" else f"VARCHAR(255) COLLATE {self.database.key_collation()}"
             return f"{self.database.quote_identifier(column.name)} {kind}"
-        return super().definition(column)
+        return super().definition(column) + (f" COMMENT '{UNTYPED_COMMENT}'" if column.is_untyped else "")
+
+    def mark(self, column: Column) -> None:
+        pass
+
+    def retype(self, old: Column, new: Column) -> None:
+        """MODIFY drops what it does not repeat."""
+        comment = "" if old.is_untyped else next(row[-1] for row in self._catalog(_COLUMNS_QUERY) if row[0] == old.name)
+        escaped = comment.replace("\\", "\\\\").replace("'", "''")
+        options = (" NOT NULL" if old.not_null else "") + (f" COMMENT '{escaped}'" if comment else "")
+        self.database.execute(f"ALTER TABLE {self.quoted_name} MODIFY {self.definition(new)}{options}")
+
+    def missing_schema(self) -> str:
+        schema = self.name.rpartition(".")[0]
+        query = f"SELECT count(*) FROM information_schema.schemata WHERE schema_name = {self.database.placeholder(1)}"
+        return schema if schema and not self.database.one_row(query, [schema])[0] else ""
+
+    def ordered_value(self, column: Column, prefix: str) -> str:
+        name = super().ordered_value(column, prefix)
+        return f"CAST({name} AS BINARY)" if column.type == "text" else name
 
     def create_staging(self, columns: list[Column], key: list[int]) -> None:
         """Adding the index later would commit."""

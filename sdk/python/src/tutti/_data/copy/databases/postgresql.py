@@ -16,6 +16,7 @@ from tutti._data.copy.cells import BadCell
 from tutti._data.copy.databases import postgresql_checks
 from tutti._data.copy.databases.postgresql_types import NAME_BYTES_MAX, Catalog, Type, column_of, quoted_item
 from tutti._data.copy.databases.table import STAGING, Table
+from tutti._data.copy.plan import UNTYPED_COMMENT
 from tutti._data.copy.rows import Array, Batch, Column, Rows, text
 from tutti._data.drivers.base import Database
 from tutti._data.errors import DataError
@@ -23,7 +24,7 @@ from tutti._data.errors import DataError
 _ESCAPES = {"\\": r"\\", "\t": r"\t", "\n": r"\n", "\r": r"\r"}
 _COLUMNS_QUERY = """
     SELECT a.attname::text, a.atttypid, a.atttypmod, a.attnotnull, a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL,
-           coalesce(to_jsonb(a) ->> 'attgenerated', '') <> ''
+           coalesce(to_jsonb(a) ->> 'attgenerated', '') <> '', col_description(a.attrelid, a.attnum)
     FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
     WHERE a.attrelid = $1::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum"""
 _DEPENDENTS_QUERY = """
@@ -64,6 +65,7 @@ def lock_table(database: Database, quoted_name: str) -> None:
 class PostgresTable(Table):
     TYPES: ClassVar = {"text": "text", "integer": "bigint", "float": "double precision", "decimal": "numeric", "boolean": "boolean", "date": "date",
                        "timestamp": "timestamp", "timestamptz": "timestamptz", "time": "time", "json": "jsonb", "binary": "bytea"}
+    RETYPES = COMPARES_NEWEST = True
     INSERT_OPTIONS = "OVERRIDING SYSTEM VALUE"
 
     def __init__(self, database: Database, name: str) -> None:
@@ -79,13 +81,28 @@ class PostgresTable(Table):
                 return None
         self.quoted_name = found
         columns = []
-        for name, oid, modifier, not_null, has_default, is_generated in list(self.database.execute(_COLUMNS_QUERY, [found]).rows):
+        for name, oid, modifier, not_null, has_default, is_generated, comment in list(self.database.execute(_COLUMNS_QUERY, [found]).rows):
             own = self._types[name] = self._catalog.type_of(oid, modifier)
             parts = tuple(column_of("", part.name, part.modifier) for part in own.parts if own.kind == "array")
             has_point = own.name == "money" and postgresql_checks.money_has_point(self.database)
             columns.append(dataclasses.replace(column_of(name, own.name, own.modifier), not_null=not_null, has_default=has_default, parts=parts,
-                                               is_generated=is_generated, is_interval=own.name == "interval", needs_decimal_point=has_point))
+                                               is_generated=is_generated, is_interval=own.name == "interval", needs_decimal_point=has_point,
+                                               is_untyped=own.name == "text" and comment == UNTYPED_COMMENT))
         return columns
+
+    def missing_schema(self) -> str:
+        schema = "".join(self.name.split(".")[-2:-1])
+        exists = not schema or self.database.one_row("SELECT count(*) FROM pg_namespace WHERE nspname::text IN ($1, $2)", [schema, schema.lower()])[0]
+        return "" if exists else schema
+
+    def create_schema(self) -> None:
+        if schema := self.missing_schema():
+            _check_name(schema)
+            lock_name(self.database, f"{schema}.")
+            super().create_schema()
+
+    def ordered_value(self, column: Column, prefix: str) -> str:
+        return super().ordered_value(column, prefix) + ('::text COLLATE "C"' if column.type == "text" else "")
 
     def accepts_load(self) -> bool:
         """COPY cannot apply the policies of row-level security, or write to a view without a trigger for inserts."""

@@ -24,6 +24,9 @@ from tutti._data.errors import DataError
 _TYPES = {"INT": "integer", "CHAR": "text", "CLOB": "text", "TEXT": "text", "REAL": "float", "FLOA": "float", "DOUB": "float", "BOOL": "boolean",
           "TIMESTAMPTZ": "timestamptz", "TIMESTAMP": "timestamp", "DATETIME": "timestamp", "DATE": "date", "DECIMAL": "decimal", "NUMERIC": "decimal"}
 _DECIMAL_TEXT = "DECIMAL_TEXT"  # SQLite treats it as TEXT. The name makes later loads read their cells as numbers.
+_UNTYPED_TEXT = "UNTYPED_TEXT"  # The same for a column that has had no value yet.
+_FRACTION = "iif(substr({0}, 20, 1) = '.', CAST(substr({0}, 20) AS REAL), 0)"  # Of a second, because julianday has only milliseconds.
+_INDEXED_QUERY = "SELECT count(*) FROM pragma_index_list(?1, ?2) AS i, pragma_index_info(i.name, ?2) AS c WHERE c.name = ?3 OR c.cid = -2 OR i.partial"
 _TIME_TYPES = ("date", "timestamp", "timestamptz")
 _NUMBER = r"^\s*[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?\s*$"
 _REFERENCES_QUERY = """
@@ -43,13 +46,15 @@ def _target_column(name: str, declared: str) -> Column:
     if declared == _DECIMAL_TEXT:
         return Column(name, "decimal", native_type=declared)
     # SQLite neither enforces nor rounds to the digits of a decimal.
-    return dataclasses.replace(column_of(name, declared), precision=None, scale=None, parses_json=declared.startswith("JSON"))
+    return dataclasses.replace(column_of(name, declared), precision=None, scale=None, parses_json=declared.startswith("JSON"),
+                               is_untyped=declared == _UNTYPED_TEXT)
 
 
 class SqliteTable(Table):
     # A numeric column would round a decimal to a float.
     TYPES: ClassVar = {"text": "TEXT", "integer": "INTEGER", "float": "REAL", "decimal": _DECIMAL_TEXT, "boolean": "BOOLEAN", "date": "DATE",
                        "timestamp": "TIMESTAMP", "timestamptz": "TIMESTAMPTZ", "time": "TEXT", "json": "TEXT", "binary": "BLOB"}
+    RETYPES = COMPARES_NEWEST = True
 
     @property
     def _address(self) -> list[str]:
@@ -88,8 +93,43 @@ class SqliteTable(Table):
         return conversion.convert(rows, columns) if any(fitting.values()) else rows
 
     def definition(self, column: Column, *, is_key: bool = False) -> str:
+        if column.is_untyped:
+            return f"{self.database.quote_identifier(column.name)} {_UNTYPED_TEXT}"
         stays_number = column.type == "decimal" and column.float_bits  # It comes from SQLite.
         return super().definition(column if stays_number else dataclasses.replace(column, precision=None))
+
+    def mark(self, column: Column) -> None:
+        pass
+
+    def retype(self, old: Column, new: Column) -> None:
+        """ALTER TABLE cannot change a type, so this edits the definition, which keeps the order of the columns, the views and the indexes."""
+        database, (table, schema) = self.database, self._address
+        schema, name = database.quote_identifier(schema), database.quote_identifier(old.name)
+        entries = list(database.execute(f"SELECT type, sql, rowid FROM {schema}.sqlite_master WHERE tbl_name = ?1 COLLATE NOCASE", [table]).rows)
+        _, definition, rowid = next(entry for entry in entries if entry[0] in ("table", "view"))
+        own = f"{name} {old.native_type}"
+        changed, count = re.subn(rf"(?:(?<=\()|(?<=, )){re.escape(own)}(?=[,)])", lambda _: self.definition(new), definition)
+        if count != 1 or definition.count(name) != 1 or not definition.endswith(")"):
+            raise DataError("SQLite has no statement for that, and the column is a key or was not defined by a Copy step")
+        # A REAL column reads the stored integers as floats.
+        value = "" if old.is_untyped or new.type == "float" else f"{name} || ' 00:00:00'" if new.type == "timestamp" else f"CAST({name} AS TEXT)"
+        if value and (any(entry[0] == "trigger" for entry in entries) or database.one_row(_INDEXED_QUERY, [*self._address, old.name])[0]):
+            raise DataError("its values would have to be rewritten, and it has an index or a trigger")
+        (version,) = database.one_row(f"PRAGMA {schema}.schema_version")
+        database.execute("PRAGMA writable_schema = on")
+        database.execute(f"UPDATE {schema}.sqlite_master SET sql = ?1 WHERE rowid = ?2", [changed, rowid])
+        database.execute(f"PRAGMA {schema}.schema_version = {version + 1}")
+        database.execute("PRAGMA writable_schema = reset")
+        if value:
+            database.execute(f"UPDATE {self.quoted_name} SET {name} = {value}" + (f" WHERE length({name}) = 10" if old.type == "date" else ""))
+
+    def ordered_value(self, column: Column, prefix: str) -> str:
+        name = super().ordered_value(column, prefix)
+        if column.type in _TIME_TYPES:
+            return f"(julianday({name}), {_FRACTION.format(name)})"
+        if column.type == "decimal":  # The digits decide between values that are the same float.
+            return f"(CAST({name} AS NUMERIC), {self.key_value(column, prefix)})"
+        return f"{name} COLLATE BINARY"
 
     def create_staging(self, columns: list[Column], key: list[int]) -> None:
         """CREATE TABLE AS would lose the collations. No pragma shows them, but a compound query has those of its first part."""
@@ -137,8 +177,7 @@ class SqliteTable(Table):
         spelled = times + [quote(column.name) for column in others if column.native_type == _DECIMAL_TEXT]
         if not spelled:
             return
-        # julianday has only milliseconds, so the fraction is compared too.
-        fraction = "iif(substr({0}, 20, 1) = '.', CAST(substr({0}, 20) AS REAL), 0)".format
+        fraction = _FRACTION.format
         same = [f"julianday(s.{name}) = julianday(t.{name}) AND {fraction(f's.{name}')} = {fraction(f't.{name}')}" for name in times]
         same += [f"{self.key_value(column, 's.')} = {self.key_value(column, 't.')}" for column in others]
         same += [f"t.{name} >= (SELECT date(min({name}), '-1 day') FROM {STAGING})" for name in times[:1]]

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import abc
 import dataclasses
+import decimal
 from collections.abc import Iterator
 from typing import ClassVar
 
 import pyarrow as pa
 
 from tutti._data import transaction
+from tutti._data.copy.plan import UNTYPED_COMMENT, Target
 from tutti._data.copy.rows import Batch, Column, Rows, quoted, records_of
 from tutti._data.copy.where import Condition
 from tutti._data.drivers.base import Database
@@ -28,12 +30,15 @@ class Table(abc.ABC):
 
     TYPES: ClassVar[dict[str, str]] = {}
     INSERT_OPTIONS = ""
+    RETYPES = False  # Whether `retype` works, and `columns` reports `is_untyped`.
+    COMPARES_NEWEST = False  # Whether `write` applies `newest`.
     DROP_STAGING = f"DROP TABLE {STAGING}"
 
     def __init__(self, database: Database, name: str) -> None:
         self.database = database
         self.name = name
         self.quoted_name = database.quote_name(name)
+        self.newest: Column | None = None  # A merge keeps a row that has a greater value in this column.
 
     @abc.abstractmethod
     def columns(self) -> list[Column] | None:
@@ -42,6 +47,47 @@ class Table(abc.ABC):
     @abc.abstractmethod
     def load(self, rows: Rows, quoted_name: str) -> None:
         """Inserts the rows into this table or into the staging table."""
+
+    def describe(self, columns: list[Column] | None) -> Target:
+        return Target(f"the table {self.name}", columns, new_schema=self.missing_schema() if columns is None else "", marks_untyped=self.RETYPES,
+                      prepare_new=self.prepare_new, can_retype=self.can_retype, compares_newest=self.COMPARES_NEWEST)
+
+    def missing_schema(self) -> str:
+        """The schema in the table's name, if it does not exist and can be created."""
+        return ""
+
+    def create_schema(self) -> None:
+        if schema := self.missing_schema():
+            self.database.execute(f"CREATE SCHEMA IF NOT EXISTS {self.database.quote_name(schema)}")
+            print(f"created the schema {schema}")
+
+    def can_retype(self, old: Column, new: Column) -> bool:
+        """Whether all stored values survive the change."""
+        if not self.RETYPES:
+            return False
+        name = self.database.quote_identifier(old.name)
+        if old.is_untyped:  # Another program may have written to it.
+            return new.type == "text" or not list(self.database.execute(f"SELECT 1 FROM {self.quoted_name} WHERE {name} IS NOT NULL LIMIT 1").rows)
+        if new.type != "float" and new.precision is None:
+            return True
+        limit = 2**53 if new.precision is None else 10**(new.precision - (new.scale or 0))
+        extremes = self.database.one_row(f"SELECT min({name}), max({name}) FROM {self.quoted_name}")
+        return all(value is None or (isinstance(value, int | float | decimal.Decimal) and -limit < value < limit) for value in extremes)
+
+    def retype(self, old: Column, new: Column) -> None:
+        name, type_name = self.database.quote_identifier(old.name), self.type_name(new)
+        if not old.type == new.type == "text":
+            self.database.execute(f"ALTER TABLE {self.quoted_name} ALTER COLUMN {name} TYPE {type_name} USING CAST({name} AS {type_name})")
+        if old.is_untyped:
+            self.mark(new)
+
+    def mark(self, column: Column) -> None:
+        """Records whether the column is untyped, unless its definition does."""
+        comment = self.database.literal(UNTYPED_COMMENT) if column.is_untyped else "NULL"
+        self.database.execute(f"COMMENT ON COLUMN {self.quoted_name}.{self.database.quote_identifier(column.name)} IS {comment}")
+
+    def type_name(self, column: Column) -> str:
+        return self.definition(column).removeprefix(f"{self.database.quote_identifier(column.name)} ")
 
     def accepts_load(self) -> bool:
         """False if rows can reach this table only through the staging table."""
@@ -74,9 +120,14 @@ class Table(abc.ABC):
         if key:
             parts.append(f"PRIMARY KEY ({self.column_list([columns[index] for index in key])})")
         self.database.execute(f"CREATE TABLE {self.quoted_name} ({', '.join(parts)})")
+        for column in columns:
+            if column.is_untyped:
+                self.mark(column)
 
     def add(self, column: Column) -> None:
         self.database.execute(f"ALTER TABLE {self.quoted_name} ADD {self.definition(column)}")
+        if column.is_untyped:
+            self.mark(column)
 
     def write(self, rows: Rows, *, replaces: bool, key: list[int], where: Condition | None) -> None:
         """A staging table lets the database itself check the rows before the target changes."""
@@ -128,6 +179,17 @@ class Table(abc.ABC):
         """An expression that is equal for equal keys. `prefix` qualifies the name."""
         return prefix + self.database.quote_identifier(column.name)
 
+    def ordered_value(self, column: Column, prefix: str) -> str:
+        """An expression that orders the values, and text by its code points."""
+        return prefix + self.database.quote_identifier(column.name)
+
+    def newest_condition(self) -> str:
+        """Follows the condition that the row `s` of the staging table has the key of the row `t`."""
+        if not (column := self.newest):
+            return ""
+        return (f" AND (t.{self.database.quote_identifier(column.name)} IS NULL"
+                f" OR {self.ordered_value(column, 's.')} >= {self.ordered_value(column, 't.')})")
+
     def equality_operator(self, column: Column) -> str:
         return "="
 
@@ -166,7 +228,7 @@ class Table(abc.ABC):
         if key:
             same_key = " AND ".join(f"t.{names[index]} {self.equality_operator(columns[index])} s.{names[index]}" for index in key)
             if others := [name for index, name in enumerate(names) if index not in key]:
-                self.database.execute(self.update_statement(others, same_key))
+                self.database.execute(self.update_statement(others, same_key + self.newest_condition()))
             source += f" LEFT JOIN {self.quoted_name} AS t ON {same_key} WHERE t.{names[key[0]]} IS NULL"
             if not self.needs_insert(source):
                 return

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from tutti._data import connection, datasets, drivers, transaction
-from tutti._data.copy import conversion, where
+import dataclasses
+import os
+import tempfile
+
+from tutti._data import connection, database_file, datasets, drivers, transaction
+from tutti._data.copy import conversion, planning, where
 from tutti._data.copy.databases.cursor_store import CursorStore, Move
 from tutti._data.copy.databases.table import Table
 from tutti._data.copy.databases.tables import open_table
-from tutti._data.copy.rows import Column, Rows
+from tutti._data.copy.plan import Plan, type_text
+from tutti._data.copy.rows import Rows
 from tutti._data.copy.settings import Location, Settings
 from tutti._data.copy.tally import Tally
 from tutti._data.errors import DataError
@@ -21,6 +26,7 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move
             table = open_table(database, location.table)
             store = CursorStore(database, location.table) if move and (move.after or move.is_reset) else None
             if store:
+                table.create_schema()
                 store.create()  # Before any row is written, because it may commit.
                 if table.columns() is None:  # The cursors of a dropped table are void.
                     store.clear()
@@ -33,6 +39,18 @@ def write(rows: Rows, location: Location, settings: Settings, tally: Tally, move
 
         database.use_read_committed()
         transaction.run_once(database, work)
+
+
+def preview(rows: Rows, location: Location, settings: Settings) -> Plan:
+    link = connection.load(location.connection_variable)
+    is_new_file = link.kind in ("duckdb", "sqlite") and not os.path.exists(database_file.path_of(link))
+    if is_new_file:  # An empty database stands in for it.
+        link = dataclasses.replace(link, url=f"{link.kind}:///{tempfile.mkdtemp()}/{os.path.basename(database_file.path_of(link))}")
+    with drivers.connect(link, read_only=not is_new_file) as database:
+        database.begin(read_only=True)
+        where.bound(settings, database)
+        table = open_table(database, location.table)
+        return planning.make(rows, table.describe(table.columns()), settings)
 
 
 def finish_earlier_attempt(location: Location) -> bool:
@@ -49,50 +67,41 @@ def _load(table: Table, rows: Rows, settings: Settings, tally: Tally) -> None:
     existing = table.columns()
     if existing is None and not rows.columns:
         return
-    if existing is not None and (settings.mode != "append" or settings.cursor):
+    # An append takes no lock, unless it changes the columns. Another load may have done that while this one waited.
+    plan = planning.make(rows, table.describe(existing), settings) if existing is None or (settings.mode == "append" and not settings.cursor) else None
+    if plan is None or plan.added or plan.retyped:
         table.lock()
-    if rows.columns:
-        rows = tally.count(_created(table, rows, settings) if existing is None else _fitted(table, rows, existing, settings))
-    key = conversion.key_indexes(rows, settings.key) if rows.columns else []
-    table.write(rows, replaces=settings.mode == "replace", key=key, where=condition)
+        current = table.columns()
+        if plan is None or plan.retyped or current != existing:
+            plan = planning.make(rows, table.describe(current), settings)
+    rows = tally.follow(plan)
+    if plan.creates or plan.added or plan.retyped:
+        _define(table, plan)
+        # The new definitions have limits too.
+        rows = conversion.convert(rows, conversion.match_columns(rows, table.columns() or [], plan.target.name), settings.key)
+    table.newest = None if plan.newest is None else rows.columns[plan.newest]
+    table.write(rows, replaces=settings.mode == "replace", key=plan.key, where=condition)
 
 
-def _created(table: Table, rows: Rows, settings: Settings) -> Rows:
-    rows = _ready_for_definition(table, conversion.convert(rows, key=settings.key))
-    table.create(rows.columns, conversion.key_indexes(rows, settings.key))
-    print(f"created the table {table.name}: {', '.join(f'{column.name} {column.type}' for column in rows.columns)}")
-    return _checked(table, rows, settings)
-
-
-def _fitted(table: Table, rows: Rows, existing: list[Column], settings: Settings) -> Rows:
-    rows, targets = conversion.fit_columns(rows, existing, f"the table {table.name}", settings.new_columns)
-    _check_missing_columns(rows, [column for column in existing if column not in targets and not column.is_generated], table, settings)
-    rows = conversion.convert(rows, targets, settings.key)
-    added = [index for index, target in enumerate(targets) if target not in existing]
-    if not added:
-        return rows
-    for column in _ready_for_definition(table, rows.select(added)).columns:
-        table.add(column)
-        print(f"added a column to the table {table.name}: {column.name} {column.type}")
-    return _checked(table, rows, settings)
-
-
-def _ready_for_definition(table: Table, rows: Rows) -> Rows:
+def _define(table: Table, plan: Plan) -> None:
     # If no rollback undoes a definition, a bad cell has to be found before it.
-    for _ in () if table.database.capabilities.transactional_ddl else rows.batches():
+    for _ in () if table.database.capabilities.transactional_ddl else plan.rows.batches():
         pass
-    return table.prepare_new(rows)
-
-
-def _checked(table: Table, rows: Rows, settings: Settings) -> Rows:
-    """New columns have limits too."""
-    return conversion.convert(rows, conversion.match_columns(rows, table.columns() or [], f"the table {table.name}"), settings.key)
-
-
-def _check_missing_columns(rows: Rows, missing: list[Column], table: Table, settings: Settings) -> None:
-    """A merge that only updates rows does not need the other columns."""
-    for column in missing:
-        if column.not_null and not column.has_default and settings.mode != "merge":
-            raise DataError(f'{rows.name} has no column "{column.name}", which the table {table.name} requires; map a column to it in copy.rename')
-    if missing:
-        print(f"{rows.name} has no values for {', '.join(column.name for column in missing)}; new rows get the table's defaults")
+    if plan.creates:
+        table.create_schema()
+        table.create(plan.rows.columns, plan.key)
+        columns = ", ".join(f"{column.name} {'untyped' if column.is_untyped else column.type}" for column in plan.rows.columns)
+        print(f"created the table {table.name}: {columns}")
+    for column in plan.added:
+        table.add(column)
+        print(f"added a column to the table {table.name}: {column.name} {'untyped' if column.is_untyped else column.type}")
+    for old, new in plan.retyped:
+        try:
+            with table.database.translated_errors():
+                table.retype(old, new)
+        except DataError as error:
+            if error.tutti_retryable:
+                raise
+            raise DataError(f'the column "{old.name}" of the table {table.name} cannot change from {type_text(old)} to {type_text(new)}: {error}. '
+                            "Alter it yourself" + (", or set the type text in copy.columns" if old.is_untyped else "")) from None
+        print(f"changed a column of the table {table.name}: {old.name} from {type_text(old)} to {type_text(new)}")

@@ -1,0 +1,99 @@
+"""The load plan, and the description of a target that it is computed from. `planning.make` decides, and the target only executes."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable
+from typing import Any, Literal, NamedTuple
+
+from tutti._data.copy.rows import Column, Rows
+
+# Stored in the users' tables, on a column that has had no value yet. Never change it.
+UNTYPED_COMMENT = "tutti: no type yet"
+_REPORTED_COLUMNS_MAX = 200
+
+
+@dataclasses.dataclass(frozen=True)
+class Target:
+    """Its functions may read the target, but not change it."""
+
+    name: str  # For messages, such as "the table orders".
+    columns: list[Column] | None = None  # None if the load defines them.
+    new_schema: str = ""  # The schema of a new table, if that is missing too.
+    new_columns: str = "fail"  # The default of `copy.new_columns`.
+    marks_untyped: bool = False  # Whether `is_untyped` is kept for the next load.
+    adapt: Callable[[Rows, list[Column]], Rows] = lambda rows, targets: rows  # Called before the conversion.
+    prepare_new: Callable[[Rows], Rows] = lambda rows: rows  # Adapts converted columns to what the target can declare.
+    can_retype: Callable[[Column, Column], bool] = lambda old, new: False  # Whether the change is possible, and keeps all stored values.
+    # For `copy.newest`, an existing target needs one of these.
+    compares_newest: bool = False  # Whether its merge keeps a stored row with a greater value.
+    stored: Callable[[], Rows] | None = None  # Its rows, so that the plan can leave out older ones.
+
+
+class PlannedColumn(NamedTuple):
+    action: Literal["copy", "add", "retype", "default", "ignore", "computed"]
+    column: Column  # As the target has it after the load. For `ignore`, as the source has it.
+    source: str = ""
+    before: Column | None = None  # For `retype`.
+
+
+@dataclasses.dataclass(frozen=True)
+class Plan:
+    target: Target
+    source: Rows  # The copied columns, before the conversion.
+    rows: Rows  # With the names and types of the target. Reading them checks the values.
+    columns: list[PlannedColumn]  # Those of `rows` come first, in their order.
+    key: list[int]
+    newest: int | None
+    effect: str  # What happens to the rows, for people.
+
+    @property
+    def creates(self) -> bool:
+        return self.target.columns is None and bool(self.rows.columns)
+
+    @property
+    def added(self) -> list[Column]:
+        """To an existing target."""
+        return [each.column for each in self.columns if each.action == "add" and not self.creates]
+
+    @property
+    def retyped(self) -> list[tuple[Column, Column]]:
+        return [(each.before, each.column) for each in self.columns if each.before]
+
+    @property
+    def missing(self) -> list[Column]:
+        return [each.column for each in self.columns if each.action == "default"]
+
+    def to_json(self) -> dict[str, Any]:
+        """The field `plan` of the artifact."""
+        steps = [f"create the schema {self.target.new_schema}"] if self.creates and self.target.new_schema else []
+        steps += [f"create {self.target.name}"] if self.creates else []
+        shown = self.columns
+        if len(shown) > _REPORTED_COLUMNS_MAX:
+            shown = sorted(shown, key=lambda each: each.action == "copy")[:_REPORTED_COLUMNS_MAX]
+        return {"steps": [*steps, self.effect], "column_count": len(self.columns),
+                "columns": [{"name": each.column.name, "type": type_text(each.column), "source": each.source, "action": each.action,
+                             "previous_type": type_text(each.before) if each.before else ""} for each in shown]}
+
+    def to_text(self) -> str:
+        lines = [("COLUMN", "TYPE", "SOURCE", "ACTION")]
+        lines += [(each.column.name, type_text(each.column), each.source, f"retype from {type_text(each.before)}" if each.before else each.action)
+                  for each in self.columns]
+        widths = [max(map(len, cells)) for cells in zip(*lines, strict=True)]
+        table = ["  " + "  ".join(map(str.ljust, line, widths)).rstrip() for line in lines]
+        return "\n".join([f"Plan: {'; '.join(self.to_json()['steps'])}", *table])
+
+    def notes(self) -> list[str]:
+        """For the log of a load: the columns that only one side has."""
+        name = self.target.name
+        reasons = {"ignore": f"is ignored, because {name} does not have it", "computed": f"is not copied, because {name} computes it"}
+        notes = [f'the column "{each.column.name}" {reasons[each.action]}' for each in self.columns if each.action in reasons]
+        if self.missing:
+            notes.append(f"{self.rows.name} has no values for {', '.join(column.name for column in self.missing)}; new rows get the table's defaults")
+        return notes
+
+
+def type_text(column: Column) -> str:
+    if column.type == "decimal" and column.precision is not None:
+        return f"decimal({column.precision},{column.scale})"
+    return "untyped" if column.is_untyped else column.type

@@ -1,0 +1,69 @@
+"""Decides which columns of an existing target change their type: an untyped one with its first value, and one that is too narrow for a value."""
+
+from __future__ import annotations
+
+import dataclasses
+
+from tutti._data.copy import conversion
+from tutti._data.copy.conventions import Conventions
+from tutti._data.copy.plan import Target
+from tutti._data.copy.rows import CellError, Column, Rows
+
+# In the order of preference. Text holds any bad cell, so it has to be declared.
+_WIDER = {"integer": ("float", "decimal", "text"), "decimal": ("decimal",), "date": ("timestamp", "text")}
+_DEFAULT_PRECISION = 38
+
+
+def changes(rows: Rows, matched: list[Column], key: list[int], target: Target, conventions: Conventions, *, widens: bool) -> dict[int, Column]:
+    """The new definitions, by the index in `rows`."""
+    found = {}
+    if untyped := [index for index, column in enumerate(matched) if column.is_untyped]:
+        typed = target.prepare_new(conversion.convert(rows, conventions=conventions, only=untyped))
+        found = {index: new for index, new in zip(untyped, typed.columns, strict=True)
+                 if not new.is_untyped and target.can_retype(matched[index], new)}
+    narrow = [index for index, column in enumerate(matched) if widens and index not in key and _may_widen(column, rows.columns[index])]
+    while narrow and (error := _first_error(conversion.convert(rows, matched, conventions=conventions, only=narrow))):
+        index = next((index for index in narrow if rows.columns[index].name == error.column), None)
+        if index is None:
+            raise error
+        found[index] = _widened(rows, index, matched[index], target, conventions, error)
+        narrow.remove(index)
+    return {index: dataclasses.replace(new, name=matched[index].name, not_null=matched[index].not_null) for index, new in found.items()}
+
+
+def _may_widen(column: Column, source: Column) -> bool:
+    """Only types that a load may have chosen. A smaller limit, as in SMALLINT or DECIMAL(12,2), is somebody's rule for the values."""
+    if column.type not in _WIDER or column.has_default or column.type == source.type != "decimal":
+        return False
+    if column.type == "decimal":
+        return (column.precision or 0) >= _DEFAULT_PRECISION
+    return column.integer_range in (None, (-2**63, 2**63 - 1))
+
+
+def _first_error(rows: Rows) -> CellError | None:
+    try:
+        for _ in rows.batches():
+            pass
+    except CellError as error:
+        return error
+    return None
+
+
+def _widened(rows: Rows, index: int, old: Column, target: Target, conventions: Conventions, misfit: CellError) -> Column:
+    declared = rows.declared_types[index]
+    if declared:
+        types = [declared] if declared.partition("(")[0] in _WIDER[old.type] else []
+    else:
+        types = sorted((name for name in _WIDER[old.type] if name != "text"), key=lambda name: name != rows.columns[index].type)
+    error = misfit
+    for name in types:
+        wider = dataclasses.replace(conversion.declared_column(old.name, name), not_null=old.not_null, float_bits=64 if name == "float" else None)
+        converted = conversion.convert(rows, [wider] * len(rows.columns), conventions=conventions, only=[index])
+        if bad_cell := _first_error(converted):
+            error = bad_cell if bad_cell.row_number > misfit.row_number else misfit
+            continue
+        (new,) = target.prepare_new(converted).columns
+        if (new.scale is None or new.scale >= (old.scale or 0)) and target.can_retype(old, new):
+            return new
+        error = CellError(f"{misfit}. Copy cannot change this column of {target.name} to {name}; alter it yourself", misfit.row_number, misfit.column)
+    raise error
