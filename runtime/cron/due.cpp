@@ -10,13 +10,18 @@ namespace tutti::cron {
 
 namespace {
 
-/// The deadline of the local day that is `days` after that of the instant.
-std::int64_t deadline_on(const daily_deadline& due, std::int64_t instant_ms, std::int64_t days) {
-  constexpr std::int64_t seconds_a_day = 86'400;
-  const auto day = wall_time_at(due.where, instant_ms / 1000).local_s / seconds_a_day + days;
-  // No zone has an offset of a day, so a time that the clock shows twice is always the first.
-  return find_wall_time(due.where, day * seconds_a_day + due.second_of_day, seconds_a_day).epoch_s()
-         * 1000;
+/// The nearest deadline after the instant, or else up to it.
+std::int64_t nearest_deadline(const daily_deadline& due, std::int64_t instant_ms, bool is_after) {
+  constexpr std::int64_t day_s = 86'400;
+  const auto today = wall_time_at(due.where, instant_ms / 1000).local_s / day_s;
+  for (auto day = today;; day += is_after ? 1 : -1) {
+    if (due.calendar && !due.calendar->is_business_day(day))
+      continue;
+    // No zone has an offset of a day, so a time that the clock shows twice is always the first.
+    const auto time = find_wall_time(due.where, day * day_s + due.second_of_day, day_s).epoch_s();
+    if (day != today || (time * 1000 > instant_ms) == is_after)
+      return time * 1000;
+  }
 }
 
 std::optional<std::int64_t> parse_time_of_day(std::string clock) {
@@ -39,16 +44,15 @@ std::optional<std::int64_t> parse_time_of_day(std::string clock) {
 } // namespace
 
 std::int64_t daily_deadline::next(std::int64_t after_ms) const {
-  const auto today = deadline_on(*this, after_ms, 0);
-  return today > after_ms ? today : deadline_on(*this, after_ms, 1);
+  return nearest_deadline(*this, after_ms, true);
 }
 
 std::int64_t daily_deadline::previous(std::int64_t until_ms) const {
-  const auto today = deadline_on(*this, until_ms, 0);
-  return today <= until_ms ? today : deadline_on(*this, until_ms, -1);
+  return nearest_deadline(*this, until_ms, false);
 }
 
-result<daily_deadline> parse_due(std::string_view text, std::string_view default_zone) {
+result<daily_deadline> parse_due(std::string_view text, std::string_view default_zone,
+                                 const model::business_calendar* calendar) {
   text = trimmed(text);
   const auto clock = text.substr(0, text.find(' '));
   const auto named = trimmed(text.substr(clock.size()));
@@ -60,7 +64,9 @@ result<daily_deadline> parse_due(std::string_view text, std::string_view default
   if (!where)
     return bad_request("[" + std::string{text} + "] has an unknown time zone; write the time with "
                        + "24 hours and a zone such as Europe/Berlin");
-  return daily_deadline{.second_of_day = *seconds, .where = *where};
+  return daily_deadline{.second_of_day = *seconds,
+                        .where = *where,
+                        .calendar = calendar ? std::optional{*calendar} : std::nullopt};
 }
 
 } // namespace tutti::cron

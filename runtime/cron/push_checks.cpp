@@ -57,6 +57,35 @@ bool has_valid_bounds(const model::time_trigger& x) {
   return 0 <= first && first <= last && last <= end_of_time_s * 1000;
 }
 
+/// Continues the path of the trigger; empty if its use of business days is valid.
+std::string calendar_violation(const model::time_trigger& x, bool has_calendar) {
+  const auto action = x.on_holiday.value_or("skip");
+  if (!has_calendar)
+    return x.on_holiday || x.business_day
+             ? " has on_holiday or business_day, so the workflow needs a calendar, such as "
+               "calendar: {weekdays: MON-FRI}"
+             : "";
+  if (action != "skip" && action != "next" && action != "previous" && action != "run")
+    return ".on_holiday must be skip, next, previous or run, found [" + action + "]";
+  if (x.business_day && (x.business_day == 0 || x.business_day < -31 || x.business_day > 31))
+    return ".business_day must be 1 to 31, or -1 to -31 to count from the end of the month";
+  if (x.business_day && action != "skip")
+    return ".on_holiday has no effect with business_day; remove one of them";
+  if (action == "run")
+    return {};
+  if (x.type == model::time_trigger_type::interval)
+    return " is an interval, which has no local days for the calendar; use cron, or set "
+           "on_holiday: run";
+  const auto text = trigger_of(x).cron.value_or("");
+  const auto parsed = parse(predefined_cron(text).value_or(text));
+  if (parsed && parsed->alternatives.size() > 1)
+    return ".cron cannot have alternatives with a calendar; write one trigger for each";
+  if (parsed && x.business_day && selects_days_of_month(parsed->alternatives.front()))
+    return ".business_day selects the day of the month, so the cron expression must have * there, "
+           "as in \"0 18 * * *\"";
+  return {};
+}
+
 } // namespace
 
 std::vector<std::string> violations(const model::workflow& x, std::int64_t now_ms) {
@@ -69,6 +98,8 @@ std::vector<std::string> violations(const model::workflow& x, std::int64_t now_m
     auto path = "workflow.timeTriggers[" + std::to_string(at++) + "]";
     if (auto flaws = check_trigger(trigger, x.id, now_ms); !flaws.empty())
       check(trigger, path, flaws, out);
+    if (const auto text = calendar_violation(one, x.calendar.has_value()); !text.empty())
+      out.push_back(path + text);
     if (!has_valid_bounds(one))
       out.push_back(path + ".not_before and not_after must be milliseconds since 1970, in order");
     if (trigger.wall_clock && trigger.run_in_gap)

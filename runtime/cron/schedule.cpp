@@ -2,6 +2,8 @@
 
 #include "runtime/cron/field_text.hpp"
 #include "runtime/cron/jitter.hpp"
+#include "runtime/cron/periods.hpp"
+#include "runtime/cron/wall_time.hpp"
 #include "runtime/model/durations.hpp"
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/ids.hpp"
@@ -119,6 +121,11 @@ trigger trigger_of(const model::time_trigger& x) {
   out.not_before_ms = x.not_before;
   out.not_after_ms = x.not_after;
   out.wall_clock = x.wall_clock.value_or(false);
+  if (x.calendar)
+    out.business_days = std::make_shared<business_day_rule>(
+      business_day_rule{.calendar = *x.calendar,
+                        .on_holiday = x.on_holiday.value_or("skip"),
+                        .day_of_month = x.business_day.value_or(0)});
   if (x.params && !x.params->empty())
     out.params_digest = model::name_uuid(model::json_text(*x.params));
   return out;
@@ -166,6 +173,10 @@ std::string trigger_text(const trigger& x) {
     out += ", notAfter=" + std::to_string(*x.not_after_ms);
   if (x.wall_clock)
     out += ", wallClock=true";
+  // Without the holidays: adding some must change neither the IDs of runs nor their jitter.
+  if (x.business_days)
+    out += ", onHoliday=" + x.business_days->on_holiday
+           + ", businessDay=" + std::to_string(x.business_days->day_of_month);
   return out + (x.run_in_gap ? ", runInGap=true)" : ")");
 }
 
@@ -199,6 +210,7 @@ result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
       return where.error();
     out.expression_ = *std::move(parsed);
     out.zone_ = *where;
+    out.business_days_ = x.business_days;
     out.wall_clock_ = x.wall_clock;
     out.run_in_gap_ = x.run_in_gap;
   }
@@ -213,17 +225,40 @@ result<schedule> make_schedule(const trigger& x, std::string_view workflow_id,
   return out;
 }
 
+std::optional<std::int64_t> schedule::next_match(const expression& times,
+                                                 std::int64_t after_ms) const {
+  if (wall_clock_)
+    return next_wall_clock_run(times, zone_, after_ms);
+  const auto regular = next_run(times, zone_, after_ms);
+  const auto moved = run_in_gap_ ? next_gap_run(times, zone_, after_ms, regular) : std::nullopt;
+  return moved ? moved : regular;
+}
+
+std::optional<std::int64_t> schedule::next_on_business_day(std::int64_t after_ms) const {
+  // Long enough for 29 February to fall on a business day.
+  constexpr auto searched_days = std::int64_t{12} * 366;
+  if (after_ms / 1000 >= end_of_time_s)
+    return std::nullopt;
+  const auto& cron = expression_.alternatives.front();
+  const period_calendar days{model::period_unit::day, zone_};
+  const auto after_s = std::max<std::int64_t>(after_ms / 1000, 0);
+  const auto first = wall_time_at(zone_, after_s).local_s / 86'400;
+  for (auto day = first; day < first + searched_days; ++day) {
+    if (!business_days_->fires_on(cron, day))
+      continue;
+    const auto time = next_match(on_every_day(cron),
+                                 std::max(after_ms, days.start_of_day(day) * 1000 - 1));
+    if (!time || *time < days.start_of_day(day + 1) * 1000)
+      return time;
+  }
+  return std::nullopt;
+}
+
 std::optional<std::int64_t> schedule::next_undelayed(std::int64_t after_ms) const {
   if (not_before_ms_ && after_ms < *not_before_ms_)
     after_ms = *not_before_ms_ - 1;
-  if (wall_clock_)
-    return next_wall_clock_run(expression_, zone_, after_ms);
-  if (interval_ms_ == 0) {
-    const auto regular = next_run(expression_, zone_, after_ms);
-    const auto moved = run_in_gap_ ? next_gap_run(expression_, zone_, after_ms, regular)
-                                   : std::nullopt;
-    return moved ? moved : regular;
-  }
+  if (interval_ms_ == 0)
+    return business_days_ ? next_on_business_day(after_ms) : next_match(expression_, after_ms);
   if (after_ms < start_ms_)
     return start_ms_;
   std::int64_t out = start_ms_;

@@ -1,10 +1,12 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "runtime/cron/business_days.hpp"
 #include "runtime/cron/next_run.hpp"
 #include "runtime/model/definition.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,6 +35,7 @@ struct trigger {
   std::optional<std::int64_t> not_before_ms{};
   std::optional<std::int64_t> not_after_ms{};
   bool wall_clock = false;
+  std::shared_ptr<const business_day_rule> business_days{}; ///< null without a calendar
 };
 
 /// The trigger of a definition.
@@ -82,7 +85,10 @@ private:
                                         std::int64_t subscribed_ms);
 
   std::optional<std::int64_t> next_undelayed(std::int64_t after_ms) const;
+  std::optional<std::int64_t> next_match(const expression& times, std::int64_t after_ms) const;
+  std::optional<std::int64_t> next_on_business_day(std::int64_t after_ms) const;
 
+  std::shared_ptr<const business_day_rule> business_days_;
   expression expression_;
   zone zone_;
   std::int64_t start_ms_ = 0;

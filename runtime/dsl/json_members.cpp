@@ -2,6 +2,7 @@
 
 #include "runtime/dsl/hooks.hpp"
 #include "runtime/dsl/keys.hpp"
+#include "runtime/dsl/near_keys.hpp"
 #include "runtime/dsl/pipelines/defaults.hpp"
 #include "runtime/dsl/pipelines/start_conditions.hpp"
 #include "runtime/dsl/places.hpp"
@@ -86,8 +87,12 @@ std::string_view partner_of(const shaped_key& key) {
   return key.name == "catchup" ? "a schedule" : "a schedule or due";
 }
 
-/// A field with which release 0.3.0 has read the key as a param; empty if there is none.
+/// A field with which an earlier release has read the key as a param; empty if there is none.
 std::string_view strict_only_field(const entry& item) {
+  if (item.key.text == "schedule")
+    for (const auto& field : item.value.entries)
+      if (is_near(field.key.text, "on_holiday") || is_near(field.key.text, "business_day"))
+        return field.key.text;
   const auto is_defaults_key = item.key.text == "defaults";
   if (is_defaults_key && item.value.find("reuse") != nullptr)
     return "reuse";
@@ -317,6 +322,11 @@ std::optional<model::param_map> read_json_params(const node& x, const path& wher
 
 std::optional<model::workflow_create_request> read_json_request(const node& x, report& out) {
   return read_as_json<model::workflow_create_request>(x, path{""}, out);
+}
+
+std::optional<model::business_calendar> read_json_calendar(const node& x, const path& where,
+                                                           report& out) {
+  return read_as_json<model::business_calendar>(x, where, out);
 }
 
 } // namespace tutti::dsl

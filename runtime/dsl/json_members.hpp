@@ -52,6 +52,8 @@ bool has_json_steps(const node& x);
 
 std::optional<model::step> read_json_step(const node& x, const path& where, report& out);
 std::optional<model::param_map> read_json_params(const node& x, const path& where, report& out);
+std::optional<model::business_calendar> read_json_calendar(const node& x, const path& where,
+                                                           report& out);
 std::optional<model::workflow_create_request> read_json_request(const node& x, report& out);
 
 } // namespace tutti::dsl

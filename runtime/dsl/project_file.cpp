@@ -4,6 +4,7 @@
 #include "runtime/dsl/document.hpp"
 #include "runtime/dsl/environment_classes.hpp"
 #include "runtime/dsl/project_alerts.hpp"
+#include "runtime/dsl/project_calendars.hpp"
 #include "runtime/dsl/template_reader.hpp"
 #include "runtime/dsl/yaml_text.hpp"
 #include "runtime/model/ids.hpp"
@@ -16,15 +17,16 @@ namespace tutti::dsl {
 
 namespace {
 
-constexpr std::array<std::string_view, 9> project_file_keys{"name",
-                                                            "edition",
-                                                            "exclude",
-                                                            "airflow",
-                                                            "alerts",
-                                                            "source_url",
-                                                            "environments",
-                                                            "environment_connections",
-                                                            "environment_params"};
+constexpr std::array<std::string_view, 10> project_file_keys{"name",
+                                                             "edition",
+                                                             "exclude",
+                                                             "airflow",
+                                                             "alerts",
+                                                             "calendars",
+                                                             "source_url",
+                                                             "environments",
+                                                             "environment_connections",
+                                                             "environment_params"};
 
 std::vector<std::string> read_project_patterns(const entry& item, const path& here, report& out) {
   if (item.value.kind != node_kind::list)
@@ -104,6 +106,8 @@ void read_project_key(const entry& item, const path& here, project_file& file, r
     file.defaults = read_edition(item, here, out).value_or(edition{});
   else if (key == "alerts")
     file.alerts = read_project_alerts(item, here, out);
+  else if (key == "calendars")
+    file.calendars = read_project_calendars(item, here, out);
   else if (key == "airflow")
     file.airflow = read_project_patterns(item, here, out);
   else if (key == "environments")

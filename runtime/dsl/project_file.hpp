@@ -27,6 +27,7 @@ struct project_file {
   std::vector<std::string> environment_params{};
   edition defaults{};
   std::vector<model::step> alerts{}; ///< hooks for all its workflows
+  std::vector<model::business_calendar> calendars{};
 };
 
 /// Fails like `read_workflow`, with all mistakes and their positions.

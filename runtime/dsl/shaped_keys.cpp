@@ -78,6 +78,10 @@ bool is_catchup(const node& x) {
   return cron::parse_catchup(x.text).has_value();
 }
 
+bool is_name_or_map(const node& x) {
+  return is_text_value(x) || x.kind == node_kind::map;
+}
+
 bool is_time_of_day(const node& x) {
   const auto hours = digits_at(x.text, 0);
   return hours > 0 && hours <= 2 && x.text[hours] == ':';
@@ -175,6 +179,12 @@ constexpr shaped_key all_shaped_keys[] = {
    .example = "latest",
    .schema = "{$ref: '#/definitions/catchup'}",
    .yields_to_param = true},
+  {.name = "calendar",
+   .fits = is_name_or_map,
+   .help = "The business days for the schedule, due and backfills: a name in tutti.yaml, or a map",
+   .example = "{weekdays: MON-FRI, holidays: [2027-01-01]}",
+   .schema = "{type: [string, object]}",
+   .is_strict_only = true},
   {.name = "defaults",
    .scope = key_scope::job_list,
    .fits = is_defaults,

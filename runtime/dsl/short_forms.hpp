@@ -15,7 +15,8 @@ struct form_context {
 
 inline constexpr std::string_view schedule_words[]
   = {"cron",       "every",        "timezone", "start",  "fuzzy_max_delay",
-     "run_in_gap", "every_minute", "catchup",  "params", "backfill_by_interval_start"};
+     "run_in_gap", "every_minute", "catchup",  "params", "backfill_by_interval_start",
+     "on_holiday", "business_day"};
 inline constexpr std::string_view retry_words[] = {"errors", "platform", "timeouts", "backoff",
                                                    "first",  "factor",   "most",     "total"};
 

@@ -314,6 +314,7 @@ struct workflow {
   /// `renamed_to` then has the ID that was pushed. Protocol 6.
   std::optional<std::vector<std::string>> renamed_from{};
   std::optional<std::string> renamed_to{};
+  std::optional<business_calendar> calendar{}; ///< Protocol 6
 
   bool operator==(const workflow&) const = default;
 
@@ -328,7 +329,7 @@ struct workflow {
       field(770, "relaxed_step_ids", &self::relaxed_step_ids),
       field(870, "fail_on_warning", &self::fail_on_warning),
       field(920, "renamed_from", &self::renamed_from), field(921, "renamed_to", &self::renamed_to),
-      field(760, "result_from", &self::result_from),
+      field(760, "result_from", &self::result_from), field(985, "calendar", &self::calendar),
       field(950, "environment", &self::environment, emit::stored_only),
       field(9, "instance_step_concurrency", &self::instance_step_concurrency),
       field(10, "params", &self::params), field(830, "param_schema", &self::param_schema),

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/ordered_map.hpp"
+#include "runtime/model/calendars/business_calendar.hpp"
 #include "runtime/model/kept_form.hpp"
 #include "runtime/model/param.hpp"
 
@@ -60,6 +61,12 @@ struct time_trigger {
   std::optional<bool> wall_clock{};
   /// The range of a backfill selects runs by the start of their data interval.
   std::optional<bool> backfill_by_interval_start{};
+  /// For a time that is not on a business day: `skip`, `next`, `previous` or `run`. Protocol 6.
+  std::optional<std::string> on_holiday{};
+  /// It fires only on this business day of a month; -1 is the last. Protocol 6.
+  std::optional<std::int64_t> business_day{};
+  /// That of its workflow, so that a trigger alone determines its times. See `share_calendar`.
+  std::optional<business_calendar> calendar{};
 
   using own_json = void;
 
@@ -78,6 +85,9 @@ struct time_trigger {
                       field(771, "not_after", &self::not_after),
                       field(772, "wall_clock", &self::wall_clock),
                       field(773, "backfill_by_interval_start", &self::backfill_by_interval_start),
+                      field(985, "on_holiday", &self::on_holiday),
+                      field(986, "business_day", &self::business_day),
+                      field(987, "calendar", &self::calendar, emit::stored_only),
                       field(370, "catchup", &self::catchup), field(371, "params", &self::params));
   }
 };

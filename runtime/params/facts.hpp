@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/base/error.hpp"
+#include "runtime/model/calendars/business_calendar.hpp"
 #include "runtime/model/definition.hpp"
 #include "runtime/model/instance.hpp"
 #include "runtime/model/signals/run_interval.hpp"
@@ -36,6 +37,7 @@ struct instance_facts {
   const model::time_trigger* schedule = nullptr;
   const model::run_interval* interval = nullptr; ///< takes precedence; may be null
   const model::environment_values* environment = nullptr; ///< null in production
+  const model::business_calendar* calendar = nullptr;
 };
 
 /// Every step has this BOOLEAN: whether its conditions allowed it to run (spec 02 §7.7).

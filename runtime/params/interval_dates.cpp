@@ -15,9 +15,9 @@ namespace {
 
 constexpr std::string_view previous_day_name = "TARGET_RUN_DATE_MINUS_1";
 constexpr std::string_view all_interval_names[]
-  = {"DATA_INTERVAL_START",    "DATA_INTERVAL_END",      "DATA_INTERVAL_START_DATE",
-     "DATA_INTERVAL_END_DATE", "DATA_INTERVAL_START_TS", "DATA_INTERVAL_END_TS",
-     previous_day_name};
+  = {"DATA_INTERVAL_START",    "DATA_INTERVAL_END",        "DATA_INTERVAL_START_DATE",
+     "DATA_INTERVAL_END_DATE", "DATA_INTERVAL_START_TS",   "DATA_INTERVAL_END_TS",
+     previous_day_name,        previous_business_day_name, next_business_day_name};
 constexpr std::int64_t interval_day_s = 86'400;
 
 model::value compact_date(std::int64_t days) {
@@ -37,13 +37,20 @@ model::value iso_timestamp(const cron::wall_time& time) {
     + (time.offset_s < 0 ? "-" : "+") + hours_and_minutes(std::abs(time.offset_s))};
 }
 
-result<model::value> previous_day(const default_lookup& others) {
+result<model::value> adjacent_day(std::string_view name, const model::business_calendar* calendar,
+                                  const default_lookup& others) {
   auto date = TUTTI_TRY(others("TARGET_RUN_DATE"));
   std::int64_t days = 0;
   if (const auto number = parse_long(to_text(date)); !number || !model::day_number(*number, days))
     return bad_request("TARGET_RUN_DATE must be a date such as 20260105, found [" + to_text(date)
                        + "]");
-  return compact_date(days - 1);
+  if (name == previous_day_name)
+    return compact_date(days - 1);
+  if (calendar == nullptr)
+    return bad_request(
+      std::string{name}
+      + " needs a calendar; add one to this workflow, such as calendar: {weekdays: MON-FRI}");
+  return compact_date(calendar->offset(days, name == next_business_day_name ? 1 : -1));
 }
 
 } // namespace
@@ -58,8 +65,8 @@ bool is_interval_date(std::string_view name) {
 
 result<model::value> interval_date(std::string_view name, const instance_facts& instance,
                                    const default_lookup& others) {
-  if (name == previous_day_name)
-    return previous_day(others);
+  if (name.starts_with("TARGET_"))
+    return adjacent_day(name, instance.calendar, others);
   const auto run_ts = others("RUN_TS");
   const auto zone_name = others("WORKFLOW_CRON_TIMEZONE");
   if (!run_ts || !zone_name)

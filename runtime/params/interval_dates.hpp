@@ -5,9 +5,12 @@
 #include <span>
 #include <string_view>
 
-/// The data interval of a run, and the day before its date. Like the ISO dates, these names are
+/// The data interval of a run, and the days next to its date. Like the ISO dates, these names are
 /// resolved when they are read, and never stored.
 namespace tutti::params {
+
+inline constexpr std::string_view previous_business_day_name = "TARGET_BUSINESS_DATE_MINUS_1";
+inline constexpr std::string_view next_business_day_name = "TARGET_BUSINESS_DATE_PLUS_1";
 
 std::span<const std::string_view> interval_date_names();
 

@@ -119,6 +119,8 @@ constexpr const char* required_cases[] = {
   "trials: expiries",
   "overtaking: light steps behind a step",
   "overtaking: light steps behind a loop",
+  "calendars: added holidays",
+  "calendars: removed holidays",
   "environment-values: jobs with the value",
   "generated-steps: loads",
   "renames: forwarded calls",

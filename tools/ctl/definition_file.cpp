@@ -257,7 +257,8 @@ bool names_file(const std::string& word) {
   if (const auto python = python_file_of(word); python && *python != word)
     return true;
   return is_definition_name(word) || word == "-" || word.find('/') != std::string::npos
-         || std::filesystem::exists(word, why);
+         || word == "." || word == ".."
+         || (std::filesystem::exists(word, why) && !is_folder(word));
 }
 
 result<model::workflow_create_request> read_request(const definition_file& file) {

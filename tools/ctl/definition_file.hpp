@@ -79,7 +79,8 @@ result<definition_file> read_definition_text(const std::string& name);
 /// Puts the scripts and bundles into the text of a file.
 void complete_definition(definition_file& file, bundle_cache& bundles);
 
-/// Whether the word names a file rather than a workflow on the server.
+/// Whether the word names a file rather than a workflow on the server. A directory often has the
+/// name of its workflow, so it counts only if it is written as a path.
 bool names_file(const std::string& word);
 
 /// The definitions in a folder and those below it, sorted: files that end with `.yaml`, `.yml` or

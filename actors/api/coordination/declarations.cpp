@@ -1,6 +1,7 @@
 #include "actors/api/coordination/declarations.hpp"
 
 #include "actors/api/environments/selection.hpp"
+#include "actors/api/projects/calendars.hpp"
 #include "actors/api/security/permissions.hpp"
 #include "actors/http/errors.hpp"
 #include "actors/http/filters.hpp"
@@ -51,6 +52,8 @@ void push_signal_declaration(const deps_ptr& deps, const request& req, const res
                                       : status{unit{}};
       !allowed)
     return reply(to, allowed.error());
+  if (const auto resolved = resolve_pushed_calendar(*deps, *declaration); !resolved)
+    return reply(to, resolved.error());
   declaration->author = req.user.empty() ? "unknown" : req.user;
   deps->ask(engine::signal_entity(signal),
             engine::make_message(engine::declare_signal{.declaration = std::move(*declaration)}),

@@ -19,6 +19,7 @@
 #include "runtime/dsl/yaml_json.hpp"
 #include "runtime/engine/definition/environment.hpp"
 #include "runtime/engine/workflow/bundles.hpp"
+#include "runtime/model/calendars/workflow_calendar.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "runtime/model/names/worker_type.hpp"
 #include "runtime/model/stored.hpp"
@@ -390,6 +391,8 @@ private:
     auto declaration = TUTTI_TRY(dsl::read_signal_declaration(document.text));
     document.name = declaration.name;
     declaration.name = draft_.stored_name(document.name);
+    TUTTI_TRY(
+      model::resolve_calendar(declaration.partitions.calendar, draft_.project_file.calendars));
     object.definition = std::move(declaration);
     return check_project_prefix(draft_.target.project, document.name);
   }
@@ -476,6 +479,7 @@ private:
       properties.access_control->edit.clear();
       properties.access_control->admin.clear();
     }
+    TUTTI_TRY(model::resolve_calendar(body.workflow, draft_.project_file.calendars));
     apply_alert_policy(draft_.project_file.alerts, body);
     const auto git = git_of(document);
     if (draft_.manifest.git)

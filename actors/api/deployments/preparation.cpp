@@ -8,6 +8,7 @@
 #include "actors/api/deployments/responses.hpp"
 #include "actors/api/environments/deployment.hpp"
 #include "actors/api/environments/store.hpp"
+#include "actors/api/projects/calendars.hpp"
 #include "actors/api/projects/routes.hpp"
 #include "actors/executors/blobs/blob_service.hpp"
 #include "actors/security/projects/project_store.hpp"
@@ -92,6 +93,7 @@ public:
     auto missing = TUTTI_TRY(find_bundles());
     entry_.git = draft_.manifest.git;
     entry_.alerts = draft_.project_file.alerts;
+    entry_.calendars = draft_.project_file.calendars;
     entry_.files_digest = files_digest(draft_.manifest);
     entry_.counts = count_actions(draft_.manifest);
     prepared_deployment prepared{target_json(options_.target), {}};
@@ -123,7 +125,7 @@ private:
   status reject_what_older_members_lack() {
     const error too_new{ec::conflict, "this file uses a feature that not all nodes support yet; "
                                       "deploy it when all members are upgraded"};
-    if (!draft_.project_file.alerts.empty())
+    if (!draft_.project_file.alerts.empty() || !draft_.project_file.calendars.empty())
       draft_.reject(dsl::project_file_name, too_new);
     for (std::size_t index = 0; index < draft_.objects.size(); ++index) {
       const auto& definition = draft_.objects[index].definition;
@@ -132,6 +134,8 @@ private:
         write = engine::make_message(TUTTI_TRY(push->unpack()));
       else if (const auto* own = std::get_if<model::job_template>(&definition))
         write = engine::make_message(engine::put_job_template{*own});
+      else if (const auto* signal = std::get_if<model::signal_declaration>(&definition))
+        write = engine::make_message(engine::declare_signal{.declaration = *signal});
       if (write && engine::protocol_of(*write) >= engine::protocol_6)
         draft_.reject(index, too_new);
     }
@@ -147,6 +151,7 @@ private:
     if (!draft_.is_published && draft_.project_file.defaults.pins_runs)
       draft_.warnings.emplace_back("runs are not pinned to this deployment, because the cluster is "
                                    "being upgraded; deploy again after the upgrade");
+    TUTTI_TRY(add_calendar_warnings(deps_, draft_));
     classes_ = TUTTI_TRY(plan_class_update(deps_, options_.target, environments_));
     TUTTI_TRY(
       add_environment_warnings(deps_, req_, draft_.environment, environments_, draft_.warnings));

@@ -46,9 +46,12 @@ struct shown_settings {
       partitions[dimension.param] = dimension.period ? boost::json::value(
                                       periods.at(static_cast<std::size_t>(*dimension.period)))
                                                      : boost::json::value_from(dimension.values);
-    return {{"partitions", partitions},
-            {"timezone", value.partitions.timezone},
-            {"freshness_ms", value.freshness_ms}};
+    boost::json::object settings{{"partitions", partitions},
+                                 {"timezone", value.partitions.timezone},
+                                 {"freshness_ms", value.freshness_ms}};
+    if (const auto& calendar = value.partitions.calendar)
+      settings["calendar"] = model::to_json(*calendar);
+    return settings;
   }
 
   boost::json::object operator()(const model::source& value) const {

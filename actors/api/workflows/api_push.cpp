@@ -1,6 +1,7 @@
 #include "actors/api/api_parts.hpp"
 #include "actors/api/environments/bodies.hpp"
 #include "actors/api/preconditions.hpp"
+#include "actors/api/projects/calendars.hpp"
 #include "actors/api/projects/ownership.hpp"
 #include "actors/api/projects/renames.hpp"
 #include "actors/api/runs/retention_guard.hpp"
@@ -216,6 +217,8 @@ void submit(const deps_ptr& deps, body_kind kind, request asked, responder to, v
     return x->to(to_response(ok.error()));
   if (auto ok = add_default_owner(*x); !ok)
     return x->to(to_response(ok.error()));
+  if (auto ok = resolve_pushed_calendar(*deps, x->body); !ok)
+    return then(*x, {.invalid = ok.error(), .unfit = {}});
   auto options = options_of_submission(*x);
   if (!options)
     return x->to(to_response(options.error()));
@@ -259,6 +262,9 @@ dsl::scoped_warnings warnings_of_steps(const submission& x) {
   warnings.mark(dsl::warning_scope::strict_format);
   out.insert(out.end(), x.template_warnings.begin(), x.template_warnings.end());
   std::ranges::move(provider_warnings(*x.deps, x.body), std::back_inserter(out));
+  if (const auto& calendar = x.body.workflow.calendar)
+    if (auto warning = calendar->expiry_warning(x.deps->now()))
+      out.push_back(*std::move(warning));
   if (!x.ids.warning.empty())
     out.push_back(x.ids.warning);
   return warnings;

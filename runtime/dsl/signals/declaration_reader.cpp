@@ -2,6 +2,7 @@
 
 #include "runtime/cron/zone.hpp"
 #include "runtime/dsl/document.hpp"
+#include "runtime/dsl/json_members.hpp"
 #include "runtime/dsl/sources/settings.hpp"
 #include "runtime/model/ids.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
@@ -16,8 +17,8 @@ namespace tutti::dsl {
 
 namespace {
 
-constexpr std::array<std::string_view, 4> declaration_keys{"name", "timezone", "partitions",
-                                                           "freshness"};
+constexpr std::array<std::string_view, 5> declaration_keys{"name", "timezone", "partitions",
+                                                           "freshness", "calendar"};
 constexpr std::array declared_periods{model::period_unit::hour, model::period_unit::day,
                                       model::period_unit::week, model::period_unit::month};
 constexpr std::size_t declared_dimensions_max = 8;
@@ -39,8 +40,14 @@ public:
       out_.add(root.key.at, where_, "expected the key \"partitions\", \"freshness\" or both");
     for (const auto& item : root.value.entries)
       read_key(item);
+    const auto* time = declaration_.partitions.time_dimension();
+    const auto* calendar = root.value.find("calendar");
+    if (calendar && out_.empty() && declaration_.freshness_ms == 0
+        && (!time || time->period > model::period_unit::day))
+      out_.add(calendar->key.at, path{where_, "calendar"},
+               "this key has no effect without freshness, or an hourly or daily period");
     const auto* zone = root.value.find("timezone");
-    if (zone && out_.empty() && !declaration_.partitions.time_dimension())
+    if (zone && out_.empty() && !time && !calendar)
       out_.add(zone->key.at, path{where_, "timezone"},
                "this key has no effect without a period, such as partitions: {day: daily}");
     return std::move(declaration_);
@@ -54,6 +61,8 @@ private:
       out_.add(item.key.at, where_, "expected one of the keys " + listed(declaration_keys));
     } else if (key == "partitions") {
       read_partitions(item, here);
+    } else if (key == "calendar") {
+      declaration_.partitions.calendar = read_json_calendar(item.value, here, out_);
     } else if (key == "freshness") {
       declaration_.freshness_ms = read_source_duration(item, 1000, here, out_).value_or(0);
     } else if (key != "name" && key != "timezone") {

@@ -76,6 +76,19 @@ scheduleItem:
           run_in_gap: {type: boolean, description: Also run on the day whose clock skips the time}
           every_minute: {type: boolean, description: Allow runs that are one minute apart}
           backfill_by_interval_start: {type: boolean, description: Backfills select by interval start}
+          on_holiday: {enum: [skip, next, previous, run], description: What happens to a time that is not on a business day}
+          business_day: {type: integer, description: "The business day of the month; -1 is the last"}
+calendarDate: {type: [string, integer], description: A date such as 2027-12-24}
+calendar:
+  anyOf:
+    - type: string
+    - properties:
+        name: {type: string}
+        weekdays: {type: [string, array], description: "Default: MON-FRI"}
+        holidays: {type: array, items: {$ref: calendarDate}}
+        extra_days: {type: array, items: {$ref: calendarDate}}
+        from: {$ref: calendarDate}
+        until: {$ref: calendarDate}
 schedule: {anyOf: [{$ref: scheduleItem}, {type: array, minItems: 1, items: {$ref: scheduleItem}}]}
 time_triggers:
   type: array

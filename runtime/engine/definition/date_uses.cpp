@@ -17,7 +17,8 @@ constexpr std::array<std::string_view, 6> dates_of_run_ts{"RUN_TS",           "R
                                                           "LOCAL_RUN_DATE",   "TARGET_RUN_DATE"};
 
 bool follows_target_date(std::string_view name) {
-  return name == "TARGET_RUN_DATE_MINUS_1" || name.starts_with("DERIVED_RUN_");
+  return (name.starts_with("TARGET_") && params::is_interval_date(name))
+         || name.starts_with("DERIVED_RUN_");
 }
 
 } // namespace

@@ -15,6 +15,8 @@ public:
 
   bool is_empty() const { return names_.empty(); }
 
+  bool contains(std::string_view name) const { return names_.contains(std::string{name}); }
+
   bool has_interval() const;
 
   /// Whether a start that sets these params, but no RUN_TS, moves all of them.

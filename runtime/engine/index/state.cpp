@@ -2,6 +2,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/model/stored.hpp"
 
 #include <algorithm>
 
@@ -25,6 +26,8 @@ catalog_entry catalog_entry_of(const workflow_state& state, const model::workflo
   // It takes no part in the flow of signals.
   if (entry.trial && properties.signal_trigger_disabled.value_or(false))
     return entry;
+  if (definition.calendar && state.active_version != 0)
+    entry.calendar_digest = std::to_string(stable_hash(model::encode(*definition.calendar)));
   entry.expected = properties.due && definition.signal_triggers
                    && !definition.signal_triggers->empty()
                    && (!definition.time_triggers || definition.time_triggers->empty());

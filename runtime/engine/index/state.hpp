@@ -33,6 +33,7 @@ enum class facet : char {
   /// Has runs from before protocol 5.
   unsearchable_runs = 'U',
   credential = 'K', ///< uses a secret, or a connection with `model::connection_prefix`
+  calendar = 'B',   ///< is active, and has a calendar
   job_template = 'J',
   producer = 'A',       ///< announces the signal
   uses = 'N',           ///< the row's value lists them
@@ -64,6 +65,7 @@ struct catalog_entry {
   bool paused = false;
   bool expected = false;
   bool trial = false;
+  std::string calendar_digest{}; ///< empty unless the active version has a calendar
   /// These three are written only for nodes of protocol 5. Read `workflow_uses` instead.
   std::vector<signal_link> links{};
   std::vector<std::string> subworkflows{};
@@ -79,7 +81,8 @@ struct catalog_entry {
                       field(4, "links", &self::links), field(5, "paused", &self::paused),
                       field(6, "expected", &self::expected), field(530, "trial", &self::trial),
                       field(670, "subworkflows", &self::subworkflows),
-                      field(850, "credentials", &self::credentials));
+                      field(850, "credentials", &self::credentials),
+                      field(985, "calendar_digest", &self::calendar_digest));
   }
 };
 

@@ -7,6 +7,7 @@
 #include "runtime/engine/messages/protocol.hpp"
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/row_key.hpp"
+#include "runtime/model/calendars/workflow_calendar.hpp"
 #include "runtime/model/connections/connection.hpp"
 
 #include <algorithm>
@@ -30,6 +31,8 @@ std::set<std::string> facet_keys(const std::string& id, const std::optional<cata
     keys.insert(rows::facet_of(facet::credential, name, id));
   if (entry->paused)
     keys.insert(rows::facet_of(facet::paused, {}, id));
+  if (!entry->calendar_digest.empty())
+    keys.insert(rows::facet_of(facet::calendar, {}, id));
   if (entry->expected)
     keys.insert(rows::facet_of(facet::expected, {}, id));
   return keys;
@@ -197,7 +200,8 @@ void plan_run(run_summary& summary, const run_spec& spec, const workflow_state& 
   // A restart keeps the deadline of its instance.
   const auto begin = spec.run_id > 1 && spec.run_ts > 0 ? std::min(spec.run_ts, summary.create_time)
                                                         : planned_start(summary);
-  if (const auto deadline = cron::parse_due(*due, first_timezone_of(definition)))
+  if (const auto deadline = cron::parse_due(*due, first_timezone_of(definition),
+                                            model::working_days_of(definition)))
     summary.due_time = deadline->next(begin);
 }
 

@@ -5,6 +5,7 @@
 #include "runtime/cron/periods.hpp"
 #include "runtime/cron/wall_time.hpp"
 #include "runtime/engine/state/run_date.hpp"
+#include "runtime/model/calendars/workflow_calendar.hpp"
 #include "runtime/model/ids.hpp"
 
 #include <fmt/format.h>
@@ -81,6 +82,8 @@ result<expected_times> expected_times::make(const model::workflow& definition,
   out.workflow_id_ = definition.id;
   out.selection_ = selection;
   out.zone_ = TUTTI_TRY(cron::find_zone(selection.timezone));
+  if (const auto* days = model::working_days_of(definition); days && selection.daily)
+    out.working_days_ = *days;
   if (selection.daily || !definition.time_triggers)
     return out;
   std::set<std::string> seen;
@@ -142,6 +145,8 @@ std::int64_t expected_times::first_day_after(time_ms run_ts) const {
 }
 
 std::optional<expected_key> expected_times::next() {
+  if (working_days_)
+    next_day_ = working_days_->offset(next_day_ - 1, 1);
   if (next_day_ < end_day_)
     return time_of_day(next_day_++);
   if (upcoming_.empty())
@@ -208,9 +213,11 @@ time_ms expected_times::key_margin() const {
 }
 
 std::int64_t expected_times::count(time_ms after, time_ms until) {
-  if (selection_.daily)
-    return std::max<std::int64_t>(
-      std::min(first_day_after(until), end_day_) - first_day_after(after), 0);
+  if (selection_.daily) {
+    const auto first = first_day_after(after);
+    const auto end = std::max(first, std::min(first_day_after(until), end_day_));
+    return working_days_ ? working_days_->count(first, end - 1) : end - first;
+  }
   std::int64_t total = 0;
   for (auto& from : sources_)
     total += from.count(std::max(after, from.after), std::min(until, from.last));

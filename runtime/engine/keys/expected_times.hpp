@@ -64,6 +64,7 @@ private:
   std::string workflow_id_;
   key_selection selection_;
   cron::zone zone_;
+  std::optional<model::business_calendar> working_days_; ///< of a daily selection
   std::vector<source> sources_;
   std::set<std::pair<time_ms, std::size_t>> upcoming_; ///< the next RUN_TS of each source
   std::int64_t next_day_ = 0;

@@ -2,6 +2,7 @@
 
 #include "runtime/engine/rows/read_row.hpp"
 #include "runtime/engine/rows/rows.hpp"
+#include "runtime/model/calendars/workflow_calendar.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -68,7 +69,10 @@ result<std::int64_t> time_owners::find_sweeping(const backfill_time& time) {
     const auto& planned = definition->time_triggers;
     const auto& current = source_.definition.time_triggers;
     const auto index = static_cast<std::size_t>(time.time_trigger - 1);
-    if (planned && current && std::ranges::count(*planned, current->at(index)) > 0)
+    const auto is_current = [&](const model::time_trigger& trigger) {
+      return model::is_same_trigger(trigger, current->at(index));
+    };
+    if (planned && current && std::ranges::any_of(*planned, is_current))
       return backfill.id;
   }
   return std::int64_t{0};

@@ -40,6 +40,7 @@ struct deployment {
   std::vector<std::string> failures{};
   bool is_published = false;         ///< its batches have `publish_deployment`; protocol 6
   std::vector<model::step> alerts{}; ///< those of the project file. Protocol 6
+  std::vector<model::business_calendar> calendars{}; ///< likewise
 
   template <class Self = deployment>
   static constexpr auto fields() {
@@ -54,7 +55,7 @@ struct deployment {
       field(12, "bundles", &Self::bundles), field(13, "batches", &Self::batches),
       field(14, "create_time", &Self::create_time), field(17, "is_published", &Self::is_published),
       field(15, "end_time", &Self::end_time), field(16, "failures", &Self::failures),
-      field(920, "alerts", &Self::alerts));
+      field(920, "alerts", &Self::alerts), field(985, "calendars", &Self::calendars));
   }
 };
 

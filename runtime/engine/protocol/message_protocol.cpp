@@ -59,8 +59,13 @@ std::uint64_t protocol_of_content(const message& request) {
   if (const auto* bulk = request.get_if<create_bulk_action>();
       bulk && (bulk->selector || bulk->spec.kind == bulk_kind::backfill))
     return protocol_6;
+  if (const auto* signal = request.get_if<declare_signal>();
+      signal && signal->declaration && signal->declaration->partitions.calendar)
+    return protocol_6;
   if (const auto* push = request.get_if<push_definition>();
-      push && (push->request.workflow.renamed_from || push->request.workflow.renamed_to))
+      push
+      && (push->request.workflow.renamed_from || push->request.workflow.renamed_to
+          || push->request.workflow.calendar))
     return protocol_6;
   if (const auto* push = request.get_if<push_definition>())
     return std::max(protocol_of_steps(push->request.workflow.steps),

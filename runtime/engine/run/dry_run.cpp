@@ -202,6 +202,7 @@ status try_all(const model::workflow_create_request& request,
   inputs.instance.owner = caller;
   inputs.instance.initiator_user = caller;
   inputs.instance.dry_run = true;
+  inputs.instance.calendar = workflow.calendar ? &*workflow.calendar : nullptr;
   inputs.instance.environment = workflow.environment ? &*workflow.environment : nullptr;
   inputs.definition = workflow.params ? &*workflow.params : nullptr;
   inputs.with_defaults = false;

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <utility>
@@ -118,6 +119,27 @@ schedule_state subscribe(const model::workflow& definition, time_ms now) {
     out.triggers.push_back({now, next_of(ready(definition.id, trigger, now), now)});
   out.due = next_run(out);
   return out;
+}
+
+void redefine_schedule(schedule_state& state, const std::string& workflow_id,
+                       const std::vector<model::time_trigger>& triggers, time_ms now) {
+  constexpr auto calendar = &model::time_trigger::calendar;
+  const auto before = std::exchange(state.definitions, triggers);
+  if (std::ranges::equal(before, triggers, {}, calendar, calendar))
+    return;
+  invariant(state.triggers.size() == triggers.size(), "each trigger has its progress");
+  for (std::size_t i = 0; i < triggers.size(); ++i) {
+    auto& progress = state.triggers[i];
+    const auto times = ready(workflow_id, triggers[i], state.subscribed);
+    const auto passed = progress.next == 0 ? now : std::min(now, progress.next - 1);
+    // A past day that is no longer a holiday is left to a backfill.
+    if (next_of(times, progress.last) <= passed)
+      progress.last = std::max(progress.last, passed);
+    progress.next = next_of(times, progress.last);
+  }
+  // The response to a request in flight has the old days. With another `due`, it is ignored.
+  const auto next = next_run(state);
+  state.due = next != 0 && state.due <= now ? std::max(next, state.due + 1) : next;
 }
 
 start_scheduled plan_starts(schedule_state& state, const std::string& workflow_id,

@@ -16,6 +16,11 @@ std::string time_trigger_uuid(const model::workflow& definition);
 /// Triggers that begin now: no earlier run counts.
 schedule_state subscribe(const model::workflow& definition, time_ms now);
 
+/// Takes triggers with the same ID. A changed calendar applies to the times that are still to
+/// start, and may move `due`.
+void redefine_schedule(schedule_state& state, const std::string& workflow_id,
+                       const std::vector<model::time_trigger>& triggers, time_ms now);
+
 /// The request for the runs that are due, at most `runs_per_look`. It corrects the next runs in
 /// `state` if the rules of a time zone have changed.
 /// @pre `state` was subscribed for `triggers`

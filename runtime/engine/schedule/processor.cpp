@@ -11,8 +11,16 @@ namespace tutti::engine {
 status schedule_processor::on(const set_schedule& x) {
   auto& state = mem_.state;
   if (state && x.next && state->trigger_uuid == x.next->trigger_uuid) {
-    // `catchup` is not part of the id.
-    if (std::exchange(state->definitions, x.next->definitions) != x.next->definitions)
+    // `catchup` and the days of a calendar are not part of the id.
+    if (state->definitions == x.next->definitions)
+      return unit{};
+    const auto due = state->due;
+    redefine_schedule(*state, mem_.workflow_id, x.next->definitions, ctx_.now);
+    if (due != 0 && due != state->due)
+      disarm(timer_kind::time_trigger, due);
+    if (due != state->due)
+      write_and_arm();
+    else
       write_row(rows::schedule(mem_.workflow_id), *state);
     return unit{};
   }

@@ -7,8 +7,11 @@
 #include "runtime/engine/start/build.hpp"
 #include "runtime/engine/start/key_params.hpp"
 #include "runtime/engine/start/key_rule.hpp"
+#include "runtime/model/calendars/workflow_calendar.hpp"
 
 #include <fmt/format.h>
+
+#include <algorithm>
 
 namespace tutti::engine {
 
@@ -26,8 +29,11 @@ void warn_about_kept_values(run_spec& spec, const model::workflow& from,
                     entry.first, spec.version_id));
   const auto is_triggered = spec.initiator.type != model::initiator_type::manual
                             || spec.backfill_id != 0;
-  if (is_triggered
-      && (from.time_triggers != to.time_triggers || from.signal_triggers != to.signal_triggers))
+  const std::vector<model::time_trigger> none;
+  const auto has_same_times = std::ranges::equal(from.time_triggers.value_or(none),
+                                                 to.time_triggers.value_or(none),
+                                                 model::is_same_trigger);
+  if (is_triggered && (!has_same_times || from.signal_triggers != to.signal_triggers))
     spec.warnings.push_back(fmt::format("Version {} has other triggers. The run keeps the date and "
                                         "the values that it was started with.",
                                         spec.version_id));

@@ -68,6 +68,8 @@ params::instance_facts facts_of(const run_context& run) {
   facts.policy = run.policy();
   if (const auto& values = run.workflow->workflow.environment)
     facts.environment = &*values;
+  if (const auto& calendar = run.workflow->workflow.calendar)
+    facts.calendar = &*calendar;
   if (const auto& lists = run.properties().param_access)
     facts.param_access = &*lists;
   return facts;

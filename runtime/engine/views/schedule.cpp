@@ -30,7 +30,16 @@ std::string name_of_trigger(const time_trigger& x) {
               : x.expression                           ? std::string{to_string(*x.expression)}
                                                        : std::string{"?"};
   auto zone = x.timezone.value_or("");
-  return what + " in " + (zone.empty() ? "UTC" : zone);
+  what += " in " + (zone.empty() ? "UTC" : zone);
+  if (!x.calendar)
+    return what;
+  if (x.business_day)
+    what += ", on business day " + std::to_string(*x.business_day) + " of the month";
+  else if (x.on_holiday && x.on_holiday != "skip")
+    what += ", or on the " + *x.on_holiday + " business day";
+  else
+    what += ", on business days";
+  return x.calendar->name.empty() ? what : what + " (calendar " + x.calendar->name + ")";
 }
 
 /// What keeps all triggers from firing; empty = nothing.

@@ -78,4 +78,10 @@ std::optional<std::string> business_calendar::coverage_warning(std::int64_t firs
                      is_early || is_late ? ", extend its range" : "");
 }
 
+std::optional<std::string> business_calendar::expiry_warning(std::int64_t now_ms) const {
+  constexpr std::int64_t notice_days = 60;
+  const auto today = now_ms / 86'400'000;
+  return coverage_warning(today, today + notice_days);
+}
+
 } // namespace tutti::model

@@ -36,11 +36,14 @@ struct business_calendar {
   /// The business days from `first` to `last`, inclusive.
   std::int64_t count(std::int64_t first, std::int64_t last) const;
 
-  /// Whether the holidays of this day's time are known.
+  /// Whether the holidays are known for this day.
   bool covers(std::int64_t day) const;
 
   /// A message with the cause and the remedy if a day from `first` to `last` is not covered.
   std::optional<std::string> coverage_warning(std::int64_t first, std::int64_t last) const;
+
+  /// The same for the 60 days after an instant in epoch ms, which leave time to add them.
+  std::optional<std::string> expiry_warning(std::int64_t now_ms) const;
 
   bool operator==(const business_calendar&) const = default;
 

@@ -1,3 +1,4 @@
+#include "runtime/model/calendars/workflow_calendar.hpp"
 #include "runtime/model/step_defaults.hpp"
 #include "runtime/model/enum_text.hpp"
 #include "runtime/model/json/codec.hpp"
@@ -419,8 +420,11 @@ bool read_json(json_reader& in, const json_place& at, const json::value& x, work
     return read_json(in, at, others, out) && read_defaults(in, at, *members, out.steps);
   }
   const auto has_start_on = x.is_object() && x.get_object().contains("start_on");
-  return (has_start_on ? read_with_start_on(in, at, x, out) : read_members(in, at, x, out))
-         && (!out.tags || check_tag_names(in, json_place{at, "tags"}, *out.tags));
+  if (!(has_start_on ? read_with_start_on(in, at, x, out) : read_members(in, at, x, out)))
+    return false;
+  if (const auto shared = share_calendar(out); !shared)
+    return in.refuse(json_place{at, "calendar"}, shared.error().message);
+  return !out.tags || check_tag_names(in, json_place{at, "tags"}, *out.tags);
 }
 
 bool read_json(json_reader& in, const json_place& at, const json::value& x, properties& out) {

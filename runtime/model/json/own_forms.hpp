@@ -55,6 +55,7 @@ TUTTI_OWN_READ(alerting);
 TUTTI_OWN_READ(details);
 
 // -- triggers and signals
+TUTTI_OWN_JSON(business_calendar);
 TUTTI_OWN_JSON(time_trigger);
 TUTTI_OWN_JSON(signal_value);
 TUTTI_OWN_READ(signal_match_param_def);

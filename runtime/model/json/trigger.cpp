@@ -13,14 +13,17 @@ using names = std::span<const std::string_view>;
 constexpr std::string_view cron_members[] = {"cron", "fuzzy_max_delay", "timezone", "type",
                                              "run_in_gap", "every_minute", "catchup", "params",
                                              "not_before", "not_after",
+                                             "on_holiday", "business_day",
                                              "backfill_by_interval_start", "wall_clock"};
 constexpr std::string_view predefined_members[] = {"expression", "fuzzy_max_delay", "timezone",
                                                    "type", "run_in_gap", "catchup", "params",
                                                    "not_before", "not_after",
+                                                   "on_holiday", "business_day",
                                                    "backfill_by_interval_start", "wall_clock"};
 constexpr std::string_view interval_members[] = {"fuzzy_max_delay", "interval", "start", "timezone",
                                                  "type", "every_minute", "catchup", "params",
                                                  "not_before", "not_after",
+                                                 "on_holiday", "business_day",
                                                  "backfill_by_interval_start"};
 constexpr std::string_view start_name = "start";
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/model/calendars/workflow_calendar.hpp"
 #include "runtime/model/decimals.hpp"
 #include "runtime/model/enum_map.hpp"
 #include "runtime/model/iteration_view.hpp"
@@ -16,6 +17,7 @@
 #include <array>
 #include <random>
 #include <string>
+#include <tuple>
 #include <typeinfo>
 #include <utility>
 #include <vector>
@@ -337,7 +339,16 @@ TUTTI_MADE(alerting, {
       {"STEP_FAILURE", generated::make<alerting_type_config>(from)},
       {"RUN_SUCCESS", generated::make<alerting_type_config>(from)}};
 })
+TUTTI_MADE(business_calendar, {
+  x = {.name = "bank"};
+  if (from.chance())
+    x = {.weekdays = 1 + static_cast<std::int64_t>(from.below(127)),
+         .holidays = {20'000, 20'100},
+         .extra_days = {20'001},
+         .until = 21'000};
+})
 TUTTI_MADE(time_trigger, {
+  x.calendar.reset();
   if (x.type == time_trigger_type::interval)
     x.run_in_gap = x.wall_clock = std::nullopt;
   if (x.type == time_trigger_type::predefined)
@@ -359,6 +370,7 @@ TUTTI_MADE(step, {
     x.type = types[static_cast<std::size_t>(x.kind) - 1];
 })
 TUTTI_MADE(workflow, {
+  std::ignore = share_calendar(x);
   if (x.tags)
     x.tags = std::vector<tag>{generated::make<tag>(from)};
 })

@@ -1,3 +1,4 @@
+#include "runtime/dsl/project_calendars.hpp"
 #include "runtime/model/environments/names.hpp"
 #include "tools/ctl/actions/file_params.hpp"
 #include "tools/ctl/actions/project_files.hpp"
@@ -295,11 +296,21 @@ exit_code wait_for_end(const invocation& call, const server_link& link, const ru
   return exit_code_of_run(last->status);
 }
 
+/// A trial, and a node that has no deployment, use the calendars of the local project file.
+void inline_project_calendars(const std::string& argument, run_order& order) {
+  const auto project = project_around(python_file_of(argument).value_or(argument));
+  if (project && *project && !(*project)->settings.calendars.empty())
+    for (auto& file : order.definitions.files)
+      file.text = dsl::with_inline_calendar(file.text, file.json, (*project)->settings.calendars);
+}
+
 /// Sets `may_have_run` unless it is certain that no run was made.
 exit_code start_and_wait(const invocation& call, run_order& order, const server_link& link,
                          embedded_node* node, bool& may_have_run) {
   if (const auto ok = order.is_trial ? require_plan_support(link, "trials") : unit{}; !ok)
     return report(call, ok.error());
+  if (node || order.is_trial)
+    inline_project_calendars(call.given.words.front(), order);
   const auto pushed = order.is_deployed ? push_outcome{}
                       : order.is_trial  ? push_trials(call, link, order.definitions)
                                         : push_definitions(call, link, order.definitions, true);

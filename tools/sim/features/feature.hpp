@@ -158,6 +158,7 @@ std::unique_ptr<feature> make_backfills(feature_context context);
 std::unique_ptr<feature> make_bound_approvals(feature_context context);
 std::unique_ptr<feature> make_bulk(feature_context context);
 std::unique_ptr<feature> make_cache(feature_context context);
+std::unique_ptr<feature> make_calendars(feature_context context);
 std::unique_ptr<feature> make_checkpoints(feature_context context);
 std::unique_ptr<feature> make_deadlines(feature_context context);
 std::unique_ptr<feature> make_deployments(feature_context context);

@@ -55,6 +55,7 @@ loop_spec make_loop_spec(const step_memory& mem, const std::string& inline_id,
   spec.body.tags = definition.tags;
   if (definition.steps)
     spec.body.steps = *definition.steps;
+  spec.body.calendar = run.workflow->workflow.calendar;
   spec.body.environment = run.workflow->workflow.environment;
   spec.body.instance_step_concurrency = run.tree_concurrency();
   static const model::param_map none;

@@ -124,6 +124,9 @@ private:
 
 status add_plan_warnings(const shard_reader& from, backfill_plan& plan,
                          const model::workflow& definition) {
+  if (const auto& slots = plan.slots; definition.calendar && !slots.empty())
+    if (auto warning = definition.calendar->coverage_warning(slots.front().day, slots.back().day))
+      plan.warnings.push_back(*std::move(warning));
   if (plan.slots.empty())
     return unit{};
   if (auto warning = unset_keys_warning(definition, plan.asked.run_params))

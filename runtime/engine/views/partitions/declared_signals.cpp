@@ -1,8 +1,10 @@
 #include "runtime/engine/views/partitions/declared_signals.hpp"
 
+#include "runtime/cron/business_days.hpp"
 #include "runtime/cron/periods.hpp"
 #include "runtime/engine/signal/declarations.hpp"
 #include "runtime/engine/signal/members.hpp"
+#include "runtime/model/json.hpp"
 #include "runtime/model/signals/signal_keys.hpp"
 
 #include <fmt/format.h>
@@ -28,8 +30,19 @@ std::optional<model::signal_declaration> visible_declaration(reader& read,
     .value_or(std::nullopt);
 }
 
-std::int64_t due_start(const cron::period_calendar& periods, time_ms freshness_ms, time_ms now) {
-  return periods.previous(periods.start_of((now - freshness_ms) / 1000));
+/// With a calendar, data ages only on business days.
+time_ms add_signal_age(const model::signal_declaration& declaration, time_ms from, time_ms age) {
+  const auto& scheme = declaration.partitions;
+  if (scheme.calendar)
+    if (const auto zone = cron::find_zone(scheme.timezone))
+      return cron::add_business_time(*scheme.calendar, *zone, from, age);
+  return from + age;
+}
+
+std::int64_t due_start(const cron::period_calendar& periods,
+                       const model::signal_declaration& declaration, time_ms now) {
+  const auto latest_end = add_signal_age(declaration, now, -declaration.freshness_ms);
+  return periods.offset(periods.start_of(latest_end / 1000), -1);
 }
 
 /// `90m`, in the largest unit that is exact.
@@ -57,10 +70,11 @@ std::optional<signal_lateness> period_lateness(event_finder& events,
                                                const cron::period_calendar& periods, time_ms now) {
   const auto& param = declaration.partitions.time_dimension()->param;
   const engine::rollup members{declaration.partitions, {param}, {}};
-  auto start = due_start(periods, declaration.freshness_ms, now);
+  auto start = due_start(periods, declaration, now);
   for (std::size_t checked = 0; checked < late_partitions_checked_max;
-       start = periods.previous(start)) {
-    const auto due_time = periods.next(start) * 1000 + declaration.freshness_ms;
+       start = periods.offset(start, -1)) {
+    const auto due_time = add_signal_age(declaration, periods.next(start) * 1000,
+                                         declaration.freshness_ms);
     if (checked > 0 && due_time < std::max(declaration.create_time, now - late_period_shown_ms))
       break;
     const auto value = periods.key(start);
@@ -93,8 +107,9 @@ age_lateness(event_finder& events, const model::signal_declaration& declaration,
   for (const auto& member : *all) {
     const auto found = events.find(declaration.name, members.params_of(member),
                                    recent_events_count);
-    const auto due_time = (found.empty() ? declaration.create_time : found.front().time)
-                          + declaration.freshness_ms;
+    const auto due_time
+      = add_signal_age(declaration, found.empty() ? declaration.create_time : found.front().time,
+                       declaration.freshness_ms);
     if (due_time >= now || events.incomplete())
       continue;
     since = std::min(since, due_time);
@@ -131,7 +146,7 @@ std::optional<std::int64_t> due_period(reader& read, const std::string& signal, 
   const auto periods = declaration ? calendar_of_scheme(declaration->partitions) : std::nullopt;
   if (!periods || declaration->freshness_ms == 0)
     return std::nullopt;
-  return due_start(*periods, declaration->freshness_ms, now);
+  return due_start(*periods, *declaration, now);
 }
 
 std::optional<signal_lateness>
@@ -140,8 +155,12 @@ lateness_of(reader& read, const model::signal_declaration& declaration, time_ms 
     return std::nullopt;
   event_finder events{read};
   const auto periods = calendar_of_scheme(declaration.partitions);
-  return periods ? period_lateness(events, declaration, *periods, now)
-                 : age_lateness(events, declaration, now);
+  auto late = periods ? period_lateness(events, declaration, *periods, now)
+                      : age_lateness(events, declaration, now);
+  if (const auto& calendar = declaration.partitions.calendar; calendar && late)
+    if (const auto day = late->since / 86'400'000; !calendar->covers(day))
+      late->message += "; " + calendar->coverage_warning(day, day).value_or("");
+  return late;
 }
 
 std::vector<model::signal_declaration> list_declarations(reader& read, const std::string& cursor,
@@ -174,8 +193,14 @@ json::object declaration_json(reader& read, const model::signal_declaration& dec
                    {"modified_by", text(declaration.author)},
                    {"modify_time", declaration.update_time},
                    {"warnings", declaration_warnings(read, declaration)}};
-  if (const auto& zone = declaration.partitions.timezone; declaration.partitions.time_dimension())
+  if (const auto& zone = declaration.partitions.timezone;
+      declaration.partitions.time_dimension() || !zone.empty())
     out["timezone"] = text(zone.empty() ? "UTC" : zone);
+  if (const auto& calendar = declaration.partitions.calendar) {
+    out["calendar"] = model::to_json(*calendar);
+    if (const auto warning = calendar->expiry_warning(now))
+      out["warnings"].as_array().emplace_back(*warning);
+  }
   if (declaration.freshness_ms != 0)
     out["freshness"] = text(freshness_text(declaration.freshness_ms));
   if (const auto late = lateness_of(read, declaration, now))

@@ -217,9 +217,12 @@ private:
     for (const auto& producer : producer_ids_)
       for (auto& input : links_.signals(producer, false))
         inputs.insert(std::move(input));
+    const auto open_form = [&](const std::string& value) {
+      return calendar_ && calendar_->is_closed(value) ? std::nullopt : form(value);
+    };
     if (!calendar_ || !calendar_->skips_days())
       for (const auto& input : inputs)
-        events_.add_values(input, param_, range, count, form, values);
+        events_.add_values(input, param_, range, count, open_form, values);
     return values;
   }
 

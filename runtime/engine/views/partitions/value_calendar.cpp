@@ -103,6 +103,11 @@ bool value_calendar::is_expected(std::int64_t start_s) const {
          && (!expects_day_ || expects_day_(start_s / value_day_s));
 }
 
+bool value_calendar::is_closed(const std::string& value) const {
+  const auto start = periods_.parse(value);
+  return start && !periods_.is_open(*start);
+}
+
 std::optional<std::string> value_calendar::form_of(const std::string& value) const {
   const auto start = periods_.parse(value);
   return start ? std::optional{value_at(*start)} : std::nullopt;

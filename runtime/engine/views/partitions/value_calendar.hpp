@@ -29,6 +29,9 @@ public:
   /// Whether only some days have a partition.
   bool skips_days() const { return expects_day_ != nullptr; }
 
+  /// Whether the value is a period outside the declared business days.
+  bool is_closed(const std::string& value) const;
+
   /// The form in which the value is listed; nothing if it is no period of this calendar.
   std::optional<std::string> form_of(const std::string& value) const;
 

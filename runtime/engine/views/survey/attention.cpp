@@ -12,6 +12,7 @@
 #include "runtime/engine/views/survey/forecast.hpp"
 #include "runtime/engine/views/survey/key_problems.hpp"
 #include "runtime/engine/views/survey/reader.hpp"
+#include "runtime/model/calendars/workflow_calendar.hpp"
 #include "runtime/model/environments/names.hpp"
 
 #include <algorithm>
@@ -40,6 +41,8 @@ public:
       each_workflow(rows::facet_prefix(facet::failed_hook, result),
                     [&](auto& x, auto& at) { add_failed_hook(x, at); });
     add_sources();
+    each_workflow(rows::facet_prefix(facet::calendar),
+                  [&](auto& x, auto&) { add_expiring_calendar(x); });
     add_late_signals();
     add_sinks();
     add_unfinished();
@@ -335,7 +338,11 @@ private:
   /// No signal has started a run for the last deadline.
   void add_missed(const workflow_state& state) {
     const auto& properties = state.snapshot.properties;
-    const auto due = cron::parse_due(properties.due.value_or(""));
+    const auto* entry = read_.entry(state.workflow_id);
+    const auto definition = entry && !entry->calendar_digest.empty() ? read_.definition(state)
+                                                                     : std::nullopt;
+    const auto due = cron::parse_due(properties.due.value_or(""), {},
+                                     definition ? model::working_days_of(*definition) : nullptr);
     if (!due || !state.signal_triggers)
       return;
     const auto deadline = due->previous(asked_.now);
@@ -350,6 +357,16 @@ private:
           {"fields", json::object{}},
           {"message", text("it was due at " + *properties.due + ", and no signal has started it")},
           {"command", text("tutti lineage workflow:" + state.workflow_id)}});
+  }
+
+  /// One workflow stands for all that have the same owner and calendar.
+  void add_expiring_calendar(const workflow_state& state) {
+    const auto* entry = read_.entry(state.workflow_id);
+    if (!entry || !calendars_.emplace(entry->owner, entry->calendar_digest).second)
+      return;
+    if (const auto definition = read_.definition(state); definition && definition->calendar)
+      if (const auto warning = definition->calendar->expiry_warning(asked_.now))
+        fill(add("calendar", state.workflow_id, 0), {{"message", text(*warning)}});
   }
 
   void add_held(const workflow_state& state, const merged_scan::item& at) {
@@ -461,6 +478,7 @@ private:
   reader read_;
   const query& asked_;
   std::set<std::pair<std::string_view, std::string>> listed_;
+  std::set<std::pair<std::string, std::string>> calendars_; ///< owners and digests
   json::array elements_;
   std::int64_t running_ = 0;
   std::int64_t queued_ = 0;

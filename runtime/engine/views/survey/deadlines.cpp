@@ -3,6 +3,7 @@
 #include "runtime/cron/due.hpp"
 #include "runtime/cron/schedule.hpp"
 #include "runtime/engine/views/survey/forecast.hpp"
+#include "runtime/model/calendars/workflow_calendar.hpp"
 
 #include <fmt/format.h>
 
@@ -82,7 +83,8 @@ private:
     if (!definition || !state_.snapshot.properties.due)
       return;
     const auto due = cron::parse_due(*state_.snapshot.properties.due,
-                                     first_timezone_of(*definition));
+                                     first_timezone_of(*definition),
+                                     model::working_days_of(*definition));
     if (!due)
       return;
     // After a deadline that needs nothing more, the next one has to be looked at.

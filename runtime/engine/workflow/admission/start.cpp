@@ -6,6 +6,7 @@
 #include "runtime/engine/schedule/catch_up.hpp"
 #include "runtime/engine/signal/match.hpp"
 #include "runtime/engine/start/build.hpp"
+#include "runtime/engine/start/calendar_coverage.hpp"
 #include "runtime/engine/start/single_step_run.hpp"
 #include "runtime/engine/state/backfill.hpp"
 #include "runtime/engine/state/call_turn.hpp"
@@ -165,6 +166,8 @@ status run_admission::create_instance(const start_run& x, std::int64_t version,
   auto good = origin.trial && origin.trial->inputs
                 ? evaluate_single_step_run(*spec, in, *origin.trial->inputs, ctx_)
                 : evaluate_run(*spec, in, ctx_);
+  if (good)
+    good = check_calendar_coverage(*spec, scheduled, ctx_.now);
   TUTTI_TRY(good ? bundles_.require_uploads(*spec, definition->workflow) : unit{});
   if (out_.refusal)
     good = *std::exchange(out_.refusal, std::nullopt);
