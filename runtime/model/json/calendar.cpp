@@ -45,7 +45,7 @@ unsigned parse_calendar_weekdays(std::string_view text) {
 
 bool read_calendar_weekdays(json_reader& in, const json_place& at, const json::value& x,
                             std::int64_t& out) {
-  auto text = plain_text(x).value_or("");
+  std::string text{plain_text(x).value_or("")};
   if (const auto* items = x.if_array())
     for (const auto& item : *items)
       text.append(text.empty() ? "" : ",").append(plain_text(item).value_or("?"));
@@ -65,7 +65,8 @@ bool read_calendar_name(json_reader& in, const json_place& at, const json::value
 
 bool read_calendar_day(json_reader& in, const json_place& at, const json::value& x,
                        std::int64_t& out) {
-  const auto day = day_of_key(plain_text(x).value_or(""));
+  const auto day = day_of_key(x.is_int64() ? std::to_string(x.get_int64())
+                                           : std::string{plain_text(x).value_or("")});
   out = day.value_or(0);
   return day || in.expected(at, "a date such as 2027-12-24, in the years 1980 to 2199", x);
 }
