@@ -73,6 +73,7 @@ nav:
           - guide/secrets.md
           - guide/cloud-identity.md
           - guide/sql.md
+          - guide/databases.md
           - guide/copy.md
           - guide/dbt.md
           - guide/spark.md
