@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Resolves the `requires` of the data steps' drivers.json into its `pins` and into pylock.toml.
 
+The `optional` packages of a group are locked too, but a user's own environment is accepted without them.
 Locked versions stay; pass `--upgrade` or `--upgrade-package NAME` to change them. Needs access to PyPI.
 """
 
@@ -30,7 +31,8 @@ def resolve(requirements: list[str], *options: str) -> str:
 
 def main() -> None:
     groups = json.loads(GROUPS.read_text())
-    resolve([requirement for group in groups.values() for requirement in group["requires"]], "--output-file", str(LOCK), *sys.argv[1:])
+    requirements = {name: group["requires"] + group.get("optional", []) for name, group in groups.items()}
+    resolve([requirement for own in requirements.values() for requirement in own], "--output-file", str(LOCK), *sys.argv[1:])
     lock = re.sub(r", upload-time = [^,]+", "", UNUSED_FILE.sub("", LOCK.read_text()))
     LOCK.write_text(lock)
     if foreign := set(URL.findall(lock)) - {"files.pythonhosted.org", "pypi.org"}:
@@ -39,8 +41,8 @@ def main() -> None:
         for package in tomllib.loads(lock)["packages"]:
             print(f"{package['name']}=={package['version']}", *([";", package["marker"]] if "marker" in package else []), file=constraints)
         constraints.flush()
-        for group in groups.values():
-            group["pins"] = resolve(group["requires"], "--constraints", constraints.name).splitlines()
+        for name, group in groups.items():
+            group["pins"] = resolve(requirements[name], "--constraints", constraints.name).splitlines()
     GROUPS.write_text(json.dumps(groups, indent=2) + "\n")
 
 

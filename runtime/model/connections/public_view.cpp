@@ -26,7 +26,8 @@ constexpr std::array harmless_by_kind{
   harmless_options{" mysql mariadb ",
                    " host port user username database charset connect_timeout read_timeout "
                    "write_timeout ssl_disabled ssl_verify_cert ssl_verify_identity "},
-  harmless_options{" mssql oracle snowflake redshift trino clickhouse bigquery databricks ",
+  harmless_options{" mssql oracle snowflake redshift trino clickhouse clickhousedb bigquery "
+                   "databricks ",
                    " host port user username database schema catalog warehouse role driver "
                    "service_name location "},
   harmless_options{" sqlite ", " timeout foreign_keys "},
