@@ -2,11 +2,34 @@
 
 #include "runtime/model/step_types/approval/approval.hpp"
 
+#include <boost/json/array.hpp>
+#include <boost/json/serialize.hpp>
+
 #include <algorithm>
 
 namespace tutti::dsl {
 
 namespace step_types = model::step_types;
+
+namespace {
+
+/// Writes a list of scalars as JSON. Only a map of strings can have any column name as a key.
+void flatten_null_markers(node& markers) {
+  boost::json::array texts;
+  for (const auto& item : markers.items) {
+    if (item.kind != node_kind::scalar)
+      return;
+    texts.emplace_back(item.text);
+  }
+  if (markers.kind == node_kind::list) {
+    markers.kind = node_kind::scalar;
+    markers.text = boost::json::serialize(texts);
+    markers.items.clear();
+  }
+  markers.literal_text = true;
+}
+
+} // namespace
 
 std::span<const std::string_view> job_type_words() {
   static const auto words = [] {
@@ -53,6 +76,10 @@ entry as_setting(entry setting, const step_types::param_spec& spec) {
     item.literal_text = item.literal_text || spec.type == param_type::string_array;
   auto has_param_keys = false;
   for (auto& child : value.entries) {
+    if (spec.name == "null_values") {
+      flatten_null_markers(child.value);
+      continue;
+    }
     has_param_keys = has_param_keys || child.key.text.find_first_of("!<") != std::string::npos;
     if (const auto* known = step_types::find_spec(spec.entries, child.key.text))
       child = as_setting(std::move(child), *known);

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy as shallow
+import json
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
@@ -31,6 +32,11 @@ class _CopyJob(Job[CopyResult]):
         else:
             bound.params = {"copy": settings | {"params": inputs}}
         return bound, {}
+
+
+def _markers(values: Any) -> Any:
+    """As in YAML, a list is stored as JSON, because only a map of strings can have any column name as a key."""
+    return json.dumps(list(map(str, values)), ensure_ascii=False, separators=(",", ":")) if isinstance(values, list | tuple) else values
 
 
 def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal["replace", "append", "merge"] | None = None,
@@ -67,7 +73,7 @@ def copy(source: Mapping[str, Any], target: Mapping[str, Any], *, mode: Literal[
                 "columns": columns and dict(columns), "rename": rename and dict(rename), "allow_empty": allow_empty,
                 "where": where and Reference(where), "cursor": {"column": cursor} if isinstance(cursor, str) else cursor and dict(cursor),
                 "new_columns": new_columns, "column_names": column_names, "add_columns": add_columns and dict(add_columns), "newest": newest,
-                "null_values": null_values and {name: [values] if isinstance(values, str) else list(values) for name, values in null_values.items()},
+                "null_values": null_values and {name: _markers(values) for name, values in null_values.items()},
                 "preview": preview}
     params = {"copy": {name: value for name, value in settings.items() if value} | ({} if evolve is None else {"evolve": evolve})}
     return _CopyJob(type="Copy", name="copy", params=params, outputs=CopyResult, options=options, ordered=True)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import codecs
+import contextlib
 import dataclasses
+import json
 import os
 import re
 import zoneinfo
@@ -172,11 +174,13 @@ def _map(entries: dict[str, Any], name: str) -> dict[str, str]:
 
 
 def _markers(column: str, values: Any) -> tuple[str, ...]:
+    """A definition has each list as JSON."""
+    with contextlib.suppress(ValueError):
+        values = json.loads(values) if isinstance(values, str) and values.startswith("[") else values
     values = values if isinstance(values, list) else [values]
     if any(type(value) not in (str, int, float) for value in values):
         raise DataError(f'copy.null_values must have a list of strings for "{column}", such as [NA, "-"]')
-    # In a list with a fraction, -999 arrives as a float.
-    return tuple(text for value in values for text in {str(value), str(value).removesuffix(".0" if type(value) is float else "")})
+    return tuple(map(str, values))
 
 
 def _type(column: str, text: str) -> str:
